@@ -74,6 +74,14 @@ internal sealed partial class MatrixActor
             case MatrixCommands.Search search:
                 var limit = Math.Max(search.Limit, MatrixExchangeLimits.CandidatesPerSearch);
                 var hits = _state.Search(search.Query, search.Types, limit, GetEmbeddingHits(search.Query), search.Scope);
+                if (search.AwaitsEvidence && hits is [{ Relation: PeerRelation.Stranger }, _, ..])
+                {
+                    var again = new QueryEmbedded(search with { AwaitsEvidence = false });
+                    FetchEvidenceAsync([.. hits.Where(hit => hit.Relation == PeerRelation.Stranger).Select(hit => hit.Capability.Id)])
+                        .PipeTo(Self, replyTo, _ => again);
+                    break;
+                }
+
                 replyTo.Tell(new MatrixHits([.. hits.Take(search.Limit)]));
                 FetchCandidates(hits.Select(hit => hit.Capability.Id));
                 break;

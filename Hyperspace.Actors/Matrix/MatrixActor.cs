@@ -12,6 +12,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Reputation;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;
@@ -31,6 +32,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private readonly MatrixState _state;
     private readonly GroupCommit _commits;
     private readonly IActorRef _comparison;
+    private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Action _onDirectoryChanged;
     private IDisposable[] _subscriptions = [];
@@ -40,6 +42,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     public MatrixActor(MatrixServices services, IReadOnlyActorRegistry registry)
     {
         _services = services;
+        _registry = registry;
         _localPeerId = services.Identity.PeerId.ToString();
         var store = new MatrixStore(services.DataDirectory, services.RowWriterFactory) { Vectors = services.Vectors };
         try
@@ -78,6 +81,9 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixMessages.Offered>(OnOffered);
         Receive<MatrixCommands.SetSkills>(OnSetSkills);
         Receive<MatrixMessages.Fetch>(fetch => Fetch(fetch.Capabilities));
+        Receive<MatrixMessages.FetchEvidence>(fetch =>
+            FetchEvidenceAsync(fetch.Capabilities).PipeTo(Sender, Self, hasChanged => new MatrixMessages.EvidenceFetched(hasChanged))
+        );
         Receive<PublicSums>(OnPublicSums);
         Receive<RecordChanges>(changes =>
         {
@@ -201,14 +207,32 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         List<SignedEnvelope> records = [];
         if (outcomes.Count > 0 && _state.Store.PutRun(occasion))
         {
-            var learned = outcomes.FindAll(outcome => _state.Learn(outcome.Subject, query, outcome.Result == OutcomeResult.Succeeded, sharing) > 0);
+            var learned = outcomes.FindAll(outcome =>
+                _state.Learn(outcome.Subject, query, outcome.Result == OutcomeResult.Succeeded, sharing, run.HidesQuery) > 0
+            );
             records = [.. learned.Select(outcome => outcome.Subject).Distinct().SelectMany(id => Share(id, _state.Restrict(id, sharing)))];
+            ReportToReputation(outcomes, sharing);
             NotifyOutcomesChanged();
         }
 
         var replyTo = Sender;
         var self = Self;
         _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => new RunObserved(occasion)), ActorRefs.Nobody);
+    }
+
+    // A failed call is already part of its provider's reputation. An answer becomes a failure only by its run's score.
+    private void ReportToReputation(List<Outcome> outcomes, OutcomeSharing sharing)
+    {
+        if (_registry.TryGet<ActorKeys.Reputation>(out var reputation))
+        {
+            foreach (var calls in outcomes.Where(call => _state.Index.IsFromStranger(call.Subject)).GroupBy(call => call.Subject))
+            {
+                var wrongAnswers = calls.Count(call => call is { Score: not null, Result: OutcomeResult.Failed });
+                var allowed = _state.Restrict(calls.Key, sharing);
+                var audience = allowed.PublishesCounts ? Audience.Public : allowed.Audience;
+                reputation.Tell(new ReputationCommands.Judged(CapabilityIndexEviction.GetProvider(calls.Key), wrongAnswers, audience), ActorRefs.NoSender);
+            }
+        }
     }
 
     private List<SignedEnvelope> Share(string capability, OutcomeSharing sharing)
@@ -233,11 +257,22 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private void FetchCandidates(IEnumerable<string> bestFirst) =>
         Fetch(bestFirst.Take(MatrixExchangeLimits.CandidatesPerSearch).ToList() is { Count: > 1 } candidates ? candidates : []);
 
+    private void Fetch(IEnumerable<string> capabilities) => ReadSumsAsync(capabilities).LogFailure(_log, "fetch tool statistics");
+
     // A key discloses its capability to index peers, so only public capabilities are read.
-    private void Fetch(IEnumerable<string> capabilities) =>
-        _services
-            .Exchange.WantAsync(MatrixRecords.Kind, [.. capabilities.Where(capability => _state.Index.GetAudience(capability).IsPublic)])
-            .LogFailure(_log, "fetch tool statistics");
+    private Task<IReadOnlyList<SignedEnvelope>> ReadSumsAsync(IEnumerable<string> capabilities) =>
+        _services.Exchange.WantAsync(MatrixRecords.Kind, [.. capabilities.Where(capability => _state.Index.GetAudience(capability).IsPublic)]);
+
+    // Both reads share one round trip. After the timeout they continue, and serve the next search.
+    private async Task<bool> FetchEvidenceAsync(IReadOnlyList<string> bestFirst)
+    {
+        var sums = ReadSumsAsync(bestFirst.Take(MatrixExchangeLimits.CandidatesPerSearch));
+        var ratings = _services.Trust?.FetchRatingsAsync(bestFirst.Select(CapabilityIndexEviction.GetProvider)) ?? Task.FromResult(false);
+        ratings.LogFailure(_log, "fetch ratings");
+        var reads = Task.WhenAll(sums, ratings);
+        await reads.WaitAsync(MatrixExchangeLimits.ComparisonWait, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !reads.IsCompletedSuccessfully || (await sums.ConfigureAwait(false)).Count > 0 || await ratings.ConfigureAwait(false);
+    }
 
     private void OnPublicSums(PublicSums received)
     {

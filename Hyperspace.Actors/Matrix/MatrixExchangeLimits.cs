@@ -21,6 +21,9 @@ internal static class MatrixExchangeLimits
     /// <summary>The number of top hits per search for which other authors' sums are fetched.</summary>
     public const int CandidatesPerSearch = 5;
 
+    /// <summary>The maximum time that a search with a stranger's match waits for competing providers, and then for their sums and ratings.</summary>
+    public static readonly TimeSpan ComparisonWait = TimeSpan.FromSeconds(3);
+
     /// <summary>The maximum size of the sums that one read returns for a capability, in bytes.</summary>
     public const int MaxFetchBytes = 16 * 1024;
 

@@ -19,6 +19,16 @@ internal static class MatrixMessages
     public sealed record Fetch(IReadOnlyList<string> Capabilities);
 
     /// <summary>
+    /// Requests the counts of strangers' capabilities and the ratings of their providers, unless they are cached. The reply is <see cref="EvidenceFetched"/>,
+    /// at the latest after <see cref="MatrixExchangeLimits.ComparisonWait"/>.
+    /// </summary>
+    /// <param name="Capabilities">The capability IDs, best first.</param>
+    public sealed record FetchEvidence(IReadOnlyList<string> Capabilities);
+
+    /// <summary>A reply that states whether the order of the capabilities may have changed.</summary>
+    public sealed record EvidenceFetched(bool HasChanged);
+
+    /// <summary>
     /// Requests a search on behalf of a circle member, limited to the capabilities that the member may see. The search must already be validated. The reply
     /// is <see cref="MatrixHits"/>.
     /// </summary>
@@ -33,8 +43,9 @@ internal static class MatrixMessages
     /// <summary>How well a capability matches a query.</summary>
     /// <param name="Score">The score relative to the other hits, above 0 and at most 1. Even the best hit may be irrelevant to the query.</param>
     /// <param name="Evidence">The evidence of relevance that does not depend on keywords, such as successes on similar queries, from 0 to 1.</param>
-    /// <param name="Leads">Whether the capability is a stranger's, and has earned a place before the trusted ones.</param>
-    public readonly record struct Match(double Score, double Evidence, bool Leads = false);
+    /// <param name="Leads">Whether the capability is trusted, and fits well enough to precede all strangers.</param>
+    /// <param name="Outcomes">The part of the unnormalized score that comes from successes and failures. It is negative if failures outweigh successes.</param>
+    public readonly record struct Match(double Score, double Evidence, bool Leads = false, double Outcomes = 0);
 
     /// <summary>
     /// A message that requests a hash of the tool success and failure counts that peers share. The hash is used to check whether two peers have the same data.

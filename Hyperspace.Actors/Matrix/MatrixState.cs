@@ -75,7 +75,7 @@ internal sealed class MatrixState : IDisposable
         LocalOutcomes = store.LoadOutcomes();
         Index = new CapabilityIndex(store, self, directory: directory);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
-        _ranker = new SearchResultRanker(Index, _outcomes);
+        _ranker = new SearchResultRanker(Index, _outcomes, trust);
         Index.ApplyStrangerQuota();
         Shrink();
         store.Commit();
@@ -146,9 +146,9 @@ internal sealed class MatrixState : IDisposable
 
     /// <summary>
     /// Records a success or failure that this peer observed for a capability. Returns how many outcomes this peer has now recorded for the capability, or 0 if
-    /// this one could not be recorded.
+    /// this one could not be recorded. If the query is hidden, its words stay in the private sums.
     /// </summary>
-    public ulong Learn(string capability, string query, bool good, OutcomeSharing? requested = null)
+    public ulong Learn(string capability, string query, bool good, OutcomeSharing? requested = null, bool hidesQuery = false)
     {
         var terms = GetTerms(query);
         var outcome = new LocalOutcome(capability, [.. terms], good);
@@ -156,7 +156,8 @@ internal sealed class MatrixState : IDisposable
         var (audience, publishesCounts) = Restrict(capability, requested ?? OutcomeSharing.None);
 
         // The private sums count every outcome. The words are in the sums of exactly one audience, so the ranking counts them once.
-        var outcomes = _model.Record(OutcomeSource.Private, capability, audience.IsPrivate ? terms : [], good);
+        var sharedTerms = hidesQuery ? [] : terms;
+        var outcomes = _model.Record(OutcomeSource.Private, capability, audience.IsPrivate || hidesQuery ? terms : [], good);
         if (outcomes == 0)
         {
             return 0;
@@ -164,13 +165,13 @@ internal sealed class MatrixState : IDisposable
 
         if (audience.CircleId is not null)
         {
-            _model.Record(OutcomeSource.Create(_localPeerId, audience), capability, terms, good);
+            _model.Record(OutcomeSource.Create(_localPeerId, audience), capability, sharedTerms, good);
         }
 
         if (publishesCounts)
         {
             // The public sums are ahead if this peer lost its data and fetched them back.
-            outcomes = Math.Max(outcomes, _model.Record(_localPeerId, capability, audience.IsPublic ? terms : [], good));
+            outcomes = Math.Max(outcomes, _model.Record(_localPeerId, capability, audience.IsPublic ? sharedTerms : [], good));
         }
 
         LocalOutcomes = LocalOutcomes.With(outcome);
@@ -344,7 +345,7 @@ internal sealed class MatrixState : IDisposable
             _trustVersion = version;
             _weightedAuthorCount = _model.Authors.Count;
             _weightOf = ProvisionalTrust.CreateWeightFunction(_model.OtherAuthors, _trust.GetWeight, _trust.GetEarnedWeight);
-            _outcomes.UpdateWeights(WeightOf);
+            _outcomes.UpdateWeights(WeightOf, author => _trust.GetEarnedWeight(author) == 0);
         }
     }
 

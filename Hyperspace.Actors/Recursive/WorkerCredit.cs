@@ -1,8 +1,11 @@
+using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive;
@@ -45,6 +48,7 @@ internal static class WorkerCredit
         }
 
         var refusal = await services.Outcomes.SaveAsync(GetOutcomes(task, steps, services.Outcomes.Self, rate)).ConfigureAwait(false);
+        ReportToReputation(services, task, steps);
         var subtasks = steps.Where(step => step is { Step.Kind: Plans.StepKind.Plan, Status: WorkStatus.Completed, Attempt: > 0 });
         foreach (var step in subtasks)
         {
@@ -53,5 +57,18 @@ internal static class WorkerCredit
         }
 
         return refusal;
+    }
+
+    // Reputation reads the scores from the outcomes, so the message names no wrong answers.
+    private static void ReportToReputation(TaskServices services, TaskState task, IEnumerable<StepState> steps)
+    {
+        if (services.Registry.TryGet<ActorKeys.Reputation>(out var reputation))
+        {
+            var audience = task.Begun.Request is { IsShared: true, Audience.IsPublic: true } ? Audience.Public : Audience.Private;
+            foreach (var peer in steps.SelectMany(step => step.Outcomes).Select(attempt => attempt.Worker.Value.Split('/')[0]).Distinct())
+            {
+                reputation.Tell(new ReputationCommands.Judged(peer, WrongAnswers: 0, audience), ActorRefs.NoSender);
+            }
+        }
     }
 }

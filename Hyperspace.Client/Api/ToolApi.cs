@@ -210,7 +210,7 @@ public sealed record IncomingCall(
 /// <summary>
 /// Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool
 /// is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all
-/// strangers' tools, unless they match only weakly and a stranger's tool has succeeded for similar queries.
+/// strangers' tools if they fit the query. Among strangers' tools that fit, the provider's reputation decides.
 /// </summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.</param>

@@ -60,7 +60,11 @@ public enum MatrixSource
 public static class MatrixCommands
 {
     /// <summary>Searches for capabilities that match a task, best first. Replies with <see cref="MatrixHits"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit) : ScopedCommand;
+    public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit) : ScopedCommand
+    {
+        /// <summary>Whether the search waits for the counts and ratings of competing strangers. Otherwise they arrive for the next search.</summary>
+        public bool AwaitsEvidence { get; init; }
+    }
 
     /// <summary>Replaces all private and circle skills in the index. They stay while their authors are offline. No reply is sent.</summary>
     public sealed record SetSkills(IReadOnlyList<Capability> Skills)
@@ -82,7 +86,11 @@ public static class MatrixCommands
     /// <summary>Adds outcomes of tools to the sums that rank them. Replies with <see cref="RunObserved"/> once they are persisted, or not at all.</summary>
     /// <param name="Outcomes">The outcomes of one occasion, at least one. An occasion that is already known is not counted again.</param>
     /// <param name="PublishesCounts">Whether every peer receives the counts of public tools, without the query's words.</param>
-    public sealed record Observe(IReadOnlyList<Outcome> Outcomes, bool PublishesCounts = false);
+    public sealed record Observe(IReadOnlyList<Outcome> Outcomes, bool PublishesCounts = false)
+    {
+        /// <summary>Whether the query's words stay on this peer, so that the outcomes' circle also receives only counts.</summary>
+        public bool HidesQuery { get; init; }
+    }
 }
 
 /// <summary>Confirms that the outcomes of a run were persisted.</summary>

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 
@@ -80,7 +81,17 @@ public static class ReputationCommands
     /// <param name="Ok">Whether the provider returned a result.</param>
     /// <param name="Paid">The payment details, or null if the call was not paid.</param>
     /// <param name="SessionId">The session of the call, or null if the call had no session.</param>
-    public sealed record CallCompleted(string PeerId, bool Ok, PaidCall? Paid = null, SessionId? SessionId = null);
+    public sealed record CallCompleted(string PeerId, bool Ok, PaidCall? Paid = null, SessionId? SessionId = null)
+    {
+        /// <summary>Whether the provider rejected the call's arguments. A few such calls in a row count neither for nor against the provider.</summary>
+        public bool IsRejected { get; init; }
+    }
+
+    /// <summary>Reports that the caller has judged a run or a task in which it used a provider. Only strangers are affected. No reply is sent.</summary>
+    /// <param name="PeerId">The provider's peer ID.</param>
+    /// <param name="WrongAnswers">The number of calls that returned a result, and now count as failed.</param>
+    /// <param name="Audience">The peers that may receive a rating of the provider.</param>
+    public sealed record Judged(string PeerId, int WrongAnswers, Audience Audience);
 
     /// <summary>
     /// Records an agent's rating of other peers. Set exactly one ID to select whom to rate: a single peer, all peers paid in a session, or the payee of a

@@ -282,7 +282,7 @@ public static class ToolCommands
 
     /// <summary>
     /// Searches for tools in this peer's registry, its circles and the cached records. If no tool fits, also searches the index. The query is matched
-    /// locally and is never sent. Unproven strangers rank last. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
+    /// locally and is never sent. Trusted tools that fit rank first. Replies with <see cref="DiscoveryResult"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Query">A natural-language description of the task, or a tool name.</param>
     /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags.</param>

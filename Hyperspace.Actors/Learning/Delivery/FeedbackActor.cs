@@ -136,8 +136,12 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
     }
 
     // A failed call counts when its run is recorded, and an answer when its run is first rated.
-    private void ReportTools(string locator, TrajectoryCommands.Record run) =>
-        Report(locator, run.Input, run.Scope.Private, run.Steps.Where(step => !step.Ok).Select(step => step.Name), isSuccess: false);
+    private void ReportTools(string locator, TrajectoryCommands.Record run)
+    {
+        var failed = run.Steps.Where(step => !step.Ok).Select(step => step.Name);
+        var sharing = new OutcomeSharing(_services.Access.GetReflectionAudience(run), _services.Access.PublishesCounts(run));
+        Report(locator, run.Input, sharing, failed, isAccepted: null);
+    }
 
     private Task ReportToolsAsync(RunRated rated)
     {
@@ -146,21 +150,28 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
             var steps = content.Run.Steps;
             var isExplained = !isAccepted && steps.GroupBy(step => step.Name).Any(calls => !calls.Any(call => call.Ok));
             var answered = steps.Where(step => step.Ok && !isExplained).Select(step => step.Name);
-            Report($"{run.Locator}/rated", content.Run.Input, run.Playbook.ToOwner().Audience, answered, isAccepted);
+            Report($"{run.Locator}/rated", content.Run.Input, new OutcomeSharing(run.Playbook.Audience, content.PublishesCounts), answered, isAccepted);
         }
 
         return Task.CompletedTask;
     }
 
-    private void Report(string occasion, string? task, Contracts.Circles.Audience audience, IEnumerable<string> tools, bool isSuccess)
+    // The task is an end user's text, so even the circle receives only counts.
+    private void Report(string occasion, string? task, OutcomeSharing sharing, IEnumerable<string> tools, bool? isAccepted)
     {
+        var score = isAccepted is true ? 1 : 0;
         var outcomes = tools
             .Where(tool => task is { Length: > 0 } && StoredTrajectory.FindProvider(tool) is not null)
-            .Select(tool => new Outcome(OutcomeKind.Tool, tool, Outcome.ResultOf(isSuccess), audience) { Situation = task!, Occasion = occasion })
+            .Select(tool => new Outcome(OutcomeKind.Tool, tool, Outcome.ResultOf(isAccepted is true), sharing.Audience)
+            {
+                Situation = task!,
+                Occasion = occasion,
+                Score = isAccepted is null ? null : score,
+            })
             .ToList();
         if (outcomes.Count > 0 && _registry.TryGet<ActorKeys.Matrix>(out var matrix))
         {
-            matrix.Tell(new MatrixCommands.Observe(outcomes), _self);
+            matrix.Tell(new MatrixCommands.Observe(outcomes, sharing.PublishesCounts) { HidesQuery = true }, _self);
         }
     }
 

@@ -55,6 +55,9 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
         };
     }
 
+    /// <summary>Returns whether strangers may receive the counts and ratings from an adapter's run. The run itself never leaves this peer.</summary>
+    public bool PublishesCounts(TrajectoryCommands.Record run) => Share == ShareMode.Public && GetSharing(run).Audience.IsPublic;
+
     /// <summary>Returns the audience of the lessons that the peer draws from a run. Nobody has read them, so they are never public.</summary>
     public Audience GetReflectionAudience(TrajectoryCommands.Record run) => GetReflectionAudience(run.Scope, run.Audience);
 

@@ -95,18 +95,26 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
 
     /// <summary>
     /// Returns the outcome of each tool call in a run. A call that answered shares the run's result, unless a tool that never answered explains the failure.
+    /// A failure does not count if the tool later answered other arguments. For a run without an input, the task type serves as the query.
     /// </summary>
     public static IReadOnlyList<Outcome> GetToolOutcomes(StoredTrajectory run, Trajectory signed)
     {
-        var calls = signed.Steps.Where(step => run.HasInput && step.Kind == "tool").ToList();
+        var calls = signed.Steps.Where(step => step.Kind == "tool").ToList();
         var isJudged = run.IsSuccess || (run.IsFailure && HasEveryToolAnswered());
-        return calls
-            .FindAll(call => !call.Ok || isJudged)
-            .ConvertAll(call => new Outcome(OutcomeKind.Tool, call.Name, Outcome.ResultOf(call.Ok && run.IsSuccess), run.Audience)
-            {
-                Situation = signed.Input,
-                Occasion = run.Id,
-            });
+        var score = run.IsSuccess ? 1 : 0;
+        return
+        [
+            .. calls
+                .Where((call, index) => call.Ok ? isJudged : !WasRepaired(call, index))
+                .Select(call => new Outcome(OutcomeKind.Tool, call.Name, Outcome.ResultOf(call.Ok && run.IsSuccess), run.Audience)
+                {
+                    Situation = run.HasInput ? signed.Input : signed.TaskType,
+                    Occasion = run.Id,
+                    Score = call.Ok ? score : null,
+                }),
+        ];
+
+        bool WasRepaired(TrajectoryStep failed, int index) => calls.Skip(index).Any(call => call.Ok && call.Name == failed.Name && call.Input != failed.Input);
 
         bool HasEveryToolAnswered() => calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok));
     }

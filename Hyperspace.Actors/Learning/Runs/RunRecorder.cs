@@ -108,6 +108,7 @@ public sealed class RunRecorder
             Run = redacted,
             Lessons = { command.Exposure?.Lessons ?? [] },
             Project = LearningAccess.GetProject(command.Scope, playbook.Audience) ?? "",
+            PublishesCounts = _access.PublishesCounts(command),
         };
         var user = conversation.User is null ? null : RunKeys.HashUser(conversation.User);
         return new NewRun(run, content, user, conversation.GetNumber(playbook, now), _getResumedMs(playbook));

@@ -48,7 +48,7 @@ internal sealed class OutcomeRanker
 
     private readonly MatrixModel _model;
     private readonly string _localPeerId;
-    private readonly Dictionary<string, (double Trust, int Shift)> _weights = [];
+    private readonly Dictionary<string, (double Trust, int Shift, double MaxOutcomes)> _weights = [];
     private readonly Dictionary<string, Profile> _profiles = [];
     private readonly HashSet<string> _changedAuthors = [];
     private readonly HashSet<string> _changedCapabilities = [];
@@ -57,6 +57,7 @@ internal sealed class OutcomeRanker
     private readonly Dictionary<uint, long> _queriesWith = [];
     private long _queries;
     private Func<string, double> _weightOf;
+    private Func<string, bool>? _isProvisional;
 
     /// <summary>Creates a ranker that tracks a model.</summary>
     /// <param name="model">The model to track.</param>
@@ -80,8 +81,11 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>Applies new author weights.</summary>
-    public void UpdateWeights(Func<string, double> weightOf)
+    /// <param name="weightOf">Returns the weight of a remote author, from 0 to 1.</param>
+    /// <param name="isProvisional">Returns whether an author has earned no trust. Its counts for a capability then weigh as much as one outcome.</param>
+    public void UpdateWeights(Func<string, double> weightOf, Func<string, bool>? isProvisional = null)
     {
+        _isProvisional = isProvisional;
         _weightOf = weightOf;
         _changedAuthors.UnionWith(_model.Authors);
     }
@@ -165,7 +169,8 @@ internal sealed class OutcomeRanker
         // Both parts change in steps, so that a small change does not invalidate all of the author's capabilities.
         var outcomes = _model.GetOutcomeCount(author);
         var shift = Math.Max(0, BitOperations.Log2(outcomes) - BitOperations.Log2(MaxOutcomesForRarity) + 1);
-        var weight = IsSelf(author) ? (1, 0) : (Math.Floor(Math.Clamp(_weightOf(author), 0, 1) * TrustSteps) / TrustSteps, shift);
+        double maxOutcomes = _isProvisional?.Invoke(author) == true ? 1 : MaxFullWeightOutcomes;
+        var weight = IsSelf(author) ? (1, 0, 0) : (Math.Floor(Math.Clamp(_weightOf(author), 0, 1) * TrustSteps) / TrustSteps, shift, maxOutcomes);
         if (!_weights.Remove(author, out var before) || before != weight)
         {
             foreach (var capability in _model.GetSums(author).Keys.ToList())
@@ -212,7 +217,7 @@ internal sealed class OutcomeRanker
         var sources = (
             from author in authors
             let sums = _model.Find(author, capability)
-            let weight = IsSelf(author) ? 1 : _weights[author].Trust * Math.Min(1, MaxFullWeightOutcomes / (double)sums.Outcomes)
+            let weight = IsSelf(author) ? 1 : _weights[author].Trust * Math.Min(1, _weights[author].MaxOutcomes / sums.Outcomes)
             where weight > 0
             select new WeightedSums(author, sums, weight, Count: IsSelf(author) ? 0 : weight * sums.Outcomes)
         ).ToLookup(source => source.Sums.Terms.IsEmpty);

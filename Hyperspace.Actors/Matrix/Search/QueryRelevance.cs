@@ -1,3 +1,4 @@
+using System.Collections.Frozen;
 using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Matrix.Search;
@@ -8,14 +9,28 @@ namespace Hyperspace.Actors.Matrix.Search;
 /// </summary>
 internal sealed class QueryRelevance(string query)
 {
+    /// <summary>The <see cref="GetCoverage"/> of a capability whose description has a third of the query's words.</summary>
+    public const double MinCoverage = 0.23;
+
+    /// <summary>The score of a word in a description. Any inexact match scores less.</summary>
+    public const double DescriptionWeight = 0.7;
+
     private const double NameWeight = 0.9;
-    private const double DescriptionWeight = 0.7;
 
     // The discount for fuzzy matches: typos, and inflections or compounds that the stemmer misses.
     private const double FuzzyMatchFactor = 0.7;
     private const int MinStemLength = 4;
     private const double MinStemFraction = 0.6;
     private const int MinTypoWordLength = 5;
+
+    // Words that occur in the descriptions of many unrelated tools.
+    private static readonly FrozenSet<string> GenericWords = SearchTokenizer
+        .GetStems(
+            "agent all allowed also available based call complete content create current data detailed each existing find following given information input "
+                + "into list make multiple must new not one only optional other output parameter perform provide provided request response result return "
+                + "returns service single something specific specified support than then tool use used user using value via within without"
+        )
+        .ToFrozenSet(StringComparer.Ordinal);
 
     private readonly string[] _words = [.. SearchTokenizer.GetStems(query).Distinct(StringComparer.Ordinal).Take(SearchTokenizer.MaxTerms)];
 
@@ -34,6 +49,16 @@ internal sealed class QueryRelevance(string query)
         MatchText(scores, description, DescriptionWeight);
         return scores;
     }
+
+    /// <summary>Returns the mean score of <see cref="Match"/>, from 0 to 0.9. Generic words count only if the query has no others.</summary>
+    public double GetCoverage(double[] matches)
+    {
+        var specific = matches.Where((_, i) => !IsGeneric(_words[i])).ToList();
+        return specific.Count > 0 ? specific.Average() : matches.DefaultIfEmpty().Average();
+    }
+
+    /// <summary>Returns whether a stem occurs in the descriptions of many unrelated tools.</summary>
+    public static bool IsGeneric(string stem) => GenericWords.Contains(stem);
 
     /// <summary>Returns whether two words share a long prefix or differ by one typo.</summary>
     internal static bool AreSimilar(string a, string b)

@@ -1,4 +1,6 @@
+using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -15,6 +17,7 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
     // The balance ignores the query, so it only scales the score of a capability that matches.
     private const double BalanceWeight = 0.5;
     private const double EmbeddedWeight = 3;
+    private const double ReputationWeight = 0.4;
 
     /// <summary>The weight of the learned score, relative to the best keyword match.</summary>
     public const double LearnedWeight = 32;
@@ -22,28 +25,41 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
     /// <summary>The capability's <see cref="OutcomeRanker.GetBalance"/>, from −1 to 1.</summary>
     public double Balance { get; init; }
 
+    /// <summary>The reputation of a stranger that provides the capability, from 0 to 1, or null for any other provider.</summary>
+    public double? Reputation { get; init; }
+
     /// <summary>Returns the weighted sum of all scores. The result is not normalized.</summary>
-    public double Total => ((Lexical + (EmbeddedWeight * Embedded)) * (1 + (BalanceWeight * Balance))) + (LearnedWeight * Learned);
+    public double Total => (Text + Outcomes) * Standing;
+
+    /// <summary>The part of the score that comes from successes and failures.</summary>
+    public double Outcomes => (Text * BalanceWeight * Balance) + (LearnedWeight * Learned);
+
+    private double Text => Lexical + (EmbeddedWeight * Embedded);
+
+    // A poor reputation sinks a capability. A good one only decides between close matches.
+    private double Standing => Reputation is { } reputation ? Math.Min(2 * reputation, 1 + (ReputationWeight * (reputation - MinReputationFilter.Unknown))) : 1;
 }
 
 /// <summary>
 /// Ranks capabilities (such as tools) for a query. The ranking combines how well each description matches the query with how often the capability has succeeded
 /// before.
 /// </summary>
-internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker learned)
+internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker learned, ITrust? trust = null)
 {
     /// <summary>The maximum length of a stranger's name or description in a search result, in characters.</summary>
     public const int MaxStrangerTextLength = 200;
 
     // A capability fits a query if a query word is in its name or tags, two words are in its description, or a third of the words are in its description.
     private const double MinFitSum = 0.9;
-    private const double MinFitAverage = 0.23;
     private const double MinFitEvidence = 0.5;
     private const double MinLeaderEvidence = 0.1;
 
-    // A strong match has half of the query's words, or is close in meaning. Neither depends on what strangers offer or report.
-    private const double MinStrongAverage = 0.35;
+    // A strong match has all words in its description, or is close in meaning. Neither depends on what strangers offer or report.
+    private const double MinStrongCoverage = 0.65;
     private const double MinStrongCosine = 0.5;
+
+    // Below this similarity, shared words are a coincidence.
+    private const double MinFitCosine = 0.25;
 
     // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
     private const double OutcomeEvidenceScale = 12;
@@ -65,7 +81,13 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     {
         var lexical = index.SearchLexical(query);
         var outcomes = learned.Rank(SearchTokenizer.GetTermSet(query)).Where(scored => index.Contains(scored.Capability)).ToList();
-        return [.. Join(lexical, embedded, outcomes).Select(scores => scores with { Balance = learned.GetBalance(scores.Capability) })];
+        return
+        [
+            .. Join(lexical, embedded, outcomes)
+                .Select(scores => scores with { Balance = learned.GetBalance(scores.Capability), Reputation = GetReputation(scores.Capability) }),
+        ];
+
+        double? GetReputation(string id) => index.IsFromStranger(id) ? trust?.GetReputation(CapabilityIndexEviction.GetProvider(id)) : null;
     }
 
     /// <summary>Merges the results of the different ranking methods into one set of scores per capability.</summary>
@@ -93,8 +115,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         [.. candidates.Where(scores => scores.Total > 0).OrderByDescending(scores => scores.Total).ThenBy(scores => scores.Capability, StringComparer.Ordinal)];
 
     /// <summary>
-    /// Returns the capabilities that best match a query, including their texts. Fitting capabilities of trusted providers come before those of strangers,
-    /// except for <see cref="FindLeaders"/>.
+    /// Returns the capabilities that best match a query, including their texts. The capabilities of <see cref="FindLeaders"/> come first.
     /// </summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null)
     {
@@ -129,23 +150,20 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         var baseline = GetSimilarityBaseline(embedded);
         var words = new QueryRelevance(query);
         var leaders = FindLeaders(candidates, query, baseline.Nearest, scope);
-        List<MatrixHit> first = [];
-        List<MatrixHit> others = [];
+        List<MatrixHit> hits = [];
 
         // Strangers' votes can make a score negative, which must not hide a trusted capability.
         var votedDown = candidates.Where(scores => scores.Lexical > 0 && scores.Total <= 0);
-        foreach (var scores in ordered.Concat(votedDown))
+        foreach (var scores in ordered.Concat(votedDown).OrderByDescending(scores => leaders.Contains(scores.Capability)))
         {
-            if (first.Count >= limit)
+            if (hits.Count >= limit)
             {
                 break;
             }
 
             var relation = index.GetRelation(scores.Capability, scope);
-            var score = scores.Total;
             var isStranger = relation == PeerRelation.Stranger;
-            var isUnwantedStranger = isStranger && (others.Count >= limit || score <= 0);
-            if (relation == PeerRelation.Blocked || isUnwantedStranger)
+            if (relation == PeerRelation.Blocked || (isStranger && scores.Total <= 0))
             {
                 continue;
             }
@@ -159,20 +177,18 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             var (fits, isRelated) = JudgeRelevance(scores, capability, words, GetEvidence(scores, baseline));
             if (fits || isRelated)
             {
-                var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores));
-                var ranksFirst = isStranger ? leaders.Contains(capability.Id) : fits || others.Count == 0;
-                var group = ranksFirst ? first : others;
-                group.Add(hit with { Relation = relation, Fits = fits });
+                var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(scores.Total, maxScore), Explain(scores));
+                hits.Add(hit with { Relation = relation, Fits = fits });
             }
         }
 
-        return [.. first.Concat(others).Take(limit)];
+        return hits;
     }
 
     private static (bool Fits, bool IsRelated) JudgeRelevance(RankerScores scores, Capability capability, QueryRelevance words, double evidence)
     {
         var matches = words.Match(capability.Name, capability.Tags, capability.Description).Sum();
-        var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, MinFitAverage * words.Count));
+        var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, QueryRelevance.MinCoverage * words.Count));
         var isRelated = scores.Total > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0);
         return (fits, isRelated);
     }
@@ -185,29 +201,57 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         var maxScore = GetMaxScore(ordered);
         var baseline = GetSimilarityBaseline(embedded);
         var leaders = FindLeaders(candidates, query, baseline.Nearest, scope: null);
-        return ordered.ToDictionary(
+        return candidates.ToDictionary(
             scores => scores.Capability,
-            scores => new MatrixMessages.Match(NormalizeScore(scores.Total, maxScore), GetEvidence(scores, baseline), leaders.Contains(scores.Capability)),
+            scores => new MatrixMessages.Match(
+                NormalizeScore(scores.Total, maxScore),
+                scores.Total > 0 ? GetEvidence(scores, baseline) : 0,
+                leaders.Contains(scores.Capability),
+                scores.Outcomes
+            ),
             StringComparer.Ordinal
         );
     }
 
     /// <summary>
-    /// Returns the strangers' capabilities that come first: they have the highest scores, have succeeded for similar queries, and no trusted capability
-    /// matches strongly. Anybody can write a perfect description, so text alone never passes a trusted capability.
+    /// Returns the trusted capabilities that precede all strangers: those that fit the query, and those that outscore one of them. Anybody can write a perfect
+    /// description, so text alone never passes a capability that fits. A weak fit yields to a stranger's capability that the query names, or that has
+    /// succeeded for similar queries.
     /// </summary>
     private HashSet<string> FindLeaders(IReadOnlyList<RankerScores> candidates, string query, double nearest, ProjectScope? scope)
     {
+        var trusted = candidates.Where(scores => !IsStranger(scores)).OrderBy(scores => scores.Total).ToList();
+        if (trusted.Count == candidates.Count)
+        {
+            return [.. trusted.Select(scores => scores.Capability)];
+        }
+
+        var best = candidates.MaxBy(scores => scores.Total);
         var words = new QueryRelevance(query);
-        var leaders = Order(candidates).TakeWhile(c => IsStranger(c) && c.Learned * OutcomeEvidenceScale >= MinLeaderEvidence).ToList();
-        return leaders.Count == 0 || candidates.Any(c => !IsStranger(c) && IsStrong(c)) ? [] : [.. leaders.Select(c => c.Capability)];
+        var name = "/" + query.Trim();
+        var isContested =
+            (IsStranger(best) && best.Learned * OutcomeEvidenceScale >= MinLeaderEvidence)
+            || candidates.Any(scores => scores.Capability.EndsWith(name, StringComparison.OrdinalIgnoreCase) && IsStranger(scores));
+        return [.. trusted.SkipWhile(scores => !Fits(scores)).Select(scores => scores.Capability)];
 
         bool IsStranger(RankerScores scores) => index.GetRelation(scores.Capability, scope) is PeerRelation.Stranger or PeerRelation.Blocked;
 
-        bool IsStrong(RankerScores scores) => scores.Embedded * nearest >= MinStrongCosine || (scores.Lexical > 0 && HasEnoughWords(scores.Capability));
+        bool Fits(RankerScores scores)
+        {
+            var cosine = scores.Embedded * nearest;
+            if (cosine >= MinStrongCosine || scores.Learned * OutcomeEvidenceScale >= MinFitEvidence)
+            {
+                return true;
+            }
 
-        bool HasEnoughWords(string id) =>
-            index.Find(id) is { } found && words.Match(found.Name, found.Tags, found.Description).Sum() >= MinStrongAverage * words.Count;
+            var found = scores.Lexical > 0 ? index.Find(scores.Capability) : null;
+            var matches = found is null ? [] : words.Match(found.Name, found.Tags, found.Description);
+            var coverage = words.GetCoverage(matches);
+
+            // Without an embedding, one word in a description may be a coincidence.
+            var isPlausible = cosine > 0 ? cosine >= MinFitCosine : matches.Sum() >= MinFitSum;
+            return coverage >= MinStrongCoverage || (!isContested && isPlausible && coverage >= QueryRelevance.MinCoverage);
+        }
     }
 
     private static Capability Clean(Capability capability) =>
@@ -272,6 +316,11 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         if (scores.Balance != 0 && scores.Learned == 0)
         {
             reasons.Add(scores.Balance > 0 ? "mostly succeeded for other peers" : "mostly failed for other peers");
+        }
+
+        if (scores.Reputation is { } reputation && reputation != MinReputationFilter.Unknown)
+        {
+            reasons.Add($"its provider has a reputation of {FormatPercent(reputation)}");
         }
 
         if (scores.Learned < 0)

@@ -18,7 +18,7 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     public Action? Changed { get; set; }
 
     /// <summary>A callback that fetches the ratings of some strangers. Null in a process that has no network.</summary>
-    public Action<IReadOnlyList<string>>? PrefetchRequested { get; set; }
+    public Func<IReadOnlyList<string>, Task<bool>>? RatingsReader { get; set; }
 
     /// <summary>The latest trust table.</summary>
     public TrustTable Table => _current.Table;
@@ -48,13 +48,11 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);
 
     /// <inheritdoc/>
-    public void PrefetchRatings(IEnumerable<string> providers)
+    public Task<bool> FetchRatingsAsync(IEnumerable<string> providers)
     {
         var strangers = providers.Where(peer => peer != self && GetAssignedWeight(directory, peer) is null).Distinct(StringComparer.Ordinal);
-        if (strangers.Take(ReputationLimits.MaxFetchedCandidates).ToList() is { Count: > 0 } candidates)
-        {
-            PrefetchRequested?.Invoke(candidates);
-        }
+        var candidates = strangers.Take(ReputationLimits.MaxFetchedCandidates).ToList();
+        return candidates.Count > 0 && RatingsReader is { } read ? read(candidates) : Task.FromResult(false);
     }
 
     /// <summary>

@@ -31,10 +31,16 @@ internal interface ITrust
     /// <summary>Returns a provider's reputation, from 0 to 1. An unknown provider has a reputation of 0.5.</summary>
     double GetReputation(string peerId);
 
-    /// <summary>Returns true if there is a record of failed calls to the peer, negative ratings of it, or false claims by it.</summary>
+    /// <summary>
+    /// Returns true if the peer has failed this peer or a trusted one, has made false claims, or has been voted down by a majority of at least three
+    /// strangers.
+    /// </summary>
     bool HasNegativeEvidence(string peerId) => GetReputation(peerId) != MinReputationFilter.Unknown;
 
-    /// <summary>Fetches the ratings of a search's best candidates in the background, unless they are cached. Returns immediately.</summary>
+    /// <summary>
+    /// Fetches the ratings of a search's best candidates, unless they are cached. The task returns whether any arrived, once they have taken effect. It does
+    /// not have to be awaited.
+    /// </summary>
     /// <param name="providers">The candidates' peer IDs, best first.</param>
-    void PrefetchRatings(IEnumerable<string> providers) { }
+    Task<bool> FetchRatingsAsync(IEnumerable<string> providers) => Task.FromResult(false);
 }

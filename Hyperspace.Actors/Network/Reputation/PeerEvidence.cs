@@ -33,6 +33,12 @@ internal sealed record PeerEvidence
     /// </summary>
     public Tally Calls { get; init; }
 
+    /// <summary>The number of calls whose arguments the peer has rejected since its last answer. They lose weight like <see cref="Calls"/>.</summary>
+    public double Rejections { get; init; }
+
+    /// <summary>The rejections that count as failures. Otherwise a provider could avoid all failures by blaming its callers.</summary>
+    public double ExcessRejections => Math.Max(0, Rejections - ReputationLimits.MaxRejections);
+
     /// <summary>The time when <see cref="Calls"/> was last updated.</summary>
     public DateTimeOffset CallsUpdatedAt { get; init; }
 

@@ -1,33 +1,87 @@
 namespace Hyperspace.Actors.Network.Reputation;
 
-/// <summary>The formula for a provider's reputation score.</summary>
-internal static class ProviderReputation
+/// <summary>The evidence about a provider, and the formula for its reputation. See ADR-0100.</summary>
+/// <param name="Calls">This peer's calls, corrected by the outcomes of their runs.</param>
+/// <param name="KnownRatings">The votes of this peer, of the peers that the user trusts, and of strangers whose reports predicted local outcomes.</param>
+/// <param name="AnonymousRatings">The votes of all other strangers.</param>
+/// <param name="Replays">The honesty of the provider's own published outcomes.</param>
+/// <param name="HasNegativeEvidence">Whether <c>minReputation</c> can exclude the provider.</param>
+internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatings, Tally AnonymousRatings, Tally Replays, bool HasNegativeEvidence)
 {
     private const double MaxCallEvidence = 32;
     private const double MaxRatingEvidence = 8;
     private const double MaxReplayEvidence = 4;
 
-    /// <summary>
-    /// Returns the three kinds of evidence that determine a provider's reputation. They are the results of calls to the provider, the ratings that it received,
-    /// and the honesty of its published outcomes. Old evidence counts less, and the influence of each kind is limited.
-    /// </summary>
-    public static (Tally Calls, Tally Ratings, Tally Replays) GetEvidence(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now) =>
-        (
-            (record.Calls * EvidenceDecay.GetFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),
-            ratings.CappedAt(MaxRatingEvidence),
-            record.LieDetectedAt is not null && earned == 0 ? new Tally(0, MaxReplayEvidence) : new Tally(earned * MaxReplayEvidence, 0)
-        );
+    // The weight of the prior, in calls. Anonymous votes only set the prior's mean, so any number of them weighs no more than this.
+    private const double PriorStrength = 2;
 
-    /// <summary>Computes a provider's reputation, from 0 to 1.</summary>
-    public static (double Reputation, bool HasNegativeEvidence) Compute(ReputationState state, string peerId, double earned, Tally ratings, DateTimeOffset now)
+    private const double AnonymousWeight = 0.25;
+    private const double UnjudgedWeight = AnonymousWeight / 4;
+
+    // One failure counts as negative evidence for one half-life.
+    private const double MinNegativeEvidence = 0.5;
+
+    // More than two strangers must complain.
+    private const double MaxIgnoredComplaints = 2;
+
+    /// <summary>The reputation, from 0 to 1.</summary>
+    public double Score
     {
-        var (calls, rated, replays) = GetEvidence(state.GetEvidence(peerId), earned, ratings, now);
+        get
+        {
+            var known = Calls + KnownRatings + Replays;
+            var prior = (AnonymousRatings.For + 1) / (AnonymousRatings.Count + 2);
+
+            // Strangers cannot contradict this peer's own experience.
+            var lean = Calls.For - Calls.Against;
+            prior = lean * (prior - MinReputationFilter.Unknown) < 0 ? MinReputationFilter.Unknown : prior;
+            var score = (known.For + (PriorStrength * prior)) / (known.Count + PriorStrength);
+
+            // Exactly 0.5 is reserved for unknown peers.
+            return known.Count + AnonymousRatings.Count > 0 && score == MinReputationFilter.Unknown ? Math.BitDecrement(score) : score;
+        }
+    }
+
+    /// <summary>Collects the evidence about a provider. Old evidence counts less, and the influence of each kind is limited.</summary>
+    /// <param name="state">The evidence about all peers.</param>
+    /// <param name="peerId">The provider's peer ID.</param>
+    /// <param name="getVerifiedWeight">Returns the weight that a peer has earned by predicting local outcomes, from 0 to 1.</param>
+    /// <param name="now">The current time.</param>
+    public static ProviderReputation From(ReputationState state, string peerId, Func<string, double> getVerifiedWeight, DateTimeOffset now)
+    {
+        var record = state.GetEvidence(peerId);
+        var calls = (record.Calls + new Tally(0, record.ExcessRejections)) * EvidenceDecay.GetFactor(now - record.CallsUpdatedAt);
+        calls = calls.CappedAt(MaxCallEvidence);
+        Tally trusted = default,
+            verified = default,
+            anonymous = default,
+            strangers = default;
+        foreach (var (rater, tally, isJudged) in state.GetVotes(peerId, now))
+        {
+            if (rater == state.Self || state.GetAssignedWeight(rater) > 0)
+            {
+                trusted += tally;
+                continue;
+            }
+
+            strangers += tally;
+            if (getVerifiedWeight(rater) is > 0 and var weight)
+            {
+                verified += tally * weight;
+            }
+            else
+            {
+                anonymous += tally * (isJudged ? AnonymousWeight : UnjudgedWeight);
+            }
+        }
 
         // A trusted peer is not a liar, even if its outcomes differ from this peer's.
-        var sum = calls + rated + (state.GetAssignedWeight(peerId) > 0 ? new Tally(replays.For, 0) : replays);
-        var reputation = (sum.For + 1) / (sum.Count + 2);
+        var honesty = getVerifiedWeight(peerId);
+        var isLiar = record.LieDetectedAt is not null && honesty == 0 && state.GetAssignedWeight(peerId) is not > 0;
+        var replays = isLiar ? new Tally(0, MaxReplayEvidence) : new Tally(honesty * MaxReplayEvidence, 0);
 
-        // Exactly 0.5 is reserved for unknown peers.
-        return (sum.Count > 0 && reputation == MinReputationFilter.Unknown ? Math.BitDecrement(reputation) : reputation, sum.Against > 0);
+        var isVotedDown = strangers.Against > Math.Max(MaxIgnoredComplaints, strangers.For) && calls.For <= calls.Against;
+        var hasNegativeEvidence = isVotedDown || (calls + trusted + replays).Against >= MinNegativeEvidence;
+        return new(calls, (trusted + verified).CappedAt(MaxRatingEvidence), anonymous, replays, hasNegativeEvidence);
     }
 }

@@ -7,6 +7,7 @@ namespace Hyperspace.Actors.Network.Reputation;
 /// <param name="OldestFirst">The ratings, in the order of publication.</param>
 internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirst)
 {
+    private const double MinChange = 0.5;
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     /// <summary>An empty list.</summary>
@@ -24,6 +25,12 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
         var isTooSoon = isAutomatic && today.Exists(r => r.Ratee == payee && IsWithin(r, ReputationLimits.AutomaticRatingInterval, now));
         return today.Count < maxPerDay && fitsPayeeLimit && !isTooSoon;
     }
+
+    /// <summary>Returns whether the latest judgement of a payee is recent and close to a value.</summary>
+    public bool HasSimilar(string payee, double value, DateTimeOffset now) =>
+        OldestFirst.FindLast(r => r.Ratee == payee && r.Entry.Scope != RatingScope.Automatic) is { } latest
+        && IsWithin(latest, ReputationLimits.AutomaticRatingInterval, now)
+        && Math.Abs(latest.Entry.Value - value) < MinChange;
 
     /// <summary>Adds a rating, and removes the ratings that have expired or were replaced. A duplicate has no effect.</summary>
     public PublishedRatings Add(VerifiedRating rating)

@@ -60,6 +60,12 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
     public bool Covers(RatingEntry call) => Scope == RatingScope.OfPeer ? Stamp >= call.Stamp : Session == call.Session;
 }
 
+/// <summary>One rater's opinion of a provider.</summary>
+/// <param name="Rater">The rater's peer ID.</param>
+/// <param name="Tally">The mean of the rater's ratings. Its count is at most 1, whatever the rater has paid.</param>
+/// <param name="IsJudged">Whether the rater has judged an answer. Otherwise the vote shows only whether calls returned a result.</param>
+internal readonly record struct Vote(string Rater, Tally Tally, bool IsJudged);
+
 /// <summary>
 /// An immutable collection of the ratings that one peer has received, grouped by rater. The contents do not depend on the order in which ratings arrive, and
 /// duplicates have no effect. This holds as long as there are at most <see cref="MaxUntrustedRaters"/> untrusted raters and <see cref="MaxTrustedRaters"/>
@@ -67,26 +73,20 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
 /// </summary>
 internal sealed record RatingBook
 {
-    /// <summary>The maximum number of trusted raters. Beyond this limit, the raters that paid the least are evicted.</summary>
+    /// <summary>The maximum number of trusted raters. Beyond this limit, the raters with the oldest ratings are evicted.</summary>
     public const int MaxTrustedRaters = 256;
 
     /// <summary>
     /// The maximum number of untrusted raters. The limit is low because their ratings count for little and an attacker can create any number of peer
     /// identities.
     /// </summary>
-    public const int MaxUntrustedRaters = 16;
+    public const int MaxUntrustedRaters = 32;
 
     /// <summary>
     /// The maximum number of ratings per rater. The limit applies separately to ratings of single calls and to ratings of whole sessions or peers. Beyond this
     /// limit, the oldest ratings are evicted.
     /// </summary>
     public const int MaxPerRater = 16;
-
-    /// <summary>
-    /// The total that a rater must have paid to the peer that it rates before its ratings get full weight. The amount is in micro-units. If the rater paid
-    /// less, the weight is reduced in proportion.
-    /// </summary>
-    public const double FullWeightMicroUnits = 1_000_000;
 
     /// <summary>A book with no ratings.</summary>
     public static RatingBook Empty { get; } = new();
@@ -139,7 +139,7 @@ internal sealed record RatingBook
 
         var ranked = raters
             .Where(r => r.Key != self)
-            .OrderByDescending(r => GetTotalPaid(r.Value))
+            .OrderByDescending(r => r.Value.Values.Max(e => e.Stamp))
             .ThenByDescending(r => r.Key, StringComparer.Ordinal)
             .Select(r => r.Key)
             .ToLookup(isTrusted);
@@ -170,16 +170,10 @@ internal sealed record RatingBook
         };
     }
 
-    /// <summary>
-    /// Returns the weighted sum of the ratings. A trusted rater contributes at most its trust weight, no matter how many ratings it gave. All untrusted raters
-    /// together contribute at most 0.25, where 1 is the weight of one full rating.
-    /// </summary>
-    /// <param name="getWeight">A function that returns a rater's weight, from 0 to 1. An untrusted rater has weight 0.</param>
+    /// <summary>Returns one vote for each rater. Amounts have no effect, because credit and payments between an attacker's identities are free.</summary>
     /// <param name="now">The current time, used to decay older ratings.</param>
-    public Tally GetWeightedTally(Func<string, double> getWeight, DateTimeOffset now)
+    public IEnumerable<Vote> GetVotes(DateTimeOffset now)
     {
-        Tally trusted = default,
-            strangers = default;
         foreach (var (rater, entries) in Raters)
         {
             var good = 0.0;
@@ -195,20 +189,9 @@ internal sealed record RatingBook
                 total += decay;
             }
 
-            var strength = total > 0 ? Math.Min(1, total) * Math.Min(1, GetTotalPaid(entries) / FullWeightMicroUnits) / total : 0;
-            var contribution = new Tally(good, bad) * strength;
-            var weight = getWeight(rater);
-            if (weight > 0)
-            {
-                trusted += contribution * weight;
-            }
-            else
-            {
-                strangers += contribution;
-            }
+            var isJudged = entries.Values.Any(entry => entry.Scope != RatingScope.Automatic);
+            yield return new Vote(rater, new Tally(good, bad) * (1 / Math.Max(1, total)), isJudged);
         }
-
-        return trusted + strangers.CappedAt(MaxUntrustedWeight);
     }
 
     private static ImmutableSortedDictionary<string, RatingEntry> With(ImmutableSortedDictionary<string, RatingEntry> entries, RatingEntry entry)
@@ -232,8 +215,4 @@ internal sealed record RatingBook
             .ReceiptId;
         return oldest == entry.ReceiptId ? entries : next.Remove(oldest);
     }
-
-    private const double MaxUntrustedWeight = 0.25;
-
-    private static double GetTotalPaid(ImmutableSortedDictionary<string, RatingEntry> entries) => entries.Values.Sum(e => (double)e.PaidMicroUnits);
 }

@@ -26,7 +26,7 @@ internal sealed partial class ReputationActor
         var self = Self;
         _storedRatings = _exchange.Records.Subscribe([EnvelopeTypes.Rating], self.DeliverAsync);
         _publicRatings = _exchange.Subscribe([EnvelopeTypes.Rating], (records, token) => self.DeliverAsync(new MergeRatings(records), token));
-        _currentTrust.PrefetchRequested = providers => ReadAsync(self, providers, isRequested: false).LogFailure(Log, "fetch ratings");
+        _currentTrust.RatingsReader = providers => ReadCandidatesAsync(self, providers);
     }
 
     private void OnRecordsChanged(RecordChanges changes)
@@ -101,7 +101,20 @@ internal sealed partial class ReputationActor
     }
 
     // Runs outside the actor, and therefore must not read its state.
-    private async Task ReadAsync(IActorRef self, IReadOnlyList<string> payees, bool isRequested)
+    private async Task<bool> ReadCandidatesAsync(IActorRef self, IReadOnlyList<string> providers)
+    {
+        if (!await ReadAsync(self, providers, isRequested: false).ConfigureAwait(false))
+        {
+            return false;
+        }
+
+        // The request updates the trust table without the usual delay.
+        await self.AskAsync<object>(new ReputationCommands.GetReputations([]), AuthorsTimeout).ConfigureAwait(false);
+        return true;
+    }
+
+    // Runs outside the actor. Returns whether any rating arrived.
+    private async Task<bool> ReadAsync(IActorRef self, IReadOnlyList<string> payees, bool isRequested)
     {
         var records = await ReadSubjectsAsync(payees, ReputationLimits.MinFetchInterval).ConfigureAwait(false);
 
@@ -112,6 +125,8 @@ internal sealed partial class ReputationActor
             var authors = await self.AskAsync<TrustedAuthors>(new GetTrustedAuthors(), AuthorsTimeout).ConfigureAwait(false);
             await ReadSubjectsAsync(authors.PeerIds.Select(author => Ratings.ByAuthor + author), ReputationLimits.RefreshInterval).ConfigureAwait(false);
         }
+
+        return records.Count > 0;
 
         Task<IReadOnlyList<SignedEnvelope>> ReadSubjectsAsync(IEnumerable<string> subjects, TimeSpan maxAge) =>
             isRequested ? _exchange.FetchAsync(Ratings.Kind, subjects, maxAge, ReputationLimits.FetchTimeout) : _exchange.WantAsync(Ratings.Kind, subjects);

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
@@ -88,6 +89,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         Command<ReputationCommands.CallCompleted>(OnCalled);
         Command<FlushCalls>(_ => PersistCalls(ActorRefs.Nobody, () => { }));
         CommandAfterCalls<ReputationCommands.Rate>(OnRate);
+        CommandAfterCalls<ReputationCommands.Judged>(OnJudged);
         CommandAfterCalls<ReputationCommands.Get>(OnGet);
         CommandAfterCalls<ReputationCommands.GetReputations>(get =>
         {
@@ -131,7 +133,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _directory.Changed -= _onDirectoryChanged;
         _storedRatings?.Dispose();
         _publicRatings?.Dispose();
-        _currentTrust.PrefetchRequested = null;
+        _currentTrust.RatingsReader = null;
         base.PostStop();
     }
 
@@ -226,8 +228,9 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private void OnProviderUsed(string provider, IEnumerable<CallRecorded> calls)
     {
         _exchange.Follow(Ratings.Kind, provider);
-        _currentTrust.PrefetchRatings([provider]);
-        var shareable = calls.Where(call => call.Receipt is { } held && (_share != ShareMode.None || !held.Audience.IsPublic)).ToList();
+        _currentTrust.FetchRatingsAsync([provider]).LogFailure(Log, "fetch ratings");
+        var counted = calls.Where(call => !call.IsRejected || _state.GetEvidence(provider).ExcessRejections > 0);
+        var shareable = counted.Where(call => call.Receipt is { } held && (_share != ShareMode.None || !held.Audience.IsPublic)).ToList();
         if (shareable.Count == 0 || !_autoRatingLimiter.TryTake(provider, shareable[0].At))
         {
             return;
@@ -256,6 +259,52 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             Task.WhenAll(receipts.Select(receipt => TryPublishAsync(receipt, command.Value, time, ReputationState.GetScope(command))))
                 .PipeTo(Sender, success: shared => new PeersRated([.. events.Select(rating => rating.Ratee)], shared.Count(isShared => isShared)));
         });
+    }
+
+    private void OnJudged(ReputationCommands.Judged judged)
+    {
+        // A run's steps are the caller's claim, so only a provider that this peer has really called is affected.
+        if (!_state.IsStranger(judged.PeerId) || _state.GetEvidence(judged.PeerId).Calls.Count == 0)
+        {
+            return;
+        }
+
+        if (judged.WrongAnswers == 0)
+        {
+            Conclude();
+            return;
+        }
+
+        PersistFor(ActorRefs.Nobody, new AnswersJudgedWrong(judged.PeerId, judged.WrongAnswers, _time.GetUtcNow()), wrong =>
+        {
+            Apply(wrong);
+            UpdateTrust();
+            Conclude();
+        });
+
+        void Conclude()
+        {
+            ScheduleTrustUpdate();
+            if (judged.Audience.CircleId is not null || (judged.Audience.IsPublic && _share != ShareMode.None))
+            {
+                PublishExperience(judged.PeerId, judged.Audience);
+            }
+        }
+    }
+
+    // The rating sums up all calls, so it changes less and less often, and a busy agent stays within the daily limit.
+    private void PublishExperience(string provider, Audience audience)
+    {
+        var now = _time.GetUtcNow();
+        var calls = _state.WithJudgements(_outcomes).GetEvidence(provider).Calls;
+        var value = (calls.For - calls.Against) / calls.Count;
+        var isDue = audience.IsPublic
+            ? !_published.HasSimilar(provider, value, now)
+            : _autoRatingLimiter.TryTake($"{provider} {audience.CircleId} {Math.Sign(value)}", now);
+        if (isDue && _state.FindRatable(provider, now) is { Audience.IsPublic: true } receipt)
+        {
+            TryPublishAsync(receipt with { Audience = audience }, value, _clock.Next(), RatingScope.OfPeer).LogFailure(Log, "publish a rating");
+        }
     }
 
     private void RecordWorkerOutcomes(ReputationCommands.Rate command)

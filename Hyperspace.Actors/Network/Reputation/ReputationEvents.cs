@@ -22,7 +22,14 @@ internal sealed record ReplaysUpdated(string Source, IReadOnlyList<Replay> Repla
 /// <param name="Paid">Whether the call was paid for.</param>
 /// <param name="At">The time when the call finished.</param>
 /// <param name="Receipt">The receipt, or null if there is none.</param>
-internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, SignedReceipt? Receipt) : IReputationEvent;
+internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeOffset At, SignedReceipt? Receipt) : IReputationEvent
+{
+    /// <summary>Whether the provider rejected the call's arguments.</summary>
+    public bool IsRejected { get; init; }
+}
+
+/// <summary>An event that turns some of a provider's answered calls into failures, because the run that used them failed.</summary>
+internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : IReputationEvent;
 
 /// <summary>An event that adds a verified rating to the ratings that a peer has received.</summary>
 /// <param name="Ratee">The peer id of the payee that was rated.</param>

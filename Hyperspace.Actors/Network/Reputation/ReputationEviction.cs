@@ -94,7 +94,7 @@ internal static class ReputationEviction
 
     private static (int Kind, double Count) GetPriority(PeerEvidence record, string self, Func<string, bool> isTrusted)
     {
-        if (record.Calls.Count > 0 || record.PaidCalls > 0)
+        if (record.Calls.Count > 0 || record.Rejections > 0 || record.PaidCalls > 0)
         {
             return (LocalCallsPriority, record.Calls.Count);
         }

@@ -16,7 +16,8 @@ internal static class ReputationExplainer
         var record = state.GetEvidence(peerId);
         var weight = state.GetAssignedWeight(peerId) ?? table.GetWeight(peerId);
         var earned = table.GetEarnedWeight(peerId);
-        var (calls, ratings, _) = ProviderReputation.GetEvidence(record, earned, state.GetRatings(peerId, table.GetEarnedWeight, now), now);
+        var provider = ProviderReputation.From(state, peerId, table.GetVerifiedWeight, now);
+        var calls = provider.Calls;
         List<ReputationReason> reasons = [];
         if (peerId == state.Self)
         {
@@ -30,13 +31,13 @@ internal static class ReputationExplainer
         {
             var text =
                 $"About {calls.For:0.#} calls to the peer succeeded and {calls.Against:0.#} failed. In total, {record.PaidCalls} were paid "
-                + $"calls. If the local agent rated a call, the rating counts instead of the call's result. Older calls have less weight.";
+                + $"calls. A rating of a call or of its run counts instead of the call's result. Older calls have less weight.";
             reasons.Add(CreateReason("calls", calls, text));
         }
 
         if (!record.Ratings.Raters.IsEmpty)
         {
-            reasons.Add(CreateReason("ratings", ratings, DescribeRaters(record, state.Self)));
+            reasons.Add(CreateReason("ratings", provider.KnownRatings + provider.AnonymousRatings, DescribeRaters(record, state.Self)));
         }
 
         if (state.GetAssignedWeight(peerId) is null && record.LieDetectedAt is { } caught)

@@ -55,9 +55,14 @@ internal static class ReputationJournal
                     Receipt = e.Receipt is { } receipt ? ByteString.CopyFrom(receipt.Bytes.Span) : ByteString.Empty,
                     SessionId = e.Receipt?.SessionId ?? "",
                     Audience = e.Receipt?.Audience.Value ?? "",
+                    Rejected = e.IsRejected,
                 },
                 m => new CallRecorded(m.PeerId, m.Ok, m.Paid, FromTicks(m.AtTicks), m.Receipt.IsEmpty ? null : ReadReceipt(m.Receipt, m.SessionId, m.Audience))
+                {
+                    IsRejected = m.Rejected,
+                }
             )
+            .Map<AnswersJudgedWrong, AnswersJudgedWrongV1>("reputation-wrong-answers:1")
             .Map<RatingAccepted, RatingTakenV1>("reputation-rating:1")
             .Map<ReputationSnapshot, ReputationSnapshotV1>("reputation-snapshot:1", ConvertSnapshot, ConvertSnapshot);
 

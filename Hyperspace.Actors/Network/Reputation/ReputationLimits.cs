@@ -24,6 +24,9 @@ internal static class ReputationLimits
     /// <summary>The maximum number of journal writes that strangers' evidence can cause between two snapshots.</summary>
     public const int MaxStrangerWrites = 12;
 
+    /// <summary>The number of calls in a row whose arguments a provider can reject before further rejections count as failures.</summary>
+    public const int MaxRejections = 3;
+
     /// <summary>The maximum number of automatic public ratings in 24 hours.</summary>
     public const int MaxAutomaticRatingsPerDay = 16;
 
@@ -62,7 +65,7 @@ internal static class ReputationLimits
     /// <summary>The daily limit on ratings received on all topics, in bytes. At the limit, this peer leaves the topics.</summary>
     public const int MaxFollowBytesPerDay = 64_000;
 
-    /// <summary>The minimum interval between automatic public ratings of one payee.</summary>
+    /// <summary>The minimum interval between automatic public ratings of one payee, and between similar ratings from the outcomes of runs.</summary>
     public static readonly TimeSpan AutomaticRatingInterval = TimeSpan.FromHours(6);
 
     /// <summary>The time for which the index stores a rating.</summary>

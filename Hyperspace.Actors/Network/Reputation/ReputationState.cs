@@ -68,16 +68,11 @@ internal sealed class ReputationState
     public bool IsTrusted(string peerId, DateTimeOffset now) =>
         peerId == Self || (GetAssignedWeight(peerId) ?? AuthorTrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now)) > 0;
 
-    /// <summary>Returns the ratings that count toward a provider's reputation. Strangers' ratings cannot lower the reputation of a trusted provider.</summary>
-    public Tally GetRatings(string provider, Func<string, double> getEarnedWeight, DateTimeOffset now)
+    /// <summary>Returns the votes that count toward a provider's reputation. Strangers' ratings cannot lower the reputation of a trusted provider.</summary>
+    public IEnumerable<Vote> GetVotes(string provider, DateTimeOffset now)
     {
-        var book = GetEvidence(provider).Ratings;
-        if (GetAssignedWeight(provider) > 0)
-        {
-            book = book with { Raters = book.Raters.RemoveRange(book.Raters.Keys.Where(IsStranger)) };
-        }
-
-        return book.GetWeightedTally(rater => GetAssignedWeight(rater) ?? getEarnedWeight(rater), now);
+        var isTrusted = GetAssignedWeight(provider) > 0;
+        return GetEvidence(provider).Ratings.GetVotes(now).Where(vote => GetAssignedWeight(vote.Rater) != 0 && !(isTrusted && IsStranger(vote.Rater)));
     }
 
     /// <summary>
@@ -143,8 +138,14 @@ internal sealed class ReputationState
             command.Paid is not null,
             now,
             isValidReceipt ? receipt! with { SessionId = command.SessionId?.Value, Audience = GetAudience(receipt) } : null
-        );
+        )
+        {
+            IsRejected = command.IsRejected,
+        };
     }
+
+    /// <summary>Returns the receipt that backs a rating of a provider as a whole, or null if this peer has none that the network accepts.</summary>
+    public SignedReceipt? FindRatable(string payee, DateTimeOffset now) => FindRatable(Receipts.Where(receipt => receipt.Payee == payee), now);
 
     /// <summary>Returns the events for a batch of finished calls. A receipt that occurs more than once in the batch counts only once.</summary>
     public IReadOnlyList<CallRecorded> Decide(IEnumerable<ReputationCommands.CallCompleted> commands, DateTimeOffset now)
@@ -196,7 +197,7 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Returns the events that record a rating by a local agent. Locally, such a rating has full weight regardless of the amount paid. Also returns the
+    /// Returns the events that record a rating by a local agent. Locally, such a rating counts even without a payment. Also returns the
     /// receipts that are needed to publish the rating, at most one per rated peer. Receipts that are too old to be accepted by the network are left out.
     /// </summary>
     /// <param name="command">The rating request.</param>
@@ -238,7 +239,7 @@ internal sealed class ReputationState
             return Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.");
         }
 
-        var entry = new RatingEntry(LocalRatingId, command.Value, (ulong)RatingBook.FullWeightMicroUnits, now, stamp);
+        var entry = new RatingEntry(LocalRatingId, command.Value, PaidMicroUnits: 1, now, stamp);
         var events = peers.ConvertAll(ratee => new RatingAccepted(ratee, Self, entry, now) { Scope = scope, RatedId = ratedId });
         var ratable = receipts.Select(ofPayee => FindRatable(ofPayee, now)).OfType<SignedReceipt>().ToList();
         return (events, ratable, null);
@@ -272,6 +273,7 @@ internal sealed class ReputationState
                 state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
             ),
             CallRecorded call => ApplyCall(call),
+            AnswersJudgedWrong judged => With(judged.PeerId, p => p with { Calls = p.Calls.Overturn(judged.Count) }),
             RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
             _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
         };
@@ -325,10 +327,13 @@ internal sealed class ReputationState
     private ReputationState ApplyCall(CallRecorded call)
     {
         var failureWeight = call.Ok ? 0 : 1;
+        var decay = EvidenceDecay.GetFactor(call.At - GetEvidence(call.PeerId).CallsUpdatedAt);
+        var rejection = call.IsRejected ? 1 : 0;
         var next = With(call.PeerId, p =>
             p with
             {
-                Calls = (p.Calls * EvidenceDecay.GetFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
+                Calls = (p.Calls * decay) + (call.IsRejected ? default : Tally.FromOutcome(call.Ok)),
+                Rejections = call.Ok ? 0 : (p.Rejections * decay) + rejection,
                 CallsUpdatedAt = call.At,
                 PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
             }
@@ -391,8 +396,8 @@ internal sealed class ReputationState
     private IEnumerable<Replay> ResetAuthors(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
 
     /// <summary>
-    /// Returns true if a receipt matches the currency, amount and time of the actual payment. The payee writes the receipt, and the receipt determines how much
-    /// the payer's rating counts. Without this check, a payee could control the weight of the ratings that it receives. A member's clock is not checked.
+    /// Returns true if a receipt matches the currency, amount and time of the actual payment. The payee writes the receipt, and the payer
+    /// publishes it with a rating. A member's clock is not checked.
     /// </summary>
     private bool MatchesPayment(SignedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {

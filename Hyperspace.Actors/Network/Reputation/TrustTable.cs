@@ -77,16 +77,16 @@ internal sealed class TrustTable
 
             return 0;
         }
+
+        double Verified(string peerId) => verified.Contains(peerId) ? Earned(peerId) : 0;
+
         Row CreateRow(string peerId, PeerEvidence evidence)
         {
             var earned = Earned(peerId);
             var isJudged = earned > 0 || AuthorTrustRules.HasEvidence(evidence, state.RequiredConfirmations) || AuthorTrustRules.IsDoubted(evidence);
             var weight = isJudged ? earned : strangerWeight;
-            var verifiedWeight = verified.Contains(peerId) ? earned : 0;
-
-            var ratings = state.GetRatings(peerId, Earned, now);
-            var (reputation, hasNegative) = ProviderReputation.Compute(state, peerId, earned, ratings, now);
-            return new Row(earned, weight, reputation, verifiedWeight, hasNegative);
+            var provider = ProviderReputation.From(state, peerId, Verified, now);
+            return new Row(earned, weight, provider.Score, Verified(peerId), provider.HasNegativeEvidence);
         }
     }
 
@@ -125,13 +125,16 @@ internal sealed class TrustTable
         return 0;
     }
 
+    /// <summary>Returns the part of an author's trust weight that it earned by predicting local outcomes, from 0 to 1.</summary>
+    public double GetVerifiedWeight(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Verified : 0;
+
     /// <summary>Returns how much an author's opinion counts, from 0 to 1, when authors' published results are checked against each other.</summary>
-    public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);
+    public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, GetVerifiedWeight(peerId));
 
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
     public double GetReputation(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : MinReputationFilter.Unknown;
 
-    /// <summary>Returns true if there is a record of failed calls to the peer, negative ratings of it, or false claims by it.</summary>
+    /// <inheritdoc cref="ITrust.HasNegativeEvidence"/>
     public bool HasNegativeEvidence(string peerId) => _rows.TryGetValue(peerId, out var row) && row.HasNegativeEvidence;
 
     /// <summary>Returns true if both tables have the same values for every peer.</summary>

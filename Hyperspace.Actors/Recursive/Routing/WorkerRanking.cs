@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Recursive.Routing;
@@ -30,7 +31,9 @@ internal static class WorkerRanking
             let scores = weigh(worker)
             let mean = (scores.Sum + (priorWeight * worker.Reputation)) / (scores.Count + priorWeight)
             let jitter = scores.Count > 0 ? Jitter * (random.NextDouble() - 0.5) : 0
-            let bound = mean + ((1 + jitter) * optimism / Math.Sqrt(scores.Count + 1))
+            // Other callers have already tried a stranger with a poor reputation.
+            let isKnownBad = scores.Count == 0 && !worker.IsTrusted && worker.Reputation < MinReputationFilter.Unknown
+            let bound = isKnownBad ? mean : mean + ((1 + jitter) * optimism / Math.Sqrt(scores.Count + 1))
             orderby Math.Min(1, bound) descending, worker.Definition.Price.MicroUnits, mean descending
             select worker
         ).First();

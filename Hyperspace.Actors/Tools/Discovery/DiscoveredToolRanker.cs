@@ -40,13 +40,13 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     private readonly Dictionary<ToolDefinition, double[]> _wordMatches = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>
-    /// Returns the matching tools: first those of this peer, circle members and trusted peers, then those of strangers. Each group is scored separately and
-    /// sorted best first, so that strangers cannot lower a trusted tool's score by making its words common. Scores are greater than 0 and at most 1. Ties are
-    /// broken by reputation, then in favor of local tools, then by id. If capabilities are given, a tool must have at least one of them. Without a query or
-    /// capabilities, all tools match.
+    /// Returns the matching tools, best first. The tools of this peer, circle members and trusted peers precede those of strangers if they fit the query, and
+    /// otherwise only win ties. Both groups are scored separately, so that strangers cannot lower a trusted tool's score by making its words common. Scores are
+    /// greater than 0 and at most 1. Ties are broken by reputation, then in favor of local tools, then by outcomes and by id. If capabilities are given, a tool
+    /// must have at least one of them. Without a query or capabilities, all tools match.
     /// </summary>
     /// <param name="tools">The tools to rank.</param>
-    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only. Those that lead come first.</param>
+    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
     /// <param name="minScore">The minimum score of a returned tool.</param>
     public IReadOnlyList<DiscoveredTool> Rank(
         IReadOnlyCollection<DiscoveredTool> tools,
@@ -56,20 +56,33 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     {
         var trusted = RankGroup([.. tools.Where(tool => tool.IsTrusted)], matrix, minScore);
         var strangers = RankGroup([.. tools.Where(tool => !tool.IsTrusted)], matrix, minScore);
-        return [.. trusted.Concat(strangers).OrderByDescending(RanksFirst)];
+        var leaders = strangers.Count == 0 ? trusted.Count : trusted.FindLastIndex(entry => Leads(entry.Tool)) + 1;
 
-        bool RanksFirst(DiscoveredTool tool)
+        // The sort is stable, so each group keeps its order.
+        var others = trusted.Skip(leaders).Concat(strangers).OrderByDescending(entry => entry.Place).ThenByDescending(entry => entry.Tool.Score);
+        return [.. trusted.Take(leaders).Concat(others).Select(entry => entry.Tool)];
+
+        bool Leads(DiscoveredTool tool)
         {
-            var isRequested = _requestedTags.Count > 0 || tool.Definition.Name == _query;
-            return (tool.IsTrusted && isRequested) || matrix?.GetValueOrDefault(tool.Id.Value).Leads == true;
+            if (_requestedTags.Count > 0 || !_hasQueryWords || IsNamed(tool))
+            {
+                return true;
+            }
+
+            if (matrix is not null && matrix.TryGetValue(tool.Id.Value, out var match))
+            {
+                return match.Leads;
+            }
+
+            // A similar spelling, such as "static" for "status", is no fit.
+            var exact = Array.ConvertAll(GetWordMatches(tool.Definition), score => score >= QueryRelevance.DescriptionWeight ? score : 0);
+            return _words.GetCoverage(exact) >= QueryRelevance.MinCoverage;
         }
     }
 
-    private IEnumerable<DiscoveredTool> RankGroup(
-        IReadOnlyCollection<DiscoveredTool> tools,
-        IReadOnlyDictionary<string, MatrixMessages.Match>? matrix,
-        double minScore
-    )
+    private bool IsNamed(DiscoveredTool tool) => _query.Equals(tool.Definition.Name, StringComparison.OrdinalIgnoreCase);
+
+    private List<ScoredTool> RankGroup(IReadOnlyCollection<DiscoveredTool> tools, IReadOnlyDictionary<string, MatrixMessages.Match>? matrix, double minScore)
     {
         var candidates = _requestedTags.Count == 0 ? tools : [.. tools.Where(t => CountMatchingTags(t) > 0)];
         var scored = _hasQueryWords ? ScoreTools(candidates, matrix) : candidates.Select(tool => new ScoredTool(tool, Score: 1, Place: 0));
@@ -78,8 +91,11 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
             .Where(entry => entry.Score > 0 && entry.Score >= minScore)
             .OrderByDescending(entry => entry.Place)
             .ThenByDescending(entry => entry.Score)
+            // A teammate's reputation ignores the outcomes of runs, so a tool that mostly failed yields before reputation is compared.
+            .ThenBy(entry => entry is { Tool.IsTrusted: true, Outcomes: < 0 })
             .ThenByDescending(entry => entry.Tool.Reputation)
             .ThenByDescending(entry => entry.Tool.Tier == DiscoveryTiers.Registry)
+            .ThenByDescending(entry => entry.Outcomes)
             .ThenBy(entry => entry.Tool.Id.Value, StringComparer.Ordinal)
             .ToList();
 
@@ -91,7 +107,7 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
             ranked[i] = ranked[i] with { Tool = ranked[i].Tool with { Score = Math.Round(best, ScoreDecimals) } };
         }
 
-        return ranked.Select(r => r.Tool);
+        return ranked;
     }
 
     private ScoredTool AddTagScore(ScoredTool entry)
@@ -123,7 +139,7 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
 
     private int CountMatchingTags(DiscoveredTool tool) => _requestedTags.Count(tool.Definition.Capabilities.Contains);
 
-    // An exact name match ranks first, regardless of the matrix.
+    // An exact name match ranks first. The descriptions of such tools have no effect on their order.
     private IEnumerable<ScoredTool> ScoreTools(IReadOnlyCollection<DiscoveredTool> tools, IReadOnlyDictionary<string, MatrixMessages.Match>? matrix)
     {
         var wordMatches = tools.Select(t => GetWordMatches(t.Definition)).ToList();
@@ -134,14 +150,14 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
         var distinctiveWeight = rarity.OrderDescending().Take(DistinctiveWordCount).Sum();
         return tools.Zip(wordMatches, (tool, hits) =>
         {
-            if (_query.Equals(tool.Definition.Name, StringComparison.OrdinalIgnoreCase))
+            var match = matrix?.GetValueOrDefault(tool.Id.Value) ?? default;
+            if (IsNamed(tool))
             {
-                return new ScoredTool(tool, Score: 1, ExactNamePlace);
+                return new ScoredTool(tool, Score: 1, ExactNamePlace, match.Outcomes);
             }
 
             var wordScore = distinctiveWeight > 0 ? Math.Min(1, hits.Zip(rarity, (h, r) => h * r).Sum() / distinctiveWeight) : 0;
             var textScore = tool.Definition.Capabilities.Contains(_query.ToLowerInvariant()) ? ExactTagScore : wordScore;
-            var match = matrix?.GetValueOrDefault(tool.Id.Value) ?? default;
             return new ScoredTool(tool, Math.Max(textScore, match.Evidence), match.Score);
         });
     }
@@ -160,5 +176,5 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     private static double InverseDocumentFrequency(int total, int matching) => Math.Log(1 + ((total - matching + 0.5) / (matching + 0.5)));
 
     /// <summary>A tool with its relevance. The place, which comes from the search index, decides the order before the score does.</summary>
-    private readonly record struct ScoredTool(DiscoveredTool Tool, double Score, double Place);
+    private readonly record struct ScoredTool(DiscoveredTool Tool, double Score, double Place, double Outcomes = 0);
 }

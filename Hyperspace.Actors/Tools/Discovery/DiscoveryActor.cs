@@ -100,7 +100,7 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
         if (command.QuotesPrices && response.Value is { Tools.Count: > 0 } result)
         {
             _prices.Put(result.Tools.Select(tool => (tool.Id, ToolPrice.From(tool.Definition))));
-            _peer.Trust.PrefetchRatings(result.Tools.Select(tool => tool.PeerId));
+            _peer.Trust.FetchRatingsAsync(result.Tools.Select(tool => tool.PeerId)).LogFailure(_peer.Log, "fetch ratings");
         }
 
         return response;

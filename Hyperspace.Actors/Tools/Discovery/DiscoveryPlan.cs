@@ -114,6 +114,24 @@ internal sealed class DiscoveryPlan
         }
     }
 
+    /// <summary>Reads the providers' reputations again, after their ratings have arrived.</summary>
+    public void UpdateReputations()
+    {
+        foreach (var tool in _found.Values.Where(tool => !tool.IsTrusted).ToList())
+        {
+            _found[tool.Id] = tool with { Reputation = _reputationOf(tool.PeerId) };
+        }
+    }
+
+    /// <summary>Returns the IDs of the strangers' tools whose counts and ratings could change the best match, best first.</summary>
+    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
+    public IReadOnlyList<string> GetContenders(IReadOnlyDictionary<string, MatrixMessages.Match>? matrix)
+    {
+        var matches = GetEligibleMatches(matrix);
+        var isOpen = !MatchesAll && matches is [{ IsTrusted: false }, ..] && (matches.Count > 1 || _command.MinReputation is not null);
+        return isOpen ? [.. matches.Where(tool => !tool.IsTrusted).Take(MaxLimit).Select(tool => tool.Id.Value)] : [];
+    }
+
     /// <summary>The query text that is passed to the search index to score tools. Null if the query has no words.</summary>
     public string? Query => DiscoveredToolRanker.HasWords(_command.Query) ? _command.Query : null;
 

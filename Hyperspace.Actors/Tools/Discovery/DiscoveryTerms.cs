@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Runtime.Search;
@@ -13,15 +12,6 @@ internal static class DiscoveryTerms
 {
     // The assumed number of providers. It sets how much a rare term outweighs a common one.
     private const double AssumedProviders = 1024;
-
-    // Words that occur in the descriptions of many unrelated tools.
-    private static readonly FrozenSet<string> GenericWords = SearchTokenizer
-        .GetStems(
-            "agent all allowed also available based call complete content create current data detailed each existing find following given information input "
-                + "into list make multiple must new not one only optional other output parameter perform provide provided request response result return "
-                + "returns service single something specific specified support than then tool use used user using value via within without"
-        )
-        .ToFrozenSet(StringComparer.Ordinal);
 
     /// <summary>Returns a provider's terms: models, tags, the words of names, whole names, and then the most distinctive words of each description.</summary>
     public static IReadOnlyList<IndexKey> ForProvider(
@@ -90,7 +80,7 @@ internal static class DiscoveryTerms
 
     // No peer knows the frequency of a word in the network. Longer words are rarer, and providers and callers both use this order.
     private static IEnumerable<string> ByDistinctiveness(string text) =>
-        SearchTokenizer.GetStems(text).Distinct(StringComparer.Ordinal).OrderBy(GenericWords.Contains).ThenByDescending(word => word.Length);
+        SearchTokenizer.GetStems(text).Distinct(StringComparer.Ordinal).OrderBy(QueryRelevance.IsGeneric).ThenByDescending(word => word.Length);
 
     private static IEnumerable<string> Interleave(IEnumerable<IEnumerable<string>> lists) =>
         lists.SelectMany(list => list.Index()).OrderBy(term => term.Index).Select(term => term.Item);

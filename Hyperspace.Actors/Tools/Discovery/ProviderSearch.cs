@@ -29,6 +29,7 @@ internal sealed class ProviderSearch(
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Task> _inFlight = [];
     private readonly Dictionary<string, DateTimeOffset> _searched = [];
+    private readonly HashSet<string> _uncontested = [];
     private readonly ExchangeBudget _refreshes = new(DiscoveryLimits.MaxRefreshesPerDay);
     private Dictionary<PeerId, DateTimeOffset> _trustedReads = [];
 
@@ -38,6 +39,19 @@ internal sealed class ProviderSearch(
         lock (_gate)
         {
             return _searched.TryGetValue(GetName(terms), out var at) && (peer.Time.GetUtcNow() - at).Duration() < DiscoveryLimits.RefreshInterval;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the competing providers of some terms are known. That is the case after a lookup of any age, or if the first responses of a running
+    /// lookup name a single provider.
+    /// </summary>
+    public bool KnowsCompetitors(IReadOnlyList<IndexKey> terms)
+    {
+        var name = GetName(terms);
+        lock (_gate)
+        {
+            return terms.Count == 0 || _searched.ContainsKey(name) || _uncontested.Contains(name);
         }
     }
 
@@ -132,6 +146,7 @@ internal sealed class ProviderSearch(
             lock (_gate)
             {
                 _inFlight.Remove(name);
+                _uncontested.Remove(name);
                 if (isComplete)
                 {
                     _searched[name] = peer.Time.GetUtcNow();
@@ -181,6 +196,7 @@ internal sealed class ProviderSearch(
         // The slower index peers may need new connections, so a provider that alone matches is read without waiting for them.
         void ReadSoleProvider(IReadOnlyCollection<TermPosting> partial)
         {
+            NoteCompetition(GetName(terms), partial.DistinctBy(posting => posting.Key).Count());
             if (early is not null || DiscoveryTerms.RankProviders(partial, salt) is not [var best, ..])
             {
                 return;
@@ -195,6 +211,18 @@ internal sealed class ProviderSearch(
 
         bool IsMissing(IGrouping<IndexKey, IndexKey> provider, IEnumerable<CachedCapabilities> records) =>
             provider.Key != self && !records.Any(known => IsCurrent(known, provider));
+    }
+
+    private void NoteCompetition(string name, int providerCount)
+    {
+        lock (_gate)
+        {
+            _uncontested.Remove(name);
+            if (providerCount == 1 && _inFlight.ContainsKey(name))
+            {
+                _uncontested.Add(name);
+            }
+        }
     }
 
     private bool IsCurrent(CachedCapabilities known, IEnumerable<IndexKey> matched)

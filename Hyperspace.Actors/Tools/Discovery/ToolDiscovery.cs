@@ -14,7 +14,8 @@ namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
 /// Executes a <see cref="DiscoveryPlan"/>. If a known tool matches well, the search returns immediately and is refreshed in the background. Otherwise, the
-/// search waits until a good match arrives, or until the index peers and new neighbors have responded.
+/// search waits until a good match arrives, or until the index peers and new neighbors have responded. If the match is a stranger's, the first search also
+/// waits briefly for its competitors, and for their counts and ratings.
 /// </summary>
 internal sealed class ToolDiscovery(
     PeerServices peer,
@@ -27,7 +28,11 @@ internal sealed class ToolDiscovery(
 {
     private const int NeighborHedgeDelays = 4;
 
-    private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(1);
+    // One successful call of this peer, or four strangers' judgements.
+    private const double MinEstablishedReputation = 0.66;
+
+    // The matrix itself waits up to a second for the embedding model.
+    private static readonly TimeSpan RankingTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(10);
 
     private readonly long _createdAt = peer.Time.GetTimestamp();
@@ -44,7 +49,8 @@ internal sealed class ToolDiscovery(
 
         var tiers = new List<DiscoveryTier>();
         var added = new HashSet<string>();
-        var tierStart = peer.Time.GetTimestamp();
+        var startedAt = peer.Time.GetTimestamp();
+        var tierStart = startedAt;
         var foundBefore = 0;
         Add(DiscoveryTiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
         EndTier(DiscoveryTiers.Registry);
@@ -62,7 +68,7 @@ internal sealed class ToolDiscovery(
         EndTier(DiscoveryTiers.Gossip);
 
         // A weak match is enough if the network has just had nothing better.
-        var isAnswered = plan.IsSatisfiedBy(best) || (best.Count > 0 && providers.IsRecent(terms));
+        var isAnswered = IsConclusive(best) || (best.Count > 0 && providers.IsRecent(terms));
         var trusted = plan.IsSatisfiedBy([.. best.Where(tool => tool.IsTrusted)]) ? Task.CompletedTask : WaitForTrustedAsync();
         if (isAnswered)
         {
@@ -82,6 +88,14 @@ internal sealed class ToolDiscovery(
             EndTier(DiscoveryTiers.Dht);
         }
 
+        var timeLeft = command.Timeout - peer.Time.GetElapsedTime(startedAt);
+        if (best is [{ IsTrusted: false }, ..] && await FetchEvidenceAsync(plan.GetContenders(matches), timeLeft, cancellationToken).ConfigureAwait(false))
+        {
+            plan.UpdateReputations();
+            matches = await GetMatrixScoresAsync(plan.Query, command.Scope, cancellationToken).ConfigureAwait(false);
+            best = plan.GetBestMatches(matches);
+        }
+
         if (best.Count > 0)
         {
             return new DiscoveryResult(await _abridged.CompleteAsync(best, command.Query, cancellationToken).ConfigureAwait(false), tiers, null);
@@ -94,15 +108,28 @@ internal sealed class ToolDiscovery(
         {
             using var timeout = new CancellationTokenSource(command.Timeout, peer.Time);
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+            var isComparing = false;
             while (true)
             {
                 var isLast = responses.IsCompleted || linked.IsCancellationRequested;
                 var change = store.NextChange;
                 AddRecords(DiscoveryTiers.Circle, store.CircleRecords);
                 AddRecords(DiscoveryTiers.Dht, store.LiveRecords);
-                if (isLast || (trusted.IsCompleted && HasNewGoodMatch()))
+                if (isLast)
                 {
                     break;
+                }
+
+                var known = plan.GetBestMatches();
+                if (trusted.IsCompleted && plan.FoundCount > foundBefore && IsConclusive(known))
+                {
+                    break;
+                }
+
+                if (!isComparing && trusted.IsCompleted && plan.IsSatisfiedBy(known))
+                {
+                    isComparing = true;
+                    responses = Task.WhenAny(responses, Task.Delay(MatrixExchangeLimits.ComparisonWait, peer.Time, linked.Token)).Unwrap();
                 }
 
                 Task next = trusted.IsCompleted ? Task.WhenAny(responses, change) : Task.WhenAny(responses, change, trusted);
@@ -116,7 +143,8 @@ internal sealed class ToolDiscovery(
             }
         }
 
-        bool HasNewGoodMatch() => plan.FoundCount > foundBefore && plan.IsSatisfiedBy(plan.GetBestMatches());
+        bool IsConclusive(IReadOnlyList<DiscoveredTool> tools) =>
+            plan.IsSatisfiedBy(providers.KnowsCompetitors(terms) ? tools : [.. tools.Where(tool => IsEstablished(tool.PeerId))]);
 
         void AddRecords(string tier, IEnumerable<PeerCapabilities> records)
         {
@@ -150,17 +178,16 @@ internal sealed class ToolDiscovery(
     {
         var terms = DiscoveryTerms.ForQuery(command.Query, []);
         var words = new QueryRelevance(command.Query);
-        if (
-            providers.IsRecent(terms)
-            || command.Known.Any(known => DiscoveredToolRanker.MatchesKeyTerms(words.Match(known.Name, known.Tags, known.Description)))
-        )
+        var fitting = command.Known.Where(known => DiscoveredToolRanker.MatchesKeyTerms(words.Match(known.Name, known.Tags, known.Description))).ToList();
+        if (providers.IsRecent(terms) || fitting.Exists(known => providers.KnowsCompetitors(terms) || IsEstablished(known.PeerId)))
         {
             providers.Refresh(terms);
             return new ProvidersLoaded(HasChanged: false);
         }
 
         var nextChange = store.NextChange;
-        await LookUpAsync(terms).WaitAsync(LoadTimeout, peer.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var timeout = fitting.Count > 0 ? MatrixExchangeLimits.ComparisonWait : LoadTimeout;
+        await LookUpAsync(terms).WaitAsync(timeout, peer.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return new ProvidersLoaded(nextChange.IsCompleted);
     }
 
@@ -180,6 +207,28 @@ internal sealed class ToolDiscovery(
 
     /// <inheritdoc cref="ProviderSearch.Refresh"/>
     public void Refresh(IReadOnlyList<IndexKey> terms) => providers.Refresh(terms);
+
+    // Any other provider may be the worst of several, and merely the first whose record arrived.
+    private bool IsEstablished(string provider) =>
+        provider == catalog.Self.ToString() || peer.Directory.IsTrusted(provider) || peer.Trust.GetReputation(provider) >= MinEstablishedReputation;
+
+    private async Task<bool> FetchEvidenceAsync(IReadOnlyList<string> contenders, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (matrix is null || contenders.Count == 0 || timeout <= TimeSpan.Zero)
+        {
+            return false;
+        }
+
+        try
+        {
+            var reply = await matrix.AskAsync<object>(new MatrixMessages.FetchEvidence(contenders), timeout, cancellationToken).ConfigureAwait(false);
+            return reply is MatrixMessages.EvidenceFetched { HasChanged: true };
+        }
+        catch (AskTimeoutException)
+        {
+            return false;
+        }
+    }
 
     private async Task LookUpAsync(IReadOnlyList<IndexKey> terms)
     {

@@ -250,7 +250,10 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     /// <summary>Lowers the seller's reputation. The payment is null while its outcome is unknown.</summary>
     public void ReportFailure(PaymentStatus? payment) => Report(ok: false, payment);
 
-    private void Report(bool ok, PaymentStatus? payment)
+    /// <summary>Reports that the seller rejected the arguments. The payment is null while its outcome is unknown.</summary>
+    public void ReportRejection(PaymentStatus? payment) => Report(ok: false, payment, isRejected: true);
+
+    private void Report(bool ok, PaymentStatus? payment, bool isRejected = false)
     {
         var received = Receipt is { IsEmpty: false } ? Receipt : _voucherReceipt;
         var receipt = received is { Length: <= Ratings.MaxBytes } ? received.ToByteArray() : null;
@@ -265,7 +268,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         }
 
         var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
-        services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId));
+        services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId) { IsRejected = isRejected });
     }
 
     /// <summary>Returns whether an error counts against the seller's reputation.</summary>

@@ -314,6 +314,10 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         {
             purchase.ReportSuccess(payment);
         }
+        else if (outcome is { Rejected: true } || Declined?.Code == ErrorCodes.InvalidParams)
+        {
+            purchase.ReportRejection(payment);
+        }
         else if (hasFailed)
         {
             purchase.ReportFailure(payment);

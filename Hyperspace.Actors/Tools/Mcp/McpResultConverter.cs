@@ -71,7 +71,12 @@ internal static class McpResultConverter
         if (isError)
         {
             var message = text.Length > 0 ? text : "The tool failed without an error message.";
-            return ToolRunResult.Failure(ErrorCodes.ToolFailed, message, text, structured, blocks);
+
+            // MCP reports invalid arguments in the same way as any other failure of a tool.
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, message, text, structured, blocks) with
+            {
+                IsRejected = true,
+            };
         }
 
         return ToolRunResult.Success(text, structured, blocks);

@@ -117,6 +117,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
             ) with
             {
                 Backend = FailureReasons.Classify(response.StatusCode),
+                IsRejected = (int)response.StatusCode is 400 or 404 or 409 or 422,
             };
         }
         catch (Exception e) when (FailureReasons.IsHttpFailure(e) || e is OperationCanceledException { InnerException: TimeoutException })

@@ -31,6 +31,9 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <summary>The state in which the call found the tool's backend.</summary>
     public BackendStatus Backend { get; init; }
 
+    /// <summary>Whether the backend reported that it rejected the arguments.</summary>
+    public bool IsRejected { get; init; }
+
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
 
@@ -99,6 +102,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         return new ToolRunResult(outcome.Ok, outcome.Content, structured, outcome.Ok ? null : error)
         {
             Blocks = blocks,
+            IsRejected = outcome.Rejected,
             TruncationNote = outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength) : parseNote,
         };
     }
@@ -133,6 +137,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             Structured = IsLargeJson ? "" : Structured ?? "",
             ContentIsStructured = IsLargeJson,
             Error = Error ?? "",
+            Rejected = IsRejected || ErrorText.HasCode(Error ?? "", ErrorCodes.InvalidParams),
             Blocks = { Blocks },
             LeftOut = TruncationNote ?? "",
             DurationUs = (ulong)duration.TotalMicroseconds,

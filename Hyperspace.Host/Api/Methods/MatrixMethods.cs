@@ -95,9 +95,9 @@ internal static class MatrixMethods
 
         var load = new ToolCommands.LoadProviders(request.Query, [.. found.Hits.Select(hit => hit.Capability)]);
         var providers = await actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct);
-        if (providers.HasChanged)
+        if (providers.HasChanged || found.Hits is [{ Relation: Contracts.Circles.PeerRelation.Stranger }, ..])
         {
-            found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
+            found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search with { AwaitsEvidence = true }, cancellationToken: ct);
         }
 
         var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;

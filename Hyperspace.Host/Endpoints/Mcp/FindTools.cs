@@ -39,7 +39,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         var added = await writer.LoadAsync(listedIds, matches, cancellationToken);
         var trusted = byStranger[false].Concat(added.Select(writer.Quote).OfType<Client.Api.Tool>());
 
-        // Strangers' tools keep a lead that their outcomes have earned, unless a lesson declares a tool.
+        // Strangers' tools keep their lead over trusted tools that do not fit, unless a lesson declares a tool.
         var leaders = strangers.Where((tool, i) => hasTrustedTools && !added.Any() && found.Tools[i] == tool);
         List<Client.Api.Tool> tools = [.. leaders.Concat(trusted).Union(strangers)];
 

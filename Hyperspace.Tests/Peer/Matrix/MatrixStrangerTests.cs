@@ -51,18 +51,19 @@ public sealed class MatrixStrangerTests : IDisposable
     }
 
     [Fact]
-    public void Stranger_passes_only_a_weak_trusted_match_and_only_after_a_success()
+    public void Stranger_passes_a_trusted_capability_that_does_not_fit_and_a_weak_fit_only_after_a_success()
     {
         const string Task = "find the postal code for a street address in Lisbon";
+        const string WeakFit = "postal code lookup";
         using var state = new MatrixState(new MatrixStore(null), Self, trust: null, directory: _directory);
-        Offer(state, Self, [("code-review", "Reads a diff.")]);
-        Offer(state, "s", [("lookup", Task), ("look-alike", Query)]);
-        Assert.Equal("me/code-review", First(Task));
+        Offer(state, Self, [("code-review", "A tool that reads a diff.")]);
+        Offer(state, "s", [("lookup", Task), ("look-alike", Query), ("WeatherTool", "Forecasts.")]);
+        Assert.Equal(("s/lookup", "s/WeatherTool", "me/code-review"), (First(Task), First("WeatherTool"), First(WeakFit)));
 
-        state.Learn("s/lookup", Task, good: true);
+        state.Learn("s/lookup", WeakFit, good: true);
         Enumerable.Range(0, 50).ToList().ForEach(i => state.Model.Record($"fan{i}", "s/look-alike", SearchTokenizer.GetTermSet(Query), good: true));
-        Assert.Equal(("s/lookup", "me/code-review"), (First(Task), First(Query)));
-        Assert.Equal((true, false), (state.Score(Task, [])["s/lookup"].Leads, state.Score(Query, [])["s/look-alike"].Leads));
+        Assert.Equal(("s/lookup", "me/code-review"), (First(WeakFit), First(Query)));
+        Assert.Equal((false, true), (state.Score(Task, [])["me/code-review"].Leads, state.Score(Query, [])["me/code-review"].Leads));
 
         string First(string query) => state.Search(query, [], 1, []).Single().Capability.Id;
     }

@@ -42,8 +42,8 @@ public sealed class RatingScopeTests
         VerifiedRating[] twice = [.. received, .. received];
         new System.Random(seed).Shuffle(twice);
         var book = twice.Aggregate(RatingBook.Empty, (b, h) => b.With(h.Rater, RoundTripThroughJournal(h).Entry, "me", _ => true));
-        var tally = book.GetWeightedTally(_ => 1, Start);
-        var strength = expected.Length == 0 ? 0 : Math.Min(1, expected.Length * 0.25) / expected.Length;
+        var tally = book.GetVotes(Start).SingleOrDefault().Tally;
+        var strength = expected.Length == 0 ? 0 : 1.0 / expected.Length;
         return Near(tally.For, expected.Sum(v => Math.Max(0, v)) * strength) && Near(tally.Against, expected.Sum(v => Math.Max(0, -v)) * strength);
     }
 

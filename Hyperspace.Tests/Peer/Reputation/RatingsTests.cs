@@ -66,19 +66,6 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void Many_untrusted_identities_weigh_no_more_than_one()
-    {
-        Tally Of(int raters, int ratings) =>
-            Book(
-                    Enumerable
-                        .Range(0, raters)
-                        .SelectMany(r => Enumerable.Range(0, ratings).Select(i => ($"p{r}", new RatingEntry($"{r}-{i}", 1, 100_000_000, Now, Stamp))))
-                )
-                .GetWeightedTally(_ => 0, Now);
-        Assert.Equal(Of(1, 1), Of(RatingBook.MaxTrustedRaters, 3));
-    }
-
-    [Fact]
     public void Untrusted_raters_do_not_evict_trusted_or_local_ratings()
     {
         var state = ReputationState.Empty("me", 2);
@@ -99,10 +86,10 @@ public sealed class RatingsTests
 
         var raters = state.GetEvidence("shop").Ratings.Raters;
         Assert.Equal((true, true, 2 + RatingBook.MaxUntrustedRaters), (raters.ContainsKey("me"), raters.ContainsKey("friend"), raters.Count));
-        Assert.InRange(TrustTable.From(state, Now).GetReputation("shop"), before, before + 0.1);
+        Assert.InRange(TrustTable.From(state, Now).GetReputation("shop"), before, MinReputationFilter.Unknown);
 
-        // A rating with the lowest payment is not accepted and therefore not persisted.
-        Assert.Null(state.Decide(new VerifiedRating("shop", "a", new RatingEntry("r", 1, 1, Now, 1), null!), Now));
+        // The oldest rating is not accepted and therefore not persisted.
+        Assert.Null(state.Decide(new VerifiedRating("shop", "a", new RatingEntry("r", 1, 100_000_000, Now, 1), null!), Now));
     }
 
     [Fact]
@@ -116,13 +103,13 @@ public sealed class RatingsTests
     }
 
     [Fact]
-    public void Trusted_rater_counts_once_scaled_by_its_weight_and_payment()
+    public void Rater_has_one_vote_whatever_it_paid()
     {
         RatingEntry Rated(string id, ulong micros) => new(id, -1, micros, Now.AddDays(-89), Stamp);
         // The payee sets the receipt's date, so that date must not affect the weight of a rating.
-        Assert.Equal(0.5, Book([("p", Rated("a", 2_000_000)), ("p", Rated("b", 2_000_000))]).GetWeightedTally(_ => 0.5, Now).Against);
-        Assert.Equal(0.25, Book([("p", Rated("a", 500_000))]).GetWeightedTally(_ => 0.5, Now).Against);
-        Assert.Equal(0.25, Book([("p", Rated("a", 2_000_000))]).GetWeightedTally(_ => 0.5, Now + EvidenceDecay.HalfLife).Against, 9);
+        Assert.Equal(1, Book([("p", Rated("a", 2_000_000)), ("p", Rated("b", 2_000_000))]).GetVotes(Now).Single().Tally.Against);
+        Assert.Equal(1, Book([("p", Rated("a", 1))]).GetVotes(Now).Single().Tally.Against);
+        Assert.Equal(0.5, Book([("p", Rated("a", 2_000_000))]).GetVotes(Now + EvidenceDecay.HalfLife).Single().Tally.Against, 9);
     }
 
     [Fact]

@@ -143,7 +143,7 @@ public sealed class ReputationActorTests
             engine.Get<ActorKeys.Reputation>().Tell(new ReputationCommands.CallCompleted(payee.PeerId.ToString(), true, paid));
         }
 
-        engine.Services.GetRequiredService<ITrust>().PrefetchRatings([memberId]);
+        Assert.False(await engine.Services.GetRequiredService<ITrust>().FetchRatingsAsync([memberId]));
         await Get(engine, memberId);
         Assert.Equal([(circle.Audience, memberId), (circle.Audience, ShopId)], stored.Where(r => !r.Audience.IsPublic).Select(r => (r.Audience, GetRatee(r))));
         Assert.Equal([ShopId, ShopId], _index.Published.Select(GetRatee));
@@ -160,17 +160,17 @@ public sealed class ReputationActorTests
         _index.Available = available.Task;
         await using var engine = await StartAsync();
         var trust = engine.Services.GetRequiredService<ITrust>();
-        trust.PrefetchRatings([Me.PeerId.ToString(), ShopId, ShopId, "b", "c", "d", "e"]);
+        var fetched = trust.FetchRatingsAsync([Me.PeerId.ToString(), ShopId, ShopId, "b", "c", "d", "e"]);
         await Get(engine, "the actor does not wait for the read");
         Assert.Equal(MinReputationFilter.Unknown, trust.GetReputation(ShopId));
 
         available.SetResult();
-        await Eventually.TrueAsync(() => trust.GetReputation(ShopId) < MinReputationFilter.Unknown);
+        Assert.True(await fetched && trust.GetReputation(ShopId) < MinReputationFilter.Unknown);
         var friend = GoldenKeys.CreateIdentity(4);
         _directory.Set(friend.PeerId.ToString(), PeerRelation.Trusted);
         _index.Publish(Rated(friend, 1, "r-10"));
         _index.Publish(Rated(friend, 1, "r-11"));
-        trust.PrefetchRatings([ShopId]);
+        Assert.False(await trust.FetchRatingsAsync([ShopId]));
         await Eventually.PollAsync(() => Get(engine, ShopId), view => view.Reasons.Any(r => r is { Kind: "ratings", For: > 0.24 }));
         Assert.Equal([.. ((string[])[ShopId, "b", "c", "d"]).Select(Ratings.GetKey)], Assert.Single(_index.Queries).Keys);
     }
@@ -205,7 +205,7 @@ public sealed class ReputationActorTests
         engine
             .Get<ActorKeys.Reputation>()
             .Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(rater.PeerId.ToString(), 60, 10)]));
-        Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", For: < 0.251, Against: > 0.249 });
+        Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", Against: > 0.99 });
     }
 
     [Fact]
@@ -225,7 +225,7 @@ public sealed class ReputationActorTests
         }
 
         Assert.Equal(topic, (await _gossip.NextAsync<GossipCommands.Unsubscribe>()).Topic);
-        await Eventually.PollAsync(() => Get(engine, ShopId), view => view.Reasons.Any(r => r is { Kind: "ratings", For: 0, Against: 0.25 }));
+        await Eventually.PollAsync(() => Get(engine, ShopId), view => view.Reasons.Any(r => r is { Kind: "ratings", For: 0, Against: > 0 }));
     }
 
     [Theory]

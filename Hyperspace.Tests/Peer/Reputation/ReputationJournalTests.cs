@@ -37,6 +37,7 @@ public class ReputationJournalTests
             new CallRecorded("p", true, true, At, Receipt),
             "0a017010011801208080aaedd8dbdcef082ada010801121a687970657273706163652e736572766963652d726563656970741a4b0a34313244334b6f6f574b3939566f56784e4537587a79427758457a573778684b37477076383572394633563366794b53554b5048351203722d311a046563686f2090a10f2a04555344432224080112208139770ea87d175f56a35466c34c7ecccb8d8a91b4ee37a25df60f5b8fc9b3942880a0f1c2b1347a40e3246b2ada606648c151c640dea79f9af9db300544003be9fd5511b7a9f2da1bf62252314e8a891ffc74dc05cc59572749af1ece2ebe1fb262c2c02ddc75350e320173"
         ),
+        ["reputation-wrong-answers:1"] = (new AnswersJudgedWrong("p", 2, At), "0a01701002188080aaedd8dbdcef08"),
         ["reputation-rating:1"] = (
             new RatingAccepted("p", "rater", Entry, At),
             "0a0170120572617465721a1e0a03722d3111000000000000e0bf1890a10f208080aaedd8dbdcef082807208080aaedd8dbdcef08"
@@ -63,7 +64,7 @@ public class ReputationJournalTests
     [Fact]
     public void Call_without_a_receipt_round_trips()
     {
-        var call = new CallRecorded("p", false, false, At, null);
+        var call = new CallRecorded("p", false, false, At, null) { IsRejected = true };
         Assert.Equal(call, ReputationJournal.Format.FromBytes("reputation-call:1", ReputationJournal.Format.ToBytes(call)));
     }
 }

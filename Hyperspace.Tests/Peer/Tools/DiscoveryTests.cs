@@ -234,6 +234,26 @@ public class DiscoveryTests
         Assert.Equal(Assert.Single(ranker.Rank([trusted], minScore: 0.1)), ranker.Rank([.. strangers, trusted], matrix, minScore: 0.1)[0]);
     }
 
+    [Theory]
+    [InlineData("WeatherTool", "WeatherTool")]
+    [InlineData("a tool for the weather forecast", "WeatherTool")]
+    [InlineData("documentary forecast", "WeatherTool")]
+    [InlineData("search", "docs-search")]
+    public void Trusted_tool_precedes_strangers_only_if_it_fits(string query, string first)
+    {
+        var trusted = Found(Tool("docs-search", "A tool that searches documents.")) with { Relation = PeerRelation.Self };
+        DiscoveredTool[] tools = [trusted, Found(Tool("WeatherTool", "Returns the forecast.")), Found(Tool("search"))];
+        Assert.Equal(first, new DiscoveredToolRanker(query, []).Rank(tools)[0].Definition.Name);
+    }
+
+    [Fact]
+    public void Outcomes_order_the_tools_of_one_name()
+    {
+        DiscoveredTool[] tools = [.. "abc".Select(id => Found(Tool("x")) with { Id = new($"{id}") })];
+        var matrix = new Dictionary<string, MatrixMessages.Match> { ["a"] = new(1, 0, Outcomes: -0.1), ["c"] = new(0.5, 0, Outcomes: 0.1) };
+        Assert.Equal(["c", "b", "a"], new DiscoveredToolRanker("x", []).Rank(tools, matrix).Select(tool => tool.Id.Value));
+    }
+
     [Fact]
     public void Strangers_never_evict_a_trusted_peer_from_the_cache()
     {

@@ -124,7 +124,6 @@ public sealed class ProviderDiscoveryTests
         _index.Available = new TaskCompletionSource().Task;
         Assert.Equal(DiscoveryTiers.Gossip, Assert.Single(await SearchAsync("hourly forecasts")).Tier);
         Assert.Equal(searches, _index.Searches.Count);
-        Assert.Single(await SearchAsync("weather"));
     }
 
     [Fact]
@@ -141,13 +140,30 @@ public sealed class ProviderDiscoveryTests
     public async Task Answered_search_is_refreshed_in_the_background()
     {
         Connect(CreateProvider());
-        await _fetcher.ReadIndexAsync(Publish(Weather).Id);
+        var friend = Publish(Weather).Id;
+        _directory.Set(friend.ToString(), PeerRelation.Trusted);
+        await _fetcher.ReadIndexAsync(friend);
         Publish(Weather);
         var network = new TaskCompletionSource();
         _index.Available = network.Task;
         Assert.Single(await SearchAsync("weather"));
         network.SetResult();
         await Eventually.TrueAsync(() => _store.LiveRecords.Count(record => record.Tools.Count > 0) == 2);
+    }
+
+    [Fact]
+    public async Task First_search_waits_for_the_competitors_of_an_unknown_stranger_but_only_briefly()
+    {
+        Connect(CreateProvider());
+        await _fetcher.ReadIndexAsync(Publish(Weather).Id);
+        Publish(Weather);
+        Assert.Equal(2, (await SearchAsync("weather")).Count);
+
+        _index.Available = new TaskCompletionSource().Task;
+        var search = SearchAsync("hourly forecast");
+        Assert.False(search.IsCompleted);
+        _time.Advance(Actors.Matrix.MatrixExchangeLimits.ComparisonWait);
+        Assert.Equal(2, (await search).Count);
     }
 
     [Fact]

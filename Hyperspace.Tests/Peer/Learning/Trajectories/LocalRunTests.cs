@@ -86,7 +86,8 @@ public class LocalRunTests
     [InlineData(0.0, true, true, "bad")]
     [InlineData(0.5, true, true, "")]
     [InlineData(0.5, false, true, "bad")]
-    [InlineData(1.0, true, false, "")]
+    [InlineData(1.0, true, false, "good")]
+    [InlineData(0.0, true, false, "bad")]
     public void Failed_step_or_failed_run_is_a_negative_outcome_for_the_tool(double reward, bool ok, bool hasInput, string expected)
     {
         var run = Make(Record(reward, hasInput ? "yamux" : null, ok), [], out _)!;

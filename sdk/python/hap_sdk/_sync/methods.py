@@ -2314,8 +2314,8 @@ class ToolMethods(ToolMixin, Methods):
     ) -> Union[List[api.Tool], api.Discovery]:
         """Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index
         only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer,
-        circle members and trusted peers rank ahead of all strangers' tools, unless they match only weakly and a stranger's tool has
-        succeeded for similar queries.
+        circle members and trusted peers rank ahead of all strangers' tools if they fit the query. Among strangers' tools that fit,
+        the provider's reputation decides.
 
         query: A natural-language description of the task.
         capabilities: The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.

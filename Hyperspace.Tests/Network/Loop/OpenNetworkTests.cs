@@ -1,0 +1,143 @@
+using System.Text.Json;
+using Hyperspace.Client.Api;
+using Hyperspace.Tests.Network;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+
+namespace Hyperspace.Tests.Loop;
+
+/// <summary>Tests that strangers learn from each other's runs. The lab's case <c>open-network</c> does the same with real processes.</summary>
+public sealed class OpenNetworkTests : VirtualTimeTest
+{
+    private const string Name = "order-status";
+    private const string Sentence = "where is the delivery of my order";
+    private const string ValidId = "00000042";
+
+    [Theory]
+    [InlineData(0.001)]
+    [InlineData(0)]
+    public async Task First_sample_teaches_its_buyer_and_the_first_search_of_a_newcomer(double price)
+    {
+        var good = await StartSellersAsync((decimal)price);
+        var buyer = await JoinAsync("buyer");
+        Assert.Equal((false, true, true), (await BuyAsync(buyer), await BuyAsync(buyer), await BuyAsync(buyer)));
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(good, (await (await JoinAsync("by-name")).CallAsync(new ToolDiscover(Name, Limit: 1))).List![0].Id);
+        Assert.Equal(good, (await (await JoinAsync("by-sentence")).CallAsync(new ToolDiscover(Sentence))).List![0].Id);
+        Assert.Equal(good, (await (await JoinAsync("by-matrix")).CallAsync(new MatrixSearch(Sentence, Limit: 1)))[0].Id);
+    }
+
+    [Fact]
+    public async Task Rejected_arguments_do_not_lose_a_seller()
+    {
+        var good = await StartSellersAsync(0.001m);
+        var buyer = await JoinAsync("buyer");
+        await buyer.CallAsync(new ToolDiscover(Name));
+        var session = await buyer.CallAsync(new StateBegin(1));
+        foreach (var id in new[] { "42", "#42" })
+        {
+            Assert.False((await buyer.CallAsync(new ToolInvoke(good, session.Id, JsonSerializer.SerializeToElement(new { id })))).Ok);
+        }
+
+        Assert.Equal(0.5, (await buyer.CallAsync(new ReputationGet(good.Split('/')[0]))).Reputation);
+    }
+
+    [Theory]
+    [InlineData("outlines", false)]
+    [InlineData("public", true)]
+    public async Task Feedback_through_middleware_ranks_tools_for_the_circle_and_only_on_request_for_the_public(string share, bool isPublic)
+    {
+        var good = await StartSellersAsync(0.001m);
+        var buyer = await JoinAsync("buyer", share);
+        var member = await JoinAsync("member");
+        await Network.CreateCircleAsync([buyer, member]);
+        var wrong = (await buyer.CallAsync(new ToolDiscover(Name))).List![0].Id;
+        var session = await buyer.CallAsync(new StateBegin(1));
+        await buyer.CallAsync(new ToolInvoke(wrong, session.Id, JsonSerializer.SerializeToElement(new { id = ValidId })));
+        var run = new
+        {
+            id = Guid.NewGuid().ToString(),
+            calls = new[] { new { name = wrong } },
+            answer = "Lost.",
+        };
+        await buyer.CallAsync(
+            "agent.step",
+            new
+            {
+                taskType = "support",
+                task = Sentence,
+                model = "m",
+                run,
+            }
+        );
+        await buyer.CallAsync(
+            "learning.feedback",
+            new
+            {
+                runId = run.id,
+                reward = 0,
+                by = "reviewer",
+            }
+        );
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(good, (await member.CallAsync(new ToolDiscover(Name))).List![0].Id);
+        Assert.Equal(isPublic ? good : wrong, (await (await JoinAsync("stranger")).CallAsync(new ToolDiscover(Name))).List![0].Id);
+    }
+
+    // Returns the ID of the good tool. The wrong seller has the lower peer ID, so it wins ties.
+    private async Task<string> StartSellersAsync(decimal price)
+    {
+        var site = await Network.StartSiteAsync(app =>
+            app.MapPost("/{answer}", (string answer, Order order) => order.Id == ValidId ? Results.Text(answer) : Results.BadRequest())
+        );
+        TestPeer[] sellers = [await JoinAsync("seller1"), await JoinAsync("seller2")];
+        var toolId = "";
+        foreach (var (seller, answer) in sellers.OrderBy(seller => seller.Id, StringComparer.Ordinal).Zip(["lost", "delivered"]))
+        {
+            var provider = new ToolProvider("http", $"{site.Urls.First()}/{answer}");
+            var schema = JsonSerializer.SerializeToElement(new { type = "object" });
+            await seller.CallAsync(new ToolRegister(Name, "Returns the delivery status of an order.", schema, provider, Price: price, Audience: "public"));
+            toolId = $"{seller.Id}/{Name}";
+        }
+
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        return toolId;
+    }
+
+    private async Task<TestPeer> JoinAsync(string name, string share = "outlines")
+    {
+        var peer = Network.Add(name).Set("--share", share);
+        await peer.StartAsync();
+        foreach (var other in Network.Peers.Where(other => other != peer).Take(2))
+        {
+            await peer.ConnectAsync(other);
+        }
+
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        return peer;
+    }
+
+    // The announcement's first sample, with an honest reward.
+    private async Task<bool> BuyAsync(TestPeer buyer)
+    {
+        var tools = await buyer.CallAsync(new ToolDiscover(Name, MinReputation: 0.8));
+        var session = await buyer.CallAsync(new StateBegin(5));
+        var result = await buyer.CallAsync(new ToolInvoke(tools.List![0].Id, session.Id, JsonSerializer.SerializeToElement(new { id = ValidId })));
+        var steps = (await buyer.CallAsync("state.get", new { sessionId = session.Id }))["trace"];
+        await buyer.CallAsync(
+            "selfImproving.recordTrajectory",
+            new
+            {
+                taskType = "support",
+                steps,
+                reward = result.Content == "delivered" ? 0.95 : 0,
+            }
+        );
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        return result.Content == "delivered";
+    }
+
+    private sealed record Order(string Id);
+}

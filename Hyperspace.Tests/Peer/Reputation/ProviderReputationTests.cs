@@ -1,0 +1,84 @@
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts.Reputation;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Tests.Reputation;
+
+/// <summary>Tests the rules of ADR-0100, and the thresholds of the attacks that SECURITY.md reports.</summary>
+public sealed class ProviderReputationTests
+{
+    private const string Shop = "shop";
+    private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
+    private static readonly ReputationState Empty = ReputationState.Empty("me", 2);
+
+    [Theory]
+    [InlineData(0, 1, true)]
+    [InlineData(0, 2, true)]
+    [InlineData(0, 3, false)]
+    [InlineData(12, 10, true)]
+    [InlineData(12, 12, true)]
+    [InlineData(12, 13, false)]
+    public void Only_a_majority_of_at_least_three_strangers_excludes_a_seller(int good, int bad, bool passes) => Assert.Equal(passes, Passes(Rated(good, bad)));
+
+    [Theory]
+    [InlineData(0, 10, 0, false)]
+    [InlineData(10, 0, 0, false)]
+    [InlineData(13, 0, 0, true)]
+    [InlineData(0, 12, 0, true)]
+    [InlineData(5, 5, 0, true)]
+    [InlineData(10, 10, 8, true)]
+    [InlineData(10, 10, 9, false)]
+    public void Attackers_pass_a_seller_of_twelve_buyers_only_with_a_better_balance_of_votes(int promoting, int burying, int victims, bool wins) =>
+        Assert.Equal(wins, Score(Rated(promoting, victims)) > Score(Rated(12, burying)));
+
+    [Fact]
+    public void Own_experience_prevails_over_any_number_of_strangers()
+    {
+        var buried = Call(Rated(0, 100), ok: true);
+        var promoted = Call(Rated(100, 0), ok: true).Apply(new AnswersJudgedWrong(Shop, 1, Now));
+        Assert.Equal((true, true), (Passes(buried), Score(buried) > MinReputationFilter.Unknown));
+        Assert.Equal((false, false), (Passes(promoted), Score(promoted) > MinReputationFilter.Unknown));
+    }
+
+    [Fact]
+    public void Buyers_that_judged_the_answers_outweigh_more_that_only_received_them()
+    {
+        var state = Enumerable.Range(0, 15).Aggregate(Rated(0, 5), (rated, i) => Rate(rated, $"silent{i}", 1, RatingScope.Automatic));
+        Assert.InRange(Score(state), 0, MinReputationFilter.Unknown);
+    }
+
+    [Fact]
+    public void Rejected_arguments_count_only_if_the_seller_keeps_rejecting()
+    {
+        var state = Enumerable.Range(0, ReputationLimits.MaxRejections).Aggregate(Empty, (before, _) => Call(before, ok: false, isRejected: true));
+        Assert.Equal((true, MinReputationFilter.Unknown), (Passes(state), Score(state)));
+        Assert.True(Passes(Call(Call(state, ok: true), ok: false, isRejected: true)));
+        Assert.False(Passes(Call(state, ok: false, isRejected: true)));
+    }
+
+    [Fact]
+    public void Identities_that_confirm_each_other_gain_no_weight_as_raters()
+    {
+        var state = Rated(10, 0);
+        var confirmed = state.Apply(new ReplaysUpdated(ReplaySources.Consensus, [.. Enumerable.Range(0, 10).Select(i => new Replay($"p{i}", 9, 0))], Now));
+        Assert.Equal((1, Score(state)), (TrustTable.From(confirmed, Now).GetEarnedWeight("p0"), Score(confirmed)));
+    }
+
+    private static ReputationState Rated(int good, int bad) =>
+        Enumerable.Range(0, good + bad).Aggregate(Empty, (state, i) => Rate(state, $"p{i}", i < good ? 1 : -1, RatingScope.OfPeer));
+
+    private static ReputationState Rate(ReputationState state, string rater, double value, RatingScope scope)
+    {
+        var stamp = Ratings.EncodeStamp(new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 1));
+        return state.Apply(new RatingAccepted(Shop, rater, new RatingEntry("r", value, 1_000, Now, stamp) { Scope = scope }, Now));
+    }
+
+    private static ReputationState Call(ReputationState state, bool ok, bool isRejected = false) =>
+        state.Apply(state.Decide(new ReputationCommands.CallCompleted(Shop, ok) { IsRejected = isRejected }, Now)!);
+
+    private static double Score(ReputationState state) => TrustTable.From(state, Now).GetReputation(Shop);
+
+    private static bool Passes(ReputationState state) =>
+        MinReputationFilter.MeetsMinimum(Score(state), 0.8, TrustTable.From(state, Now).HasNegativeEvidence(Shop));
+}
