@@ -15,7 +15,8 @@ const usage = `Usage: node Hyperspace.Tests/lab/run.mjs [CASE…] [OPTION…]
   --keep        Keep the last run's network and processes until Ctrl-C.
   --logs DIR    Copy all logs to this folder.
   --log LEVEL   Set the peers' log level (default: Information).
-  --sleep N     Set the length of a laptop's sleep in seconds (default: 60).
+  --toole DIR   Read ToolE's plugin_des.json and queries.csv from this folder, for the case search-order.
+  --sleep N     Set the length of a laptop's sleep, or of an idle period, in seconds (default: 60).
   --timeout N   Set the maximum wait for one condition in seconds (default: 90).`;
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -43,6 +44,7 @@ function parseCommandLine() {
       timeout: text('90'),
       log: text('Information'),
       logs: { type: 'string' },
+      toole: { type: 'string' },
       build: text(here('../../Hyperspace.Host/bin/Debug/net10.0')),
     },
   });
@@ -95,13 +97,13 @@ if (!options.list && !existsSync(join(options.build, 'hyperspace.dll'))) {
 process.env.PATH += `${delimiter}/usr/sbin${delimiter}/sbin`;
 const totals = { passed: 0, failed: 0, skipped: 0 };
 for (const name of names) {
-  const { summary, programs = [] } = await import(`./cases/${name}.mjs`);
+  const { summary, programs = [], requiredOption } = await import(`./cases/${name}.mjs`);
   if (options.list) {
     console.log(`${name.padEnd(24)}${summary}`);
     continue;
   }
   console.log(`== ${name}: ${summary}`);
-  const reason = skipReason(programs);
+  const reason = requiredOption && !options[requiredOption] ? `it needs --${requiredOption}` : skipReason(programs);
   const outcome = reason ? 'skipped' : runIsolated(name, options) ? 'passed' : 'failed';
   console.log(`${name} ${outcome}${reason ? `: ${reason}` : ''}\n`);
   totals[outcome]++;

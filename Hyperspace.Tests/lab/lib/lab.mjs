@@ -1,10 +1,13 @@
 // The object that a case receives: it builds the topology, repeats the scenario and reports.
 import { copyFileSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { formDht, Kubo } from './kubo.mjs';
 import { Host, Router } from './network.mjs';
 import { Peer } from './peer.mjs';
 import { Report } from './report.mjs';
 import { labFolder, patience, sleep } from './system.mjs';
+
+const maxDescribedPeers = 8;
 
 export class Lab {
   report = new Report();
@@ -73,9 +76,9 @@ export class Lab {
   }
 
   /** Prepares a peer without starting it. */
-  install(host, { args, env } = {}) {
+  install(host, { args, env, localTools } = {}) {
     const defaults = { HYPERSPACE_NETWORK: 'public', HYPERSPACE_PUBLIC_BOOTSTRAP: this.bootstrap.join(','), HYPERSPACE_LOG: this.options.log };
-    const peer = new Peer(host, { build: this.options.build, args, env: { ...defaults, ...env } });
+    const peer = new Peer(host, { build: this.options.build, args, localTools, env: { ...defaults, ...env } });
     this.#peers.push(peer);
     return peer;
   }
@@ -88,6 +91,16 @@ export class Lab {
   /** Starts a peer on each host concurrently. */
   peers(hosts, options) {
     return Promise.all(hosts.map((host) => this.peer(host, options)));
+  }
+
+  /** Starts peers named PREFIX1, PREFIX2, … on public hosts, with the built-in tools. Only a few start at once, so that none misses its timeouts. */
+  async crowd(prefix, count) {
+    const peers = [];
+    while (peers.length < count) {
+      const names = Array.from({ length: Math.min(availableParallelism(), count - peers.length) }, (_, index) => `${prefix}${peers.length + index + 1}`);
+      peers.push(...(await Promise.all(names.map(async (name) => this.peer(await this.publicHost(name), { localTools: 'all' })))));
+    }
+    return peers;
   }
 
   /** Runs a scenario `--runs` times. The hosts that a run adds are removed after it, and earlier hosts are shared by all runs. */
@@ -121,7 +134,7 @@ export class Lab {
     } catch (error) {
       this.#failures++;
       console.log(`  FAILED: ${error.stack}`);
-      for (const description of await Promise.all(this.#peers.map((peer) => peer.describe()))) console.log(description);
+      for (const description of await Promise.all(this.#peers.slice(-maxDescribedPeers).map((peer) => peer.describe()))) console.log(description);
     }
     if (this.options.logs) this.#copyLogs();
   }

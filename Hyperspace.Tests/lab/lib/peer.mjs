@@ -8,11 +8,11 @@ export const programIn = (build) => (existsSync(`${build}/libcoreclr.so`) ? [`${
 export class Peer {
   #program;
 
-  /** `args` are appended to `hyperspace start`. An `env` value of undefined removes the variable. */
-  constructor(host, { build, args = [], env = {} }) {
+  /** `args` are appended to `hyperspace start`. An `env` value of undefined removes the variable. `localTools` is 'all' for the built-in tools. */
+  constructor(host, { build, args = [], env = {}, localTools = 'none' }) {
     this.host = host;
     this.name = host.name;
-    this.args = args;
+    this.args = ['--local-tools', localTools, ...args];
     this.data = `${host.folder}/.hyperspace`;
     this.env = env;
     this.#program = programIn(build);
@@ -31,7 +31,7 @@ export class Peer {
   /** Starts or restarts the peer and waits for its API. `uptime()` then returns the seconds since the process was launched. */
   async start() {
     this.uptime = stopwatch();
-    this.daemon = this.host.spawn('peer', [...this.#program, 'start', '--local-tools', 'none', ...this.args], this.env);
+    this.daemon = this.host.spawn('peer', [...this.#program, 'start', ...this.args], this.env);
     await this.daemon.until(`${this.name} to start`, () => existsSync(`${this.data}/api-url`) && this.host.exec(['curl', '-fsS', `${this.api}/readyz`]));
     this.startupSeconds = this.uptime();
     this.id = (await this.rpc('node.info')).peerId;

@@ -42,6 +42,10 @@ export class Daemon {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
+  get pid() {
+    return this.#child.pid;
+  }
+
   get log() {
     return readFileSync(this.logFile, 'utf8');
   }
