@@ -92,9 +92,10 @@ internal static class ToolsCommand
 
     private static void PrintLessons(IReadOnlyList<ProviderLesson> lessons)
     {
-        var blocks = lessons.Select(lesson =>
-            $"{lesson.Id}  {lesson.Tool}  {lesson.Status}, {(lesson.Buyers > 0 ? $"from {lesson.Buyers} buyers" : "your own")}\n  {Print.EscapeLine(lesson.Text)}"
-        );
+        var blocks =
+            from lesson in lessons
+            let source = lesson.Buyers > 0 ? $"from {lesson.Buyers} buyers" : "your own"
+            select $"{lesson.Id}  {lesson.Tool}  {lesson.Status}, {source}\n  {Print.EscapeLine(lesson.Text)}";
         var hint = lessons.Any(lesson => lesson.Status == "pending") ? "\nRun 'hyperspace tools approve ID' or 'hyperspace tools reject ID'." : "";
         Print.Lines(string.Join('\n', blocks.DefaultIfEmpty("No lessons. The peer proposes one when three buyers have repaired the same mistake.")) + hint);
     }

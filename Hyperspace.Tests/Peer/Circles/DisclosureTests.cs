@@ -182,6 +182,7 @@ public sealed partial class DisclosureTests : RealTimeTest
             };
         var theirTool = (await stranger.CallAsync("tool.register", Offer("theirs", 0.001m)))["toolId"]!.ToString();
         var ownTool = (await user.CallAsync("tool.register", Offer("own", 0)))["toolId"]!.ToString();
+        await user.CallAsync(new Client.Api.ToolRegister("unpublished", "Counts.", JsonElement.Parse("{}"), new("http", $"{_backend.Url}")));
         var worker = (await user.CallAsync("tool.register", Offer("worker", 0)))["toolId"]!.ToString();
         await Eventually.TrueAsync(async () => (await user.CallAsync("tool.discover", new { query = "theirs" })).ToJsonString().Contains(theirTool));
 
@@ -228,7 +229,8 @@ public sealed partial class DisclosureTests : RealTimeTest
                             headers = new { Authorization = planter.Plant("tool.register provider") },
                         },
                     },
-                    "tool.price" or "tool.unregister" or "tool.addLesson" => new { name = "own" },
+                    "tool.price" or "tool.unregister" => new { name = "own" },
+                    "tool.addLesson" => new { name = "unpublished" },
                     "lessons.subscribe" => new { publisher = stranger.Id },
                     "selfImproving.recordTrajectory" => new { taskType, input = planter.Plant("selfImproving.recordTrajectory input") },
                     "matrix.feedback" => new { id = toolId, query = planter.Plant("matrix.feedback query") },
