@@ -7,12 +7,17 @@ using IRequest = Hyperspace.Client.Api.IRequest;
 namespace Hyperspace.Client.Remoting;
 
 /// <summary>The sender of one call or task. It passes the offered actor's reply to the peer. Its termination signals a cancellation.</summary>
-internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyActor.Job job) : UntypedActor
+internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyActor.Job job) : UntypedActor, IWithTimers
 {
     private const int MaxErrorLength = 2_048;
 
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private bool _hasResponded;
+    private IRequest? _response;
+    private bool _hasFailed;
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart() => FailOnError(() => actor.Tell(job.CreateMessage(), Self));
 
@@ -20,14 +25,20 @@ internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyAct
     {
         switch (message)
         {
-            case PeerFailure { Code: "TOO_LARGE" or "INVALID_PARAMS" } rejected when _hasResponded:
+            case PeerFailure { Code: "TOO_LARGE" or "INVALID_PARAMS" } rejected when _response is not null && !_hasFailed:
                 Fail(new HyperspaceException($"The result could not be delivered. {rejected.Message}"));
                 break;
-            case PeerFailure or PeerResponse<AnsweredCall> or PeerResponse<NotedTask> when _hasResponded:
+            case PeerFailure { Code: "RATE_LIMITED" } when _response is not null:
+                Timers.StartSingleTimer(nameof(Resend), new Resend(), RetryDelay);
+                break;
+            case Resend:
+                Respond(_response!);
+                break;
+            case PeerFailure or PeerResponse<AnsweredCall> or PeerResponse<NotedTask> when _response is not null:
                 // After any other failure, the peer has already ended the work.
                 Context.Stop(Self);
                 break;
-            case not null when _hasResponded:
+            case not null when _response is not null:
                 Unhandled(message);
                 break;
             case RecursiveProgress progress:
@@ -49,9 +60,13 @@ internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyAct
     {
         var blocks = FunctionJson.ToBlocks(result)?.Deserialize<JsonElement[]>();
         var output = JsonSerializer.SerializeToElement(blocks is null ? result ?? "" : "", FunctionJson.Options);
-        IRequest response = job.IsTask ? new RecursiveComplete(job.Id, output, blocks) : new ToolRespond(job.Id, output, Blocks: blocks);
+        Respond(job.IsTask ? new RecursiveComplete(job.Id, output, blocks) : new ToolRespond(job.Id, output, Blocks: blocks));
+    }
+
+    private void Respond(IRequest response)
+    {
         connection.Tell(new PeerRequest(job.Id, response), Self);
-        _hasResponded = true;
+        _response = response;
     }
 
     private void Fail(Exception? error)
@@ -66,8 +81,8 @@ internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyAct
             _log.Error(error, "The offered actor {0} failed.", actor.Path);
         }
 
-        connection.Tell(job.IsTask ? new RecursiveFail(job.Id, text) : new ToolRespond(job.Id, Error: text), ActorRefs.Nobody);
-        Context.Stop(Self);
+        _hasFailed = true;
+        Respond(job.IsTask ? new RecursiveFail(job.Id, text) : new ToolRespond(job.Id, Error: text));
     }
 
     // The constructor of a message and the properties of a result are the application's code.
@@ -85,4 +100,6 @@ internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyAct
 
     /// <summary>A call or a task, and the function that creates the offered actor's message.</summary>
     public sealed record Job(string Id, bool IsTask, Func<object> CreateMessage);
+
+    private sealed record Resend : INoSerializationVerificationNeeded;
 }

@@ -106,7 +106,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
 
         var name = WorkerQueues.GetToolName(serve.TaskType);
-        if (!_state.IsOrphaned(serve.TaskType) && _providerTokens[serve.TaskType] != serve.TokenId)
+        if (_state.Workers.Exists(worker => worker.TaskType == serve.TaskType && worker.TokenId != serve.TokenId))
         {
             Sender.Tell(ToolRegistryState.NameTaken(name));
             return;
@@ -117,7 +117,6 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         var provider = serve.Tool is null
             ? new ToolProvider(ToolProvider.AgentType, new JsonObject { ["taskType"] = serve.TaskType }.ToJsonString())
             : new ToolProvider(ToolProvider.ConnectionType, "{}");
-        _providerTokens[serve.TaskType] = serve.TokenId;
         var register = new ToolCommands.Register(definition, provider with { TokenId = serve.TokenId })
         {
             IsPriceOmitted = serve.IsPriceOmitted,
@@ -140,16 +139,19 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (registered.Reply.Value is not { } tool)
         {
             registered.Agent.Tell(registered.Reply.Refusal);
-            if (_state.IsOrphaned(serve.TaskType))
-            {
-                _providerTokens.Remove(serve.TaskType);
-            }
 
             // This registration may have prevented the withdrawal of an earlier one.
             ScheduleOrphanCheck();
             return;
         }
 
+        // Waiting work was meant for the name's earlier provider.
+        if (_providerTokens.TryGetValue(serve.TaskType, out var earlier) && earlier != serve.TokenId)
+        {
+            FailWaitingWork(serve.TaskType);
+        }
+
+        _providerTokens[serve.TaskType] = serve.TokenId;
         Timers.Cancel(serve.TaskType);
         Context.Watch(registered.Agent);
         _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency, serve.TokenId));
@@ -434,11 +436,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         var name = WorkerQueues.GetToolName(taskType);
         _log.Info("Withdrawing '{0}', because no connected program serves it.", name);
         Timers.Cancel(taskType);
-        foreach (var work in _state.WorkItems.Values.Where(w => w.Agent is null && w.Request.TaskType == taskType).ToList())
-        {
-            End(work, new TaskDone(null, ErrorText.Format(ErrorCodes.ToolFailed, "The agent that was running the task disconnected.")));
-        }
-
+        FailWaitingWork(taskType);
         _services
             .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(name, Connected), RegisterTimeout)
             .PipeTo(Self, success: _ => new IgnoredReply());
@@ -446,6 +444,14 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         _providerTokens.Remove(taskType);
         _publicTypes.Remove(taskType);
         UpdateSubscriptions([taskType]);
+    }
+
+    private void FailWaitingWork(string taskType)
+    {
+        foreach (var work in _state.WorkItems.Values.Where(w => w.Agent is null && w.Request.TaskType == taskType).ToList())
+        {
+            End(work, new TaskDone(null, ErrorText.Format(ErrorCodes.ToolFailed, "The agent that was running the task disconnected.")));
+        }
     }
 
     // The caller can be a stranger, so the exception's text goes only to the log.

@@ -200,6 +200,12 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             return ToolNotFound(command.Name);
         }
 
+        // The program repeats its offer at every reconnection, which would restore the old price.
+        if (tool.Provider.Type == ToolProvider.ConnectionType)
+        {
+            return ToolDecision.Refused(ErrorCodes.Conflict, $"The program that serves '{command.Name}' sets its price. Offer it again with the new price.");
+        }
+
         var price = new Amount(command.MicroUnits, command.Currency ?? tool.Definition.Price.Currency);
         return price == tool.Definition.Price
             ? ToolDecision.Accepted(command.Name)

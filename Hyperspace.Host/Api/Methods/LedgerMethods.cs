@@ -77,6 +77,12 @@ internal static class LedgerMethods
         var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit);
         if (RequestScope.Caller.ProviderId is { } id)
         {
+            // The ledger knows tools by name, so the buyers may be those of an earlier tool.
+            if (by == IncomeBy.Buyer)
+            {
+                throw JsonRpcException.BadParams("A provider cannot list income by buyer. Group it by tool or by day.");
+            }
+
             var offers = await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct);
 
             // Earlier income belongs to another tool of the same name.

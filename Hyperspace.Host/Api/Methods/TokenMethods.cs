@@ -98,6 +98,11 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             audience = Audience.Private;
         }
 
+        if (scope == TokenScope.Provider && audience == Audience.Private)
+        {
+            throw JsonRpcException.BadParams("A provider's private offers would receive the tasks of every circle. Pass a circle's name.");
+        }
+
         var limit = (request.Limit ?? DefaultLimitUsdc).ToAmount(Currency.Usdc);
         var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience, grant);
         return new(ToApi(token), secret);

@@ -64,8 +64,9 @@ public sealed class AkkaProviderTests : RealTimeTest
         await _seller.SellCountAsync();
         await _buyer.DiscoverAsync($"{_seller.Id}/count");
         await (await _buyer.BeginAsync(_seller)).BuyAsync();
-        var income = Assert.Single(await _app.CallAsync(new LedgerIncome("buyer")));
-        Assert.Equal((_buyer.Id, "0.02"), (income.Name, income.Amount.Text.TrimEnd('0')));
+        var income = Assert.Single(await _app.CallAsync(new LedgerIncome()));
+        Assert.Equal(("quote", "0.02"), (income.Name, income.Amount.Text.TrimEnd('0')));
+        Assert.Equal(ErrorCodes.InvalidParams, (await _app.FailAsync(new LedgerIncome("buyer"))).Code);
     }
 
     [Fact]
@@ -144,6 +145,7 @@ public sealed class AkkaProviderTests : RealTimeTest
         Assert.Equal(ErrorCodes.OperationDenied, (await other.FailAsync(new ToolRegister("url", "", ToJson(new { }), new("http", "http://a/")))).Code);
         Assert.Equal(ErrorCodes.ToolNotFound, (await other.FailAsync(new ToolUnregister("quote"))).Code);
         Assert.Equal(ErrorCodes.ToolNotFound, (await other.FailAsync(new ToolPrice("count", 0))).Code);
+        Assert.Equal(ErrorCodes.Conflict, (await _app.FailAsync(new ToolPrice("quote", 0))).Code);
         Assert.Empty(await other.CallAsync(new ToolList()));
         Assert.Equal(offer.ToolId, Assert.Single(await _app.CallAsync(new ToolList())).Id);
 
