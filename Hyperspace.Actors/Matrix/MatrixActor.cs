@@ -201,7 +201,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         var occasion = run.Outcomes[0].Occasion!;
         var audience = run.Outcomes[0].Audience;
-        var query = Redactor.Apply(run.Outcomes[0].Situation, audience);
+        var redacted = Redactor.Apply(run.Outcomes[0].Situation, audience);
+        var query = Truncation.ToBytes(redacted, MatrixRecords.MaxQueryLength);
         var sharing = new OutcomeSharing(audience, run.PublishesCounts);
         var outcomes = run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Subject, query)).ToList();
         List<SignedEnvelope> records = [];

@@ -135,12 +135,15 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
         await _services.Store.ExpireConversationsAsync(_services.Time.GetUtcNow() - RunLogLimits.RunLifetime).ConfigureAwait(false);
     }
 
-    // A failed call counts when its run is recorded, and an answer when its run is first rated.
+    // A failed call counts when its run is recorded, unless other arguments then worked, and an answer when its run is first rated.
     private void ReportTools(string locator, TrajectoryCommands.Record run)
     {
-        var failed = run.Steps.Where(step => !step.Ok).Select(step => step.Name);
+        var failed = run.Steps.Where((step, index) => !step.Ok && !WasRepaired(step, index)).Select(step => step.Name);
         var sharing = new OutcomeSharing(_services.Access.GetReflectionAudience(run), _services.Access.PublishesCounts(run));
         Report(locator, run.Input, sharing, failed, isAccepted: null);
+
+        bool WasRepaired(TrajectoryStepView call, int index) =>
+            run.Steps.Skip(index).Any(next => next.Ok && next.Name == call.Name && next.Input != call.Input);
     }
 
     private Task ReportToolsAsync(RunRated rated)

@@ -39,6 +39,9 @@ internal sealed record PeerEvidence
     /// <summary>The rejections that count as failures. Otherwise a provider could avoid all failures by blaming its callers.</summary>
     public double ExcessRejections => Math.Max(0, Rejections - ReputationLimits.MaxRejections);
 
+    /// <summary>The number of consecutive runs, up to the latest, in which the peer's answers were judged wrong.</summary>
+    public int WrongRuns { get; init; }
+
     /// <summary>The time when <see cref="Calls"/> was last updated.</summary>
     public DateTimeOffset CallsUpdatedAt { get; init; }
 
@@ -104,4 +107,7 @@ internal sealed record PeerEvidence
 
         return AuthorTrustRules.IsLying(next) ? next with { LieDetectedAt = at, PredictionsSinceLie = default } : next;
     }
+
+    /// <summary>Returns the evidence after a judged run.</summary>
+    public PeerEvidence WithWrongAnswers(int count) => this with { Calls = Calls.Overturn(count), WrongRuns = count == 0 ? 0 : WrongRuns + 1 };
 }

@@ -24,6 +24,12 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
     // More than two strangers must complain.
     private const double MaxIgnoredComplaints = 2;
 
+    // Otherwise a seller that turns bad would live on its earlier answers.
+    private const int WrongRunsToLeave = 2;
+
+    /// <summary>Whether the provider's latest answers were wrong, so that it ranks below an unknown provider whatever the other evidence.</summary>
+    public bool HasTurnedBad { get; init; }
+
     /// <summary>The reputation, from 0 to 1.</summary>
     public double Score
     {
@@ -36,6 +42,7 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
             var lean = Calls.For - Calls.Against;
             prior = lean * (prior - MinReputationFilter.Unknown) < 0 ? MinReputationFilter.Unknown : prior;
             var score = (known.For + (PriorStrength * prior)) / (known.Count + PriorStrength);
+            score = HasTurnedBad ? Math.Min(score, MinReputationFilter.Unknown) : score;
 
             // Exactly 0.5 is reserved for unknown peers.
             return known.Count + AnonymousRatings.Count > 0 && score == MinReputationFilter.Unknown ? Math.BitDecrement(score) : score;
@@ -50,7 +57,8 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
     public static ProviderReputation From(ReputationState state, string peerId, Func<string, double> getVerifiedWeight, DateTimeOffset now)
     {
         var record = state.GetEvidence(peerId);
-        var calls = (record.Calls + new Tally(0, record.ExcessRejections)) * EvidenceDecay.GetFactor(now - record.CallsUpdatedAt);
+        var decay = EvidenceDecay.GetFactor(now - record.CallsUpdatedAt);
+        var calls = (record.Calls + new Tally(0, record.ExcessRejections)) * decay;
         calls = calls.CappedAt(MaxCallEvidence);
         Tally trusted = default,
             verified = default,
@@ -82,6 +90,9 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
 
         var isVotedDown = strangers.Against > Math.Max(MaxIgnoredComplaints, strangers.For) && calls.For <= calls.Against;
         var hasNegativeEvidence = isVotedDown || (calls + trusted + replays).Against >= MinNegativeEvidence;
-        return new(calls, (trusted + verified).CappedAt(MaxRatingEvidence), anonymous, replays, hasNegativeEvidence);
+        return new(calls, (trusted + verified).CappedAt(MaxRatingEvidence), anonymous, replays, hasNegativeEvidence)
+        {
+            HasTurnedBad = record.WrongRuns >= WrongRunsToLeave && decay >= MinNegativeEvidence,
+        };
     }
 }

@@ -269,7 +269,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             return;
         }
 
-        if (judged.WrongAnswers == 0)
+        if (judged.WrongAnswers == 0 && _state.GetEvidence(judged.PeerId).WrongRuns == 0)
         {
             Conclude();
             return;
@@ -296,7 +296,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private void PublishExperience(string provider, Audience audience)
     {
         var now = _time.GetUtcNow();
-        var calls = _state.WithJudgements(_outcomes).GetEvidence(provider).Calls;
+        var evidence = _state.WithJudgements(_outcomes).GetEvidence(provider);
+        var calls = evidence.Calls + new Tally(0, evidence.ExcessRejections);
         var value = (calls.For - calls.Against) / calls.Count;
         var isDue = audience.IsPublic
             ? !_published.HasSimilar(provider, value, now)

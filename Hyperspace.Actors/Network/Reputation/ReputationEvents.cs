@@ -28,7 +28,7 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
     public bool IsRejected { get; init; }
 }
 
-/// <summary>An event that turns some of a provider's answered calls into failures, because the run that used them failed.</summary>
+/// <summary>An event that turns some of a provider's answered calls into failures, because their run failed. A count of 0 ends a series of such runs.</summary>
 internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : IReputationEvent;
 
 /// <summary>An event that adds a verified rating to the ratings that a peer has received.</summary>

@@ -273,7 +273,7 @@ internal sealed class ReputationState
                 state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
             ),
             CallRecorded call => ApplyCall(call),
-            AnswersJudgedWrong judged => With(judged.PeerId, p => p with { Calls = p.Calls.Overturn(judged.Count) }),
+            AnswersJudgedWrong judged => With(judged.PeerId, p => p.WithWrongAnswers(judged.Count)),
             RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
             _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
         };

@@ -42,6 +42,16 @@ public sealed class ProviderReputationTests
     }
 
     [Fact]
+    public void Seller_that_turns_bad_is_left_after_two_runs_in_a_row()
+    {
+        var good = Enumerable.Range(0, 30).Aggregate(Rated(12, 0), (state, _) => Call(state, ok: true));
+        double After(params int[] wrong) => Score(wrong.Aggregate(good, (state, count) => state.Apply(new AnswersJudgedWrong(Shop, count, Now))));
+
+        Assert.True(After(1, 0, 1) > 0.8);
+        Assert.True(After(1, 1) < MinReputationFilter.Unknown);
+    }
+
+    [Fact]
     public void Buyers_that_judged_the_answers_outweigh_more_that_only_received_them()
     {
         var state = Enumerable.Range(0, 15).Aggregate(Rated(0, 5), (rated, i) => Rate(rated, $"silent{i}", 1, RatingScope.Automatic));
