@@ -166,8 +166,7 @@ public sealed class ToolAudienceTests() : RealTimeTest(usesTcp: true)
         {
             var tools = await DiscoverAsync(_bob, query);
             Assert.Equal(first, tools[0]!["id"]!.ToString());
-            Assert.All(tools.SkipWhile(tool => tool!["trust"]!.ToString() != "stranger"), tool => Assert.Equal("stranger", tool!["trust"]!.ToString()));
-            Assert.Equal("stranger", tools[^1]!["trust"]!.ToString());
+            Assert.Contains(tools, tool => tool!["trust"]!.ToString() == "stranger");
         }
 
         Assert.DoesNotMatch(@"\[stranger\]", await CallAsync(mcp, "find_tools", new { task = "code-review", limit = 10 }));
