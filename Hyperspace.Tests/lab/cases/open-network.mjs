@@ -71,7 +71,7 @@ export default async function (lab) {
     const lesson = await until('the seller to propose a lesson', findLesson);
     const describe = async (peer) => (await peer.rpc('tool.discover', { query: toolName })).find(({ id }) => id === good).description;
     assert.ok(!(await describe(buyers[0])).includes(lesson.text), 'A lesson must wait for its approval.');
-    await sellers[2].cli('tools', 'approve', lesson.id);
+    await sellers[2].approve('tools', 'approve', lesson.id);
     assert.ok((await asNewcomer(describe)).includes(lesson.text), 'A newcomer must receive the lesson before its first call.');
     console.log(`  a newcomer reads the lesson from ${lesson.buyers} buyers: ${lesson.text}`);
 

@@ -67,6 +67,11 @@ export class Peer {
     return this.host.exec([...this.#program, ...args], { env: this.env });
   }
 
+  /** Runs a command that needs a person's approval. */
+  approve(...args) {
+    return this.host.exec([...this.#program, ...args], { env: { ...this.env, HYPERSPACE_APPROVE: '1' } });
+  }
+
   /** Returns the IDs of the peers that this peer counts as neighbours. */
   async neighbours() {
     return (await this.rpc('node.neighbours')).map((neighbour) => neighbour.peerId);
