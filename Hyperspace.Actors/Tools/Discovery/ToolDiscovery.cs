@@ -67,8 +67,7 @@ internal sealed class ToolDiscovery(
         var terms = plan.GetTerms();
         EndTier(DiscoveryTiers.Gossip);
 
-        // A weak match is enough if the network has just had nothing better.
-        var isAnswered = IsConclusive(best) || (best.Count > 0 && providers.IsRecent(terms));
+        var isAnswered = IsAnswered(plan, best);
         var trusted = plan.IsSatisfiedBy([.. best.Where(tool => tool.IsTrusted)]) ? Task.CompletedTask : WaitForTrustedAsync();
         if (isAnswered)
         {
@@ -121,7 +120,7 @@ internal sealed class ToolDiscovery(
                 }
 
                 var known = plan.GetBestMatches();
-                if (trusted.IsCompleted && plan.FoundCount > foundBefore && IsConclusive(known))
+                if (trusted.IsCompleted && plan.FoundCount > foundBefore && IsConclusive(plan, known))
                 {
                     break;
                 }
@@ -132,8 +131,7 @@ internal sealed class ToolDiscovery(
                     responses = Task.WhenAny(responses, Task.Delay(MatrixExchangeLimits.ComparisonWait, peer.Time, linked.Token)).Unwrap();
                 }
 
-                Task next = trusted.IsCompleted ? Task.WhenAny(responses, change) : Task.WhenAny(responses, change, trusted);
-                await next.WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await WaitForNextAsync(responses, change, trusted).WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -142,9 +140,6 @@ internal sealed class ToolDiscovery(
                 await responses.ConfigureAwait(false);
             }
         }
-
-        bool IsConclusive(IReadOnlyList<DiscoveredTool> tools) =>
-            plan.IsSatisfiedBy(providers.KnowsCompetitors(terms) ? tools : [.. tools.Where(tool => IsEstablished(tool.PeerId))]);
 
         void AddRecords(string tier, IEnumerable<PeerCapabilities> records)
         {
@@ -158,12 +153,7 @@ internal sealed class ToolDiscovery(
         }
 
         void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools) =>
-            plan.Add(
-                tier,
-                provider,
-                tools.Where(tool => command.Scope.CanCall(tool.Audience) && (!tool.IsUnavailable || tool.Name == command.Query)),
-                peer.Directory.In(command.Scope).GetRelation(provider.ToString())
-            );
+            plan.Add(tier, provider, tools.Where(tool => IsOffered(tool, command)), peer.Directory.In(command.Scope).GetRelation(provider.ToString()));
 
         void EndTier(string tier)
         {
@@ -172,6 +162,19 @@ internal sealed class ToolDiscovery(
             foundBefore = plan.FoundCount;
         }
     }
+
+    private static bool IsOffered(ToolDefinition tool, ToolCommands.Discover command) =>
+        command.Scope.CanCall(tool.Audience) && (!tool.IsUnavailable || tool.Name == command.Query);
+
+    private static Task WaitForNextAsync(Task responses, Task change, Task trusted) =>
+        trusted.IsCompleted ? Task.WhenAny(responses, change) : Task.WhenAny(responses, change, trusted);
+
+    // A weak match is enough if the network has just had nothing better.
+    private bool IsAnswered(DiscoveryPlan plan, IReadOnlyList<DiscoveredTool> best) =>
+        IsConclusive(plan, best) || (best.Count > 0 && providers.IsRecent(plan.GetTerms()));
+
+    private bool IsConclusive(DiscoveryPlan plan, IReadOnlyList<DiscoveredTool> tools) =>
+        plan.IsSatisfiedBy(providers.KnowsCompetitors(plan.GetTerms()) ? tools : [.. tools.Where(tool => IsEstablished(tool.PeerId))]);
 
     /// <summary>Loads the records of the providers that match a query. The caller does its own ranking.</summary>
     public async Task<ProvidersLoaded> LoadAsync(ToolCommands.LoadProviders command, CancellationToken cancellationToken)
