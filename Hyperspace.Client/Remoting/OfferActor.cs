@@ -95,7 +95,7 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
 
     private void OnFailure(Exception error)
     {
-        if (_offer.Started.TrySetException(error))
+        if (_offer.Started.TrySetException(error) || CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
         {
             Context.Stop(Self);
         }

@@ -22,7 +22,7 @@ namespace Hyperspace.Actors.Learning.Reflection;
 internal sealed class ReflectorActor : HandlerActor, IWithTimers
 {
     private const string UnreadableNotice =
-        "No lesson was learned, because the model did not answer the reflection prompt with JSON. If this recurs, name another model in 'reflection-model'.";
+        "No lesson was learned, because the model's reflection was not in the requested JSON format. If this recurs, name another model in 'reflection-model'.";
 
     // Runs that end close together share one request to the configured model.
     private static readonly TimeSpan BatchDelay = TimeSpan.FromSeconds(3);
