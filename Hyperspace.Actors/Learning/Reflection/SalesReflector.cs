@@ -103,7 +103,11 @@ internal sealed class SalesReflector(IReadOnlyActorRegistry registry)
     private static CallRepair ToRepair(CallServed failed, CallServed retry)
     {
         var buyer = failed.Caller!.Value.Value;
-        var run = new TrajectoryCommands.Record(TaskTypes.Default, buyer, [ToStep(failed), ToStep(retry)], null, 0, null) { IsUnrated = true };
+        var run = new TrajectoryCommands.Record(TaskTypes.Default, buyer, [ToStep(failed), ToStep(retry)], null, 0, null)
+        {
+            IsUnrated = true,
+            Scope = ProjectScope.Unrestricted,
+        };
 
         // Every lesson awaits the seller anyway, so the curator's other reasons for holding one must stay visible.
         var masked = RunMasker.Mask(run, isOutside: _ => false, new EchoFilter(EchoFilter.LongPassageLetters));
