@@ -63,7 +63,7 @@ internal sealed partial record ToolRegistryState
     {
         if (ListLessons().FirstOrDefault(known => known.Id == command.Id) is not { } lesson)
         {
-            return ToolDecision.Refused(ErrorCodes.NotFound, "No tool of this peer has a lesson with this ID. Use tool.lessons to list them.");
+            return ToolDecision.Refused(ErrorCodes.NotFound, "No tool of this peer has a lesson with this ID. Use tool.listLessons to list them.");
         }
 
         if (command.IsApproved)
