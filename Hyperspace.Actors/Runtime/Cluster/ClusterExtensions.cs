@@ -168,8 +168,6 @@ internal static class ClusterExtensions
                 retry-unsuccessful-join-after = 1s
                 distributed-data {
                   durable.keys = []
-                  # Deltas can lose entries: see findings/akka-ddata-orset-delta-merge-loses-elements.sh.
-                  delta-crdt.enabled = off
                   gossip-interval = 500ms
                   notify-subscribers-interval = 50ms
                 }

@@ -1,7 +1,10 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Actor.Dsl;
 using Akka.Cluster;
 using Akka.Configuration;
 using Akka.DistributedData;
+using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using Hyperspace.Actors.Network.Access;
@@ -17,12 +20,12 @@ namespace Hyperspace.Tests.Clusters;
 public sealed class SharedSalesTests : RealTimeTest
 {
     private const string Settings = """
-        akka.loglevel = off
+        akka { loglevel = error, stdout-loglevel = off, loggers = [] }
         akka.actor.provider = cluster
         akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0, applied-adapters = [trttl] }
         akka.cluster.downing-provider-class = ""
         akka.cluster.failure-detector.acceptable-heartbeat-pause = 60s
-        akka.cluster.distributed-data { durable.keys = [], delta-crdt.enabled = off, gossip-interval = 200ms, notify-subscribers-interval = 50ms }
+        akka.cluster.distributed-data { durable.keys = [], gossip-interval = 200ms, notify-subscribers-interval = 50ms }
         """;
 
     private static readonly ToolProvider Backend = new("http", """{"url":"http://backend.example/"}""");
@@ -33,7 +36,9 @@ public sealed class SharedSalesTests : RealTimeTest
         var peer = await Network.StartAsync("peer");
         await Network.CreateCircleAsync([peer]);
         using var left = Create();
-        using var right = Create();
+        using var right = CreateMisordered(left);
+        var errors = new ConcurrentQueue<Error>();
+        left.EventStream.Subscribe(left.ActorOf(actor => actor.Receive<Error>((error, _) => errors.Enqueue(error))), typeof(Error));
         var (a, b) = (await JoinAsync(left, left), await JoinAsync(right, left));
         var (queuesA, queuesB) = (new BackendQueues(peer.Get<IPeerDirectory>(), a), new BackendQueues(peer.Get<IPeerDirectory>(), b));
         a.AddFailure("search", 3);
@@ -61,6 +66,7 @@ public sealed class SharedSalesTests : RealTimeTest
         heldByA[0]!.Dispose();
         using var freed = await fifth.WaitAsync(HangGuard.Timeout);
         await Eventually.TrueAsync(() => CountOthers(a) == 2);
+        Assert.Empty(errors);
         await Cluster.Get(right).LeaveAsync();
         await Eventually.TrueAsync(() => CountOthers(a) == 0);
 
@@ -77,6 +83,20 @@ public sealed class SharedSalesTests : RealTimeTest
 
     private static ActorSystem Create() =>
         ActorSystem.Create("sales", ConfigurationFactory.ParseString(Settings).WithFallback(DistributedData.DefaultConfig()));
+
+    // Looks for a UID with which a merge restores removed elements: see findings/akka-ddata-orset-merge-restores-removed-elements.sh.
+    private static ActorSystem CreateMisordered(ActorSystem other)
+    {
+        var earlier = VersionVector.Empty.Increment(Cluster.Get(other).SelfUniqueAddress);
+        var system = Create();
+        for (var i = 0; i < 8 && earlier.Increment(Cluster.Get(system).SelfUniqueAddress).IsAfter(earlier); i++)
+        {
+            system.Dispose();
+            system = Create();
+        }
+
+        return system;
+    }
 
     private static async Task<SharedSales> JoinAsync(ActorSystem system, ActorSystem seed)
     {

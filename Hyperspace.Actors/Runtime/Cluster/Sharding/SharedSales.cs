@@ -6,7 +6,7 @@ using Akka.Cluster;
 using Akka.DistributedData;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Engine;
-using Refunds = Akka.DistributedData.PNCounterDictionary<int>;
+using Refunds = Akka.DistributedData.ORDictionary<int, Akka.DistributedData.GCounter>;
 using Slots = Akka.DistributedData.LWWDictionary<long, byte[]>;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
@@ -18,12 +18,15 @@ internal sealed record BackendCalls(string Backend, string Caller, bool IsStrang
 /// The state of sales that every process of a cluster writes, as CRDTs in Akka.DistributedData (ADR-0104). A write never waits, and a read returns the local
 /// replica's last merge. This type is thread-safe.
 /// </summary>
-/// <remarks>All keys are integers: see findings/akka-ddata-resends-unchanged-maps-with-string-keys.sh.</remarks>
+/// <remarks>
+/// The scripts findings/akka-ddata-*.sh explain three choices. All keys are integers. Each update resets its delta, so that only whole states travel.
+/// The refunds are no PNCounterDictionary, because that cannot reset its delta.
+/// </remarks>
 internal sealed class SharedSales
 {
     private const int RefundBuckets = 256;
     private static readonly ORSetKey<long> FailuresKey = new("sales-failures");
-    private static readonly PNCounterDictionaryKey<int> RefundsKey = new("sales-refunds");
+    private static readonly ORDictionaryKey<int, GCounter> RefundsKey = new("sales-refunds");
     private static readonly LWWDictionaryKey<long, byte[]> SlotsKey = new("sales-slots");
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(250);
 
@@ -61,7 +64,8 @@ internal sealed class SharedSales
     }
 
     /// <summary>Returns the number of refunds, in all processes, for an allowance and the others that share its bucket.</summary>
-    public long CountRefunds(string allowance) => _refunds is { IsEmpty: false } all && all.TryGetValue(GetBucket(allowance), out var count) ? (long)count : 0;
+    public long CountRefunds(string allowance) =>
+        _refunds is { IsEmpty: false } all && all.TryGetValue(GetBucket(allowance), out var count) ? (long)count.Value : 0;
 
     /// <summary>Counts a refund.</summary>
     public void AddRefund(string allowance) => _actor.Tell(new Refunded(GetBucket(allowance)), ActorRefs.NoSender);
@@ -123,9 +127,7 @@ internal sealed class SharedSales
             Receive<Succeeded>(succeeded =>
                 UpdateFailures(all => all.Where(failure => GetTool(failure) == succeeded.Tool).Aggregate(all, (rest, failure) => rest.Remove(self, failure)))
             );
-            Receive<Refunded>(refunded =>
-                _replicator.Tell(Dsl.Update(RefundsKey, Refunds.Empty, Consistency, all => all.Increment(self, refunded.Bucket).ResetDelta()))
-            );
+            Receive<Refunded>(refunded => UpdateRefunds(all => all.AddOrUpdate(self, refunded.Bucket, GCounter.Empty, count => count.Increment(self))));
             Receive<StartSampling>(_ => ScheduleSample());
             Receive<SampleDue>(_ => PublishSample());
             Receive<Changed>(OnChanged);
@@ -149,8 +151,14 @@ internal sealed class SharedSales
             ScheduleSample();
         }
 
+        // A merge can restore a removed element, and the next merge drops it: see findings/akka-ddata-orset-merge-restores-removed-elements.sh.
+        private static ORSet<long> WithoutRemoved(ORSet<long> failures) => new ORSet<long>().Merge(failures);
+
         private void UpdateFailures(Func<ORSet<long>, ORSet<long>> change) =>
-            _replicator.Tell(Dsl.Update(FailuresKey, ORSet<long>.Empty, Consistency, all => change(all).ResetDelta()));
+            _replicator.Tell(Dsl.Update(FailuresKey, ORSet<long>.Empty, Consistency, all => change(WithoutRemoved(all)).ResetDelta()));
+
+        private void UpdateRefunds(Func<Refunds, Refunds> change) =>
+            _replicator.Tell(Dsl.Update(RefundsKey, Refunds.Empty, Consistency, all => change(all).ResetDelta()));
 
         private void UpdateSlots(Func<Slots, Slots> change) =>
             _replicator.Tell(Dsl.Update(SlotsKey, Slots.Empty, Consistency, all => change(all).ResetDelta()));
@@ -179,7 +187,7 @@ internal sealed class SharedSales
         {
             if (changed.Key.Id == FailuresKey.Id)
             {
-                _shared._failures = changed.Get(FailuresKey).CountBy(GetTool).ToFrozenDictionary();
+                _shared._failures = WithoutRemoved(changed.Get(FailuresKey)).CountBy(GetTool).ToFrozenDictionary();
                 _shared.FailuresChanged?.Invoke();
             }
             else if (changed.Key.Id == RefundsKey.Id)
