@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Actors.Network.Reputation;
@@ -32,6 +33,10 @@ internal sealed record PeerEvidence
     /// time in <see cref="CallsUpdatedAt"/>.
     /// </summary>
     public Tally Calls { get; init; }
+
+    /// <summary>The failures in <see cref="Calls"/> that only one audience may learn of, by that audience. They lose weight like <see cref="Calls"/>.</summary>
+    public ImmutableSortedDictionary<string, double> ConfidentialFailures { get; init; } =
+        ImmutableSortedDictionary.Create<string, double>(StringComparer.Ordinal);
 
     /// <summary>The number of calls whose arguments the peer has rejected since its last answer. They lose weight like <see cref="Calls"/>.</summary>
     public double Rejections { get; init; }
@@ -109,5 +114,22 @@ internal sealed record PeerEvidence
     }
 
     /// <summary>Returns the evidence after a judged run.</summary>
-    public PeerEvidence WithWrongAnswers(int count) => this with { Calls = Calls.Overturn(count), WrongRuns = count == 0 ? 0 : WrongRuns + 1 };
+    public PeerEvidence WithWrongAnswers(int count, Audience audience)
+    {
+        var next = this with { Calls = Calls.Overturn(count), WrongRuns = count == 0 ? 0 : WrongRuns + 1 };
+        if (audience.IsPublic || count == 0)
+        {
+            return next;
+        }
+
+        var key = audience.CircleId ?? Audience.Private.Value;
+        return next with { ConfidentialFailures = ConfidentialFailures.SetItem(key, ConfidentialFailures.GetValueOrDefault(key) + Math.Min(count, Calls.For)) };
+    }
+
+    /// <summary>Returns <see cref="Calls"/> without the judgements that an audience must not learn of.</summary>
+    public Tally GetCallsFor(Audience audience)
+    {
+        var hidden = Math.Min(Calls.Against, ConfidentialFailures.Where(failures => failures.Key != audience.Value).Sum(failures => failures.Value));
+        return new Tally(Calls.For + hidden, Calls.Against - hidden);
+    }
 }

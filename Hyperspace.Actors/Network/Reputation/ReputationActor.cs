@@ -275,7 +275,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             return;
         }
 
-        PersistFor(ActorRefs.Nobody, new AnswersJudgedWrong(judged.PeerId, judged.WrongAnswers, _time.GetUtcNow()), wrong =>
+        PersistFor(ActorRefs.Nobody, new AnswersJudgedWrong(judged.PeerId, judged.WrongAnswers, _time.GetUtcNow()) { Audience = judged.Audience }, wrong =>
         {
             Apply(wrong);
             UpdateTrust();
@@ -297,7 +297,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         var now = _time.GetUtcNow();
         var evidence = _state.WithJudgements(_outcomes).GetEvidence(provider);
-        var calls = evidence.Calls + new Tally(0, evidence.ExcessRejections);
+        var calls = evidence.GetCallsFor(audience) + new Tally(0, evidence.ExcessRejections);
         var value = (calls.For - calls.Against) / calls.Count;
         var isDue = audience.IsPublic
             ? !_published.HasSimilar(provider, value, now)

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -29,7 +30,11 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
 }
 
 /// <summary>An event that turns some of a provider's answered calls into failures, because their run failed. A count of 0 ends a series of such runs.</summary>
-internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : IReputationEvent;
+internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : IReputationEvent
+{
+    /// <summary>Who may learn of the judgement.</summary>
+    public Audience Audience { get; init; } = Audience.Public;
+}
 
 /// <summary>An event that adds a verified rating to the ratings that a peer has received.</summary>
 /// <param name="Ratee">The peer id of the payee that was rated.</param>

@@ -37,7 +37,7 @@ internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEviden
 internal static class ReputationJournal
 {
     private static readonly RecordMapper Mapper = new RecordMapper()
-        .Except<PeerEvidence>(nameof(PeerEvidence.Replays), nameof(PeerEvidence.Ratings))
+        .Except<PeerEvidence>(nameof(PeerEvidence.Replays), nameof(PeerEvidence.Ratings), nameof(PeerEvidence.ConfidentialFailures))
         .Except<RatingEntry>(nameof(RatingEntry.RecordId));
 
     /// <summary>The journal format for all reputation events and the snapshot.</summary>
@@ -90,7 +90,7 @@ internal static class ReputationJournal
 
     private static PeerV1 ConvertPeer(string peerId, PeerEvidence record)
     {
-        var message = Mapper.Write(record, new PeerV1 { PeerId = peerId });
+        var message = Mapper.Write(record, new PeerV1 { PeerId = peerId, ConfidentialFailures = { record.ConfidentialFailures } });
         message.Replays.Add(record.Replays.Select(r => new SourceV1 { Source = r.Key, Tally = Mapper.Write(r.Value, new TallyV1()) }));
         foreach (var rater in record.Ratings.Raters)
         {
@@ -105,6 +105,7 @@ internal static class ReputationJournal
         Mapper.Read<PeerEvidence>(message) with
         {
             Replays = PeerEvidence.Empty.Replays.AddRange(message.Replays.Select(r => KeyValuePair.Create(r.Source, Mapper.Read<Tally>(r.Tally)))),
+            ConfidentialFailures = PeerEvidence.Empty.ConfidentialFailures.AddRange(message.ConfidentialFailures),
             Ratings = RatingBook.Restore(message.Raters.Select(rater => (rater.PeerId, rater.Entries.Select(Mapper.Read<RatingEntry>)))),
         };
 

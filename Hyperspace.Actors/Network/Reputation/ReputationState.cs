@@ -273,7 +273,7 @@ internal sealed class ReputationState
                 state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
             ),
             CallRecorded call => ApplyCall(call),
-            AnswersJudgedWrong judged => With(judged.PeerId, p => p.WithWrongAnswers(judged.Count)),
+            AnswersJudgedWrong judged => With(judged.PeerId, p => p.WithWrongAnswers(judged.Count, judged.Audience)),
             RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
             _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
         };
@@ -333,6 +333,7 @@ internal sealed class ReputationState
             p with
             {
                 Calls = (p.Calls * decay) + (call.IsRejected ? default : Tally.FromOutcome(call.Ok)),
+                ConfidentialFailures = p.ConfidentialFailures.SetItems(p.ConfidentialFailures.Select(f => KeyValuePair.Create(f.Key, f.Value * decay))),
                 Rejections = call.Ok ? 0 : (p.Rejections * decay) + rejection,
                 CallsUpdatedAt = call.At,
                 PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -49,6 +50,19 @@ public sealed class ProviderReputationTests
 
         Assert.True(After(1, 0, 1) > 0.8);
         Assert.True(After(1, 1) < MinReputationFilter.Unknown);
+    }
+
+    [Fact]
+    public void Published_balance_omits_the_judgements_of_other_audiences()
+    {
+        var team = Audience.ForCircle(new string('a', 64));
+        var called = Enumerable.Range(0, 10).Aggregate(Empty, (state, _) => Call(state, ok: true));
+        var judged = new[] { (Audience.Public, 1), (team, 2), (Audience.PrivateTo("project"), 4) }.Aggregate(called, (state, run) =>
+            state.Apply(new AnswersJudgedWrong(Shop, run.Item2, Now) { Audience = run.Item1 })
+        );
+
+        var evidence = judged.GetEvidence(Shop);
+        Assert.Equal((new Tally(3, 7), new Tally(7, 3), new Tally(9, 1)), (evidence.Calls, evidence.GetCallsFor(team), evidence.GetCallsFor(Audience.Public)));
     }
 
     [Fact]
