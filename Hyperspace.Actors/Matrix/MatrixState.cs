@@ -75,7 +75,7 @@ internal sealed class MatrixState : IDisposable
         LocalOutcomes = store.LoadOutcomes();
         Index = new CapabilityIndex(store, self, directory: directory);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
-        _ranker = new SearchResultRanker(Index, _outcomes, trust);
+        _ranker = new SearchResultRanker(Index, _outcomes, trust, directory);
         Index.ApplyStrangerQuota();
         Shrink();
         store.Commit();

@@ -1,6 +1,7 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Actors.Network.Access;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
@@ -136,6 +137,20 @@ internal sealed class OutcomeRanker
     {
         Refresh();
         return _profiles.GetValueOrDefault(capability)?.Balance ?? 0;
+    }
+
+    /// <summary>Returns whether this peer or a trusted one saw a capability succeed for a query with any of the terms.</summary>
+    public bool HasTrustedSuccess(string capability, uint[] terms, IPeerDirectory? directory)
+    {
+        Refresh();
+        var successes =
+            from author in _profiles.GetValueOrDefault(capability)?.Authors ?? []
+            where IsSelf(author) || directory?.IsTrusted(OutcomeSource.GetPeer(author)) == true
+            let sums = _model.Find(author, capability)
+            from i in Enumerable.Range(0, sums.Terms.Length)
+            where sums.GoodCounts[i] > 0
+            select sums.Terms[i];
+        return successes.Any(terms.Contains);
     }
 
     private bool IsSelf(string author) => author.Length == 0 || OutcomeSource.GetPeer(author) == _localPeerId;

@@ -44,7 +44,7 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
 /// Ranks capabilities (such as tools) for a query. The ranking combines how well each description matches the query with how often the capability has succeeded
 /// before.
 /// </summary>
-internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker learned, ITrust? trust = null)
+internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker learned, ITrust? trust = null, IPeerDirectory? directory = null)
 {
     /// <summary>The maximum length of a stranger's name or description in a search result, in characters.</summary>
     public const int MaxStrangerTextLength = 200;
@@ -216,7 +216,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// <summary>
     /// Returns the trusted capabilities that precede all strangers: those that fit the query, and those that outscore one of them. Anybody can write a perfect
     /// description, so text alone never passes a capability that fits. A weak fit yields to a stranger's capability that the query names, or that has
-    /// succeeded for similar queries.
+    /// succeeded for similar queries of this peer or a trusted one.
     /// </summary>
     private HashSet<string> FindLeaders(IReadOnlyList<RankerScores> candidates, string query, double nearest, ProjectScope? scope)
     {
@@ -229,8 +229,11 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         var best = candidates.MaxBy(scores => scores.Total);
         var words = new QueryRelevance(query);
         var name = "/" + query.Trim();
+        var hasSucceeded =
+            best.Learned * OutcomeEvidenceScale >= MinLeaderEvidence
+            && learned.HasTrustedSuccess(best.Capability, SearchTokenizer.GetTermSet(query), directory);
         var isContested =
-            (IsStranger(best) && best.Learned * OutcomeEvidenceScale >= MinLeaderEvidence)
+            (IsStranger(best) && hasSucceeded)
             || candidates.Any(scores => scores.Capability.EndsWith(name, StringComparison.OrdinalIgnoreCase) && IsStranger(scores));
         return [.. trusted.SkipWhile(scores => !Fits(scores)).Select(scores => scores.Capability)];
 

@@ -60,6 +60,10 @@ public sealed class MatrixStrangerTests : IDisposable
         Offer(state, "s", [("lookup", Task), ("look-alike", Query), ("WeatherTool", "Forecasts.")]);
         Assert.Equal(("s/lookup", "s/WeatherTool", "me/code-review"), (First(Task), First("WeatherTool"), First(WeakFit)));
 
+        // Free identities can claim any success.
+        Enumerable.Range(0, 50).ToList().ForEach(i => state.Model.Record($"fan{i}", "s/lookup", SearchTokenizer.GetTermSet(WeakFit), good: true));
+        Assert.Equal("me/code-review", First(WeakFit));
+
         state.Learn("s/lookup", WeakFit, good: true);
         Enumerable.Range(0, 50).ToList().ForEach(i => state.Model.Record($"fan{i}", "s/look-alike", SearchTokenizer.GetTermSet(Query), good: true));
         Assert.Equal(("s/lookup", "me/code-review"), (First(WeakFit), First(Query)));
