@@ -60,10 +60,12 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
         Command<BackendChanged>(OnBackendChanged);
         Command<RecheckBackends>(_ => Recheck());
 
-        Command<SellerLessonCommands.List>(list => Sender.Tell(new SellerLessons([.. _state.ListLessons(list.Tool is null ? null : GetToolName(list.Tool))])));
-        Command<SellerLessonCommands.Add>(command => ChangeLessons(_state.Decide(command with { Tool = GetToolName(command.Tool) })));
-        Command<SellerLessonCommands.Propose>(command => ChangeLessons(_state.Decide(command)));
-        Command<SellerLessonCommands.Review>(command => ChangeLessons(_state.Decide(command)));
+        Command<SellerLessonCommands.List>(list =>
+            Sender.Tell(new SellerLessons([.. _state.LessonBook.List(list.Tool is null ? null : GetToolName(list.Tool))]))
+        );
+        Command<SellerLessonCommands.Add>(command => ChangeLessons(_state.LessonBook.Decide(command with { Tool = GetToolName(command.Tool) })));
+        Command<SellerLessonCommands.Propose>(command => ChangeLessons(_state.LessonBook.Decide(command)));
+        Command<SellerLessonCommands.Review>(command => ChangeLessons(_state.LessonBook.Decide(command)));
 
         Command<AddModels>(command => RequireFullProfile(() => PersistAndReply(_state.Decide(command), names => ListModels(_state, names))));
         Command<ModelCommands.Remove>(Remove);
@@ -160,7 +162,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
             {
                 IsUnavailable = _seller.Backends.IsDown(tool),
                 HasNoRefunds = hasNoRefunds,
-                Lessons = _state.JoinApprovedLessons(name),
+                Lessons = _state.LessonBook.JoinApproved(name),
             };
             tools = tools.SetItem(name, tool with { Definition = definition });
         }

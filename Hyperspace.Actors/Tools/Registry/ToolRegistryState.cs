@@ -76,6 +76,13 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public ImmutableSortedDictionary<string, DescribedCapability> Described { get; init; } =
         ImmutableSortedDictionary<string, DescribedCapability>.Empty.WithComparers(StringComparer.Ordinal);
 
+    /// <summary>The lessons by tool name. They outlive a registration, because an SDK unregisters its functions whenever its program ends.</summary>
+    public ImmutableSortedDictionary<string, ImmutableList<SellerLesson>> Lessons { get; init; } =
+        ImmutableSortedDictionary<string, ImmutableList<SellerLesson>>.Empty.WithComparers(StringComparer.Ordinal);
+
+    /// <summary>The rules for <see cref="Lessons"/>.</summary>
+    public SellerLessonBook LessonBook => new(this);
+
     /// <summary>The tools that are no longer offered because their MCP servers changed them or stopped listing them, keyed by registered name.</summary>
     public ImmutableSortedDictionary<string, RegisteredTool> Withdrawn { get; init; } =
         ImmutableSortedDictionary<string, RegisteredTool>.Empty.WithComparers(StringComparer.Ordinal);
@@ -246,7 +253,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             CapabilityWithdrawn withdrawn => this with { Described = Described.Remove(withdrawn.Path) },
             ModelAdded added => this with { Models = Models.SetItem(added.Model.Offer.Name, added.Model) },
             ModelRemoved removed => this with { Models = Models.Remove(removed.Name) },
-            SellerLessonsChanged changed => WithLessons(changed),
+            SellerLessonsChanged changed => LessonBook.Apply(changed),
             _ => throw new ArgumentException($"{evt.GetType()} is not a tool registry event.", nameof(evt)),
         };
 
@@ -254,7 +261,8 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public static Refusal NameTaken(string name) =>
         new(ErrorCodes.Conflict, $"Another provider of this peer offers '{name}'. Nothing was changed. Choose another name, or end that offer first.");
 
-    private static ToolDecision ToolNotFound(string name) =>
+    /// <summary>Returns the refusal for an unknown tool.</summary>
+    public static ToolDecision ToolNotFound(string name) =>
         ToolDecision.Refused(ErrorCodes.ToolNotFound, $"This peer has no tool '{name}'. Use tool.list to see the registered tools.");
 
     private RegisteredTool? FindActiveOrWithdrawn(string name) => Tools.GetValueOrDefault(name) ?? Withdrawn.GetValueOrDefault(name);

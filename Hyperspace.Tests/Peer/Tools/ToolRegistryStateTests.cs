@@ -353,4 +353,20 @@ public class ToolRegistryStateTests
             return s.Apply((IToolRegistryEvent)format.FromBytes(format.GetManifest(e), format.ToBytes(e)));
         });
     }
+
+    [Fact]
+    public void Rejected_lessons_do_not_block_later_proposals()
+    {
+        var state = Apply(ToolRegistryState.Empty, ToolRegistryState.Empty.Decide(new ToolCommands.Register(Tool("orders"), Provider)));
+        for (var i = 0; i < 100; i++)
+        {
+            state = Apply(state, state.LessonBook.Decide(new SellerLessonCommands.Propose(new SellerLesson("orders", $"Rule {i}.") { Subject = $"s{i}" })));
+            var pending = Assert.Single(state.LessonBook.List(), lesson => lesson.Status == SellerLessonStatus.Pending);
+            state = Apply(state, state.LessonBook.Decide(new SellerLessonCommands.Review(pending.Id, IsApproved: false)));
+        }
+
+        Assert.Equal(SellerLessonLimits.MaxRejected, state.LessonBook.List().Count());
+
+        static ToolRegistryState Apply(ToolRegistryState before, ToolDecision decision) => decision.Events.Aggregate(before, (next, e) => next.Apply(e));
+    }
 }

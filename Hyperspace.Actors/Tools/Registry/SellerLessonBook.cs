@@ -12,25 +12,22 @@ namespace Hyperspace.Actors.Tools.Registry;
 /// <summary>An event that records all lessons of a tool.</summary>
 internal sealed record SellerLessonsChanged(string Tool, ImmutableList<SellerLesson> Lessons) : IToolRegistryEvent;
 
-/// <summary>The registry's rules for the lessons that travel with a tool (ADR-0102).</summary>
-internal sealed partial record ToolRegistryState
+/// <summary>The lessons that travel with a registry's tools, and the rules for changing them (ADR-0102).</summary>
+internal sealed class SellerLessonBook(ToolRegistryState registry)
 {
-    /// <summary>The lessons by tool name. They outlive a registration, because an SDK unregisters its functions whenever its program ends.</summary>
-    public ImmutableSortedDictionary<string, ImmutableList<SellerLesson>> Lessons { get; init; } =
-        ImmutableSortedDictionary<string, ImmutableList<SellerLesson>>.Empty.WithComparers(StringComparer.Ordinal);
-
     /// <summary>Returns the lessons of one registered tool, or of all for null.</summary>
-    public IEnumerable<SellerLesson> ListLessons(string? tool = null) => (tool is null ? Lessons.Keys : [tool]).Where(Tools.ContainsKey).SelectMany(GetLessons);
+    public IEnumerable<SellerLesson> List(string? tool = null) =>
+        (tool is null ? registry.Lessons.Keys : [tool]).Where(registry.Tools.ContainsKey).SelectMany(GetLessons);
 
     /// <summary>Returns the text that buyers receive with a registered tool.</summary>
-    public string JoinApprovedLessons(string tool) => string.Join(' ', GetLessons(tool).Where(IsApproved).Select(lesson => lesson.Text));
+    public string JoinApproved(string tool) => string.Join(' ', GetLessons(tool).Where(IsApproved).Select(lesson => lesson.Text));
 
     /// <summary>Adds a lesson of the seller's own.</summary>
     public ToolDecision Decide(SellerLessonCommands.Add command)
     {
-        if (!Tools.ContainsKey(command.Tool))
+        if (!registry.Tools.ContainsKey(command.Tool))
         {
-            return ToolNotFound(command.Tool);
+            return ToolRegistryState.ToolNotFound(command.Tool);
         }
 
         var lesson = Identify(new SellerLesson(command.Tool, command.Text));
@@ -41,9 +38,9 @@ internal sealed partial record ToolRegistryState
     public ToolDecision Decide(SellerLessonCommands.Propose command)
     {
         var lesson = Identify(command.Lesson) with { Status = SellerLessonStatus.Pending };
-        if (!Tools.ContainsKey(lesson.Tool))
+        if (!registry.Tools.ContainsKey(lesson.Tool))
         {
-            return ToolNotFound(lesson.Tool);
+            return ToolRegistryState.ToolNotFound(lesson.Tool);
         }
 
         if (ValidateLesson(lesson.Text) is { } invalid)
@@ -54,14 +51,14 @@ internal sealed partial record ToolRegistryState
         var known = GetLessons(lesson.Tool);
         var kept = known.RemoveAll(old => old.Subject == lesson.Subject && old.Status == SellerLessonStatus.Pending);
         var isDecided = known.Exists(old => old.Id == lesson.Id || (old.Subject == lesson.Subject && old.Status == SellerLessonStatus.Rejected));
-        var isFull = kept.Count(old => !IsApproved(old)) >= SellerLessonLimits.MaxUnapproved;
+        var isFull = kept.Count(old => old.Status == SellerLessonStatus.Pending) >= SellerLessonLimits.MaxPending;
         return isDecided || isFull ? ToolDecision.Accepted(lesson.Tool) : Save(lesson.Tool, kept.Add(lesson));
     }
 
     /// <summary>Approves or rejects a lesson. A rejected lesson of the seller's own is deleted.</summary>
     public ToolDecision Decide(SellerLessonCommands.Review command)
     {
-        if (ListLessons().FirstOrDefault(known => known.Id == command.Id) is not { } lesson)
+        if (List().FirstOrDefault(known => known.Id == command.Id) is not { } lesson)
         {
             return ToolDecision.Refused(ErrorCodes.NotFound, "No tool of this peer has a lesson with this ID. Use tool.listLessons to list them.");
         }
@@ -72,7 +69,16 @@ internal sealed partial record ToolRegistryState
         }
 
         var others = GetLessons(lesson.Tool).Remove(lesson);
-        return Save(lesson.Tool, lesson.Subject.Length == 0 ? others : others.Add(lesson with { Status = SellerLessonStatus.Rejected }));
+        var forgotten = others.Where(old => old.Status == SellerLessonStatus.Rejected).SkipLast(SellerLessonLimits.MaxRejected - 1);
+        return Save(lesson.Tool, lesson.Subject.Length == 0 ? others : others.RemoveRange(forgotten).Add(lesson with { Status = SellerLessonStatus.Rejected }));
+    }
+
+    /// <summary>Returns the registry after a change. Beyond the limit, it forgets the lessons of a tool that is no longer registered.</summary>
+    public ToolRegistryState Apply(SellerLessonsChanged changed)
+    {
+        var others = registry.Lessons.Remove(changed.Tool);
+        var kept = others.Count < ToolLimits.MaxTools ? others : others.RemoveRange(others.Keys.Where(tool => !registry.Tools.ContainsKey(tool)).Take(1));
+        return registry with { Lessons = changed.Lessons.IsEmpty ? others : kept.Add(changed.Tool, changed.Lessons) };
     }
 
     private static bool IsApproved(SellerLesson lesson) => lesson.Status == SellerLessonStatus.Approved;
@@ -105,17 +111,10 @@ internal sealed partial record ToolRegistryState
     }
 
     // An approval covers one schema and one audience.
-    private string HashSchema(string tool) => HashBriefly($"{Tools[tool].Definition.Audience.Value}\n{Tools[tool].Definition.InputSchema}");
+    private string HashSchema(string tool) => HashBriefly($"{registry.Tools[tool].Definition.Audience.Value}\n{registry.Tools[tool].Definition.InputSchema}");
 
     private ImmutableList<SellerLesson> GetLessons(string tool) =>
-        Lessons
-            .GetValueOrDefault(tool, [])
+        registry
+            .Lessons.GetValueOrDefault(tool, [])
             .ConvertAll(lesson => IsApproved(lesson) && lesson.SchemaHash != HashSchema(tool) ? lesson with { Status = SellerLessonStatus.Pending } : lesson);
-
-    private ToolRegistryState WithLessons(SellerLessonsChanged changed)
-    {
-        var others = Lessons.Remove(changed.Tool);
-        var kept = others.Count < ToolLimits.MaxTools ? others : others.RemoveRange(others.Keys.Where(tool => !Tools.ContainsKey(tool)).Take(1));
-        return this with { Lessons = changed.Lessons.IsEmpty ? others : kept.Add(changed.Tool, changed.Lessons) };
-    }
 }
