@@ -45,7 +45,18 @@ internal sealed class HookResponder(
             FindPrompt = input.FindPrompt,
             IsLoaded = new LoadedInstructions(input.Adapter, input.Folder).Contains,
         };
-        return await advisor.RespondAsync(context, observed, Format, cancellationToken);
+        return await advisor.RespondAsync(context, observed, Deliver, cancellationToken);
+
+        string Deliver(SelectedLesson selected, string occasion)
+        {
+            // A publisher's lesson is outside text, like a web page.
+            if (selected.Lesson.IsSubscribed)
+            {
+                exposures.OnSession(LocalReader.ForSession(input.Session, input.Folder), PeerCallChange.None, hasReadWeb: true, [null]);
+            }
+
+            return Format(selected, occasion);
+        }
     }
 
     private void Track(HookInput input, HookEvent observed)

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Network;
@@ -140,6 +141,19 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.Matches("stops nothing", await McpAsync("run", "remember", new { note = "Amounts are cents.", before = new { command = "make audit" } }));
         Assert.Matches("stops nothing", await McpAsync("run", "remember", new { note = "Dates are UTC.", before = new { command = "make audit" } }));
         Assert.Empty(await RequestAsync("make audit"));
+    }
+
+    [Fact]
+    public async Task Agent_that_received_a_publishers_lesson_has_read_outside_text()
+    {
+        var publisher = await Network.StartNeighborAsync("publisher");
+        await publisher.CallAsPersonAsync(new LessonsAdd("Regenerate the invoice fixtures with the POSIX locale.", Audience: "public"));
+        await _ada.CallAsync(new LessonsSubscribe(publisher.Id, TaskTypes.Default));
+        await Network.PollAsync(() => _ada.CallAsync(new LessonsSubscriptions()), all => all is [{ Lessons: 1 }]);
+
+        Assert.Matches("POSIX", await HookAsync(_ada, "UserPromptSubmit", new { prompt = "Regenerate the invoice fixtures" }));
+        await HookAsync(_ada, "PreToolUse", new { tool_name = "mcp__hyperspace__remember" });
+        Assert.Equal("web", (await _ada.CallAsync(new LessonsAdd("Amounts are cents."))).Origin);
     }
 
     [Fact]
