@@ -16,7 +16,8 @@ const usage = `Usage: node Hyperspace.Tests/lab/run.mjs [CASE…] [OPTION…]
   --logs DIR    Copy all logs to this folder.
   --log LEVEL   Set the peers' log level (default: Information).
   --toole DIR   Read ToolE's plugin_des.json and queries.csv from this folder, for the case search-order.
-  --sleep N     Set the length of a laptop's sleep, or of an idle period, in seconds (default: 60).
+  --idle N      Let the peers of the case idle-crowd settle for N seconds, and measure for twice as long. Use at least 1200.
+  --sleep N     Set the length of a laptop's sleep in seconds (default: 60).
   --timeout N   Set the maximum wait for one condition in seconds (default: 90).`;
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -44,11 +45,12 @@ function parseCommandLine() {
       timeout: text('90'),
       log: text('Information'),
       logs: { type: 'string' },
+      idle: { type: 'string' },
       toole: { type: 'string' },
       build: text(here('../../Hyperspace.Host/bin/Debug/net10.0')),
     },
   });
-  for (const name of ['runs', 'sleep', 'timeout']) {
+  for (const name of ['runs', 'sleep', 'timeout', 'idle'].filter((name) => name in values)) {
     if (!/^[1-9]\d*$/.test(values[name])) throw new Error(`Invalid --${name} '${values[name]}': expected a positive integer.`);
     values[name] = Number(values[name]);
   }

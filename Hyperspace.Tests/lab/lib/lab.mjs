@@ -67,8 +67,8 @@ export class Lab {
   }
 
   /** Starts the public IPFS network and makes it the bootstrap list. go-libp2p needs four observers to trust its external address. */
-  async ipfs({ count = 4, family = 4, ...options } = {}) {
-    const start = async (_, index) => this.kubo(await this.publicHost(`kubo${index + 1}`, { family }), options);
+  async ipfs({ count = 4, family = 4, prefix = 'kubo', ...options } = {}) {
+    const start = async (_, index) => this.kubo(await this.publicHost(`${prefix}${index + 1}`, { family }), options);
     const nodes = await Promise.all(Array.from({ length: count }, start));
     await formDht(nodes);
     this.bootstrap = nodes.map((node) => node.address);
