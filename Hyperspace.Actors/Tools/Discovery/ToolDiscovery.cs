@@ -74,6 +74,8 @@ internal sealed class ToolDiscovery(
             providers.Refresh(terms);
         }
 
+        // The evidence about the known contenders travels while the index names the others.
+        var early = FetchContendersAsync();
         if (!isAnswered || !trusted.IsCompleted || nextChange.IsCompleted)
         {
             var responses = isAnswered ? trusted : Task.WhenAll(trusted, LookUpAsync(terms));
@@ -87,8 +89,7 @@ internal sealed class ToolDiscovery(
             EndTier(DiscoveryTiers.Dht);
         }
 
-        var timeLeft = command.Timeout - peer.Time.GetElapsedTime(startedAt);
-        if (best is [{ IsTrusted: false }, ..] && await FetchEvidenceAsync(plan.GetContenders(matches), timeLeft, cancellationToken).ConfigureAwait(false))
+        if (best is [{ IsTrusted: false }, ..] && (await Task.WhenAll(early, FetchContendersAsync()).ConfigureAwait(false)).Contains(true))
         {
             plan.UpdateReputations();
             matches = await GetMatrixScoresAsync(plan.Query, command.Scope, cancellationToken).ConfigureAwait(false);
@@ -102,6 +103,9 @@ internal sealed class ToolDiscovery(
 
         var hasNoPeers = peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count == 0;
         return new DiscoveryResult(best, tiers, plan.ExplainEmptyResult(matches, hasNoPeers));
+
+        Task<bool> FetchContendersAsync() =>
+            FetchEvidenceAsync(plan.GetContenders(matches), command.Timeout - peer.Time.GetElapsedTime(startedAt), cancellationToken);
 
         async Task WaitForToolsAsync(Task responses)
         {
