@@ -99,24 +99,7 @@ internal sealed class OutcomeRanker
     public IReadOnlyList<Scored> Rank(uint[] terms)
     {
         var rarities = Array.ConvertAll(terms, Rarity);
-        var scores = new List<Scored>();
-
-        // By the Cauchy–Schwarz inequality, the normalized score is at most 1.
-        var length = Math.Sqrt(rarities.Sum() * rarities.DefaultIfEmpty().Max());
-        foreach (var (capability, profile) in _profiles)
-        {
-            var score = 0.0;
-            for (var i = 0; i < terms.Length; i++)
-            {
-                score += profile.Terms.TryGetValue(terms[i], out var term) ? rarities[i] * term.Weight : 0;
-            }
-
-            if (score != 0)
-            {
-                scores.Add(new Scored(capability, score / length));
-            }
-        }
-
+        var scores = _profiles.Select(profile => new Scored(profile.Key, GetScore(profile.Value, terms, rarities))).Where(scored => scored.Score != 0);
         return [.. scores.OrderByDescending(s => s.Score).ThenBy(s => s.Capability, StringComparer.Ordinal)];
     }
 
@@ -139,18 +122,29 @@ internal sealed class OutcomeRanker
         return _profiles.GetValueOrDefault(capability)?.Balance ?? 0;
     }
 
-    /// <summary>Returns whether this peer or a trusted one saw a capability succeed for a query with any of the terms.</summary>
-    public bool HasTrustedSuccess(string capability, uint[] terms, IPeerDirectory? directory)
+    /// <summary>Returns a capability's score as in <see cref="Rank"/>, but only from the outcomes of this peer and of trusted peers.</summary>
+    public double GetTrustedScore(string capability, uint[] terms, IPeerDirectory? directory)
     {
-        Refresh();
-        var successes =
-            from author in _profiles.GetValueOrDefault(capability)?.Authors ?? []
-            where IsSelf(author) || directory?.IsTrusted(OutcomeSource.GetPeer(author)) == true
-            let sums = _model.Find(author, capability)
-            from i in Enumerable.Range(0, sums.Terms.Length)
-            where sums.GoodCounts[i] > 0
-            select sums.Terms[i];
-        return successes.Any(terms.Contains);
+        var rarities = Array.ConvertAll(terms, Rarity);
+        if (terms.Length == 0 || !_profiles.TryGetValue(capability, out var profile))
+        {
+            return 0;
+        }
+
+        var trusted = profile.Authors.Where(author => IsSelf(author) || directory?.IsTrusted(OutcomeSource.GetPeer(author)) != false).ToList();
+        return GetScore(trusted.Count == profile.Authors.Count ? profile : Sum(capability, new(trusted, StringComparer.Ordinal)), terms, rarities);
+    }
+
+    private static double GetScore(Profile profile, uint[] terms, double[] rarities)
+    {
+        var score = 0.0;
+        for (var i = 0; i < terms.Length; i++)
+        {
+            score += profile.Terms.TryGetValue(terms[i], out var term) ? rarities[i] * term.Weight : 0;
+        }
+
+        // By the Cauchy–Schwarz inequality, the normalized score is at most 1.
+        return score == 0 ? 0 : score / Math.Sqrt(rarities.Sum() * rarities.Max());
     }
 
     private bool IsSelf(string author) => author.Length == 0 || OutcomeSource.GetPeer(author) == _localPeerId;

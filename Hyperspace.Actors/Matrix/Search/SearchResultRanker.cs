@@ -229,20 +229,20 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         var best = candidates.MaxBy(scores => scores.Total);
         var words = new QueryRelevance(query);
         var name = "/" + query.Trim();
-        var hasSucceeded =
-            best.Learned * OutcomeEvidenceScale >= MinLeaderEvidence
-            && learned.HasTrustedSuccess(best.Capability, SearchTokenizer.GetTermSet(query), directory);
+        var terms = SearchTokenizer.GetTermSet(query);
         var isContested =
-            (IsStranger(best) && hasSucceeded)
+            (IsStranger(best) && GetTrustedEvidence(best) >= MinLeaderEvidence)
             || candidates.Any(scores => scores.Capability.EndsWith(name, StringComparison.OrdinalIgnoreCase) && IsStranger(scores));
         return [.. trusted.SkipWhile(scores => !Fits(scores)).Select(scores => scores.Capability)];
 
         bool IsStranger(RankerScores scores) => index.GetRelation(scores.Capability, scope) is PeerRelation.Stranger or PeerRelation.Blocked;
 
+        double GetTrustedEvidence(RankerScores scores) => learned.GetTrustedScore(scores.Capability, terms, directory) * OutcomeEvidenceScale;
+
         bool Fits(RankerScores scores)
         {
             var cosine = scores.Embedded * nearest;
-            if (cosine >= MinStrongCosine || scores.Learned * OutcomeEvidenceScale >= MinFitEvidence)
+            if (cosine >= MinStrongCosine || GetTrustedEvidence(scores) >= MinFitEvidence)
             {
                 return true;
             }
