@@ -48,7 +48,7 @@ internal static class WorkerCredit
         }
 
         var refusal = await services.Outcomes.SaveAsync(GetOutcomes(task, steps, services.Outcomes.Self, rate)).ConfigureAwait(false);
-        ReportToReputation(services, task, steps);
+        ReportToReputation(services, task, steps, rate);
         var subtasks = steps.Where(step => step is { Step.Kind: Plans.StepKind.Plan, Status: WorkStatus.Completed, Attempt: > 0 });
         foreach (var step in subtasks)
         {
@@ -59,15 +59,17 @@ internal static class WorkerCredit
         return refusal;
     }
 
-    // Reputation reads the scores from the outcomes, so the message names no wrong answers.
-    private static void ReportToReputation(TaskServices services, TaskState task, IEnumerable<StepState> steps)
+    // Reputation reads the scores from the outcomes, so the message names only the wrong answers that must stay out of a public rating.
+    private static void ReportToReputation(TaskServices services, TaskState task, IEnumerable<StepState> steps, TaskCommands.Rate rate)
     {
         if (services.Registry.TryGet<ActorKeys.Reputation>(out var reputation))
         {
             var audience = task.Begun.Request is { IsShared: true, Audience.IsPublic: true } ? Audience.Public : Audience.Private;
-            foreach (var peer in steps.SelectMany(step => step.Outcomes).Select(attempt => attempt.Worker.Value.Split('/')[0]).Distinct())
+            var hidesFailure = !audience.IsPublic && Outcome.ResultOf(rate.Reward) == OutcomeResult.Failed;
+            foreach (var attempts in steps.SelectMany(step => step.Outcomes).GroupBy(attempt => attempt.Worker.Value.Split('/')[0]))
             {
-                reputation.Tell(new ReputationCommands.Judged(peer, WrongAnswers: 0, audience), ActorRefs.NoSender);
+                var wrongAnswers = hidesFailure ? attempts.Count(attempt => attempt.Ok) : 0;
+                reputation.Tell(new ReputationCommands.Judged(attempts.Key, wrongAnswers, audience), ActorRefs.NoSender);
             }
         }
     }

@@ -297,14 +297,26 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         var now = _time.GetUtcNow();
         var evidence = _state.WithJudgements(_outcomes).GetEvidence(provider);
-        var calls = evidence.GetCallsFor(audience) + new Tally(0, evidence.ExcessRejections);
-        var value = (calls.For - calls.Against) / calls.Count;
         var isDue = audience.IsPublic
-            ? !_published.HasSimilar(provider, value, now)
-            : _autoRatingLimiter.TryTake($"{provider} {audience.CircleId} {Math.Sign(value)}", now);
-        if (isDue && _state.FindRatable(provider, now) is { Audience.IsPublic: true } receipt)
+            ? !_published.HasSimilar(provider, GetBalance(audience), now)
+            : _autoRatingLimiter.TryTake($"{provider} {audience.CircleId} {Math.Sign(GetBalance(audience))}", now);
+        if (!isDue || _state.FindRatable(provider, now) is not { Audience.IsPublic: true } receipt)
         {
-            TryPublishAsync(receipt with { Audience = audience }, value, _clock.Next(), RatingScope.OfPeer).LogFailure(Log, "publish a rating");
+            return;
+        }
+
+        // Members receive a public rating too, so a circle that knows more gets a later one.
+        var informed = _directory.Circles.Select(circle => circle.Audience).Where(circle => evidence.ConfidentialFailures.ContainsKey(circle.Value));
+        foreach (var recipients in audience.IsPublic ? informed.Prepend(audience) : [audience])
+        {
+            TryPublishAsync(receipt with { Audience = recipients }, GetBalance(recipients), _clock.Next(), RatingScope.OfPeer)
+                .LogFailure(Log, "publish a rating");
+        }
+
+        double GetBalance(Audience recipients)
+        {
+            var calls = evidence.GetCallsFor(recipients) + new Tally(0, evidence.ExcessRejections);
+            return (calls.For - calls.Against) / calls.Count;
         }
     }
 

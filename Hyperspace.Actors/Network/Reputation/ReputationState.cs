@@ -385,7 +385,8 @@ internal sealed class ReputationState
             rating.Scope == RatingScope.OfPeer
                 ? (record.Calls.Count * against) - record.Calls.Against
                 : Math.Clamp(moved, -record.Calls.Against, record.Calls.For);
-        var next = With(rating.Ratee, p => p with { Calls = new Tally(p.Calls.For - moved, p.Calls.Against + moved) });
+        var confidential = rating.Scope == RatingScope.OfPeer ? record.ConfidentialFailures.Clear() : record.ConfidentialFailures;
+        var next = With(rating.Ratee, p => p with { Calls = new Tally(p.Calls.For - moved, p.Calls.Against + moved), ConfidentialFailures = confidential });
         return new ReputationState(_settings, next._peers, next._ratingCount, _receipts with { OldestFirst = receipts.ToImmutable() });
     }
 
