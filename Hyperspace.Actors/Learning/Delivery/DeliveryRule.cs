@@ -59,7 +59,8 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             Occasion.Prompt or Occasion.Failure => new(AnyAdvice, RecallLimits.MaxHookLessons, DeliveryLimits.MatchTokens),
             Occasion.OfferedTools => new(AnyAdvice & ~Disputed, MaxTokens: DeliveryLimits.OfferedToolTokens),
             Occasion.Run => new(AnyAdvice & ~Disputed),
-            Occasion.NetworkTool or Occasion.Context or Occasion.Feed => new(AnyAdvice),
+            Occasion.NetworkTool => new(AnyAdvice & ~Subscribed),
+            Occasion.Context or Occasion.Feed => new(AnyAdvice),
             Occasion.Reflection => new((AnyAdvice & ~(Web | Subscribed)) | Held),
             Occasion.Recall => new(AnyAdvice | Held),
 

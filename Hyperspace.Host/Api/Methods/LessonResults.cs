@@ -62,10 +62,12 @@ internal sealed class LessonResults(
     public Dto.Lesson ToDetails(LessonEntry entry) =>
         ToApi(entry) with
         {
-            // Quoting a held lesson would expose the author to a stranger's text.
+            // Quoting a held or a publisher's lesson would expose the author to a stranger's text.
             Conflicts = conflicts
                 .Find(entry, directory.GetRequestScope())
-                .FindAll(old => RequestScope.Caller.IsPerson || old is LessonEntry { Lesson.Origin: < Contracts.Wire.TextOrigin.Stranger })
+                .FindAll(old =>
+                    RequestScope.Caller.IsPerson || old is LessonEntry { Lesson: { Origin: < Contracts.Wire.TextOrigin.Stranger, IsSubscribed: false } }
+                )
                 .ConvertAll(old => new Dto.LessonConflict(old.Id, old.Text)),
         };
 
