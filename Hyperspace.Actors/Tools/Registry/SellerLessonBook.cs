@@ -50,7 +50,7 @@ internal sealed class SellerLessonBook(ToolRegistryState registry)
 
         var known = GetLessons(lesson.Tool);
         var kept = known.RemoveAll(old => old.Subject == lesson.Subject && old.Status == SellerLessonStatus.Pending);
-        var isDecided = known.Exists(old => old.Id == lesson.Id || (old.Subject == lesson.Subject && old.Status == SellerLessonStatus.Rejected));
+        var isDecided = known.Exists(old => old.Id == lesson.Id);
         var isFull = kept.Count(old => old.Status == SellerLessonStatus.Pending) >= SellerLessonLimits.MaxPending;
         return isDecided || isFull ? ToolDecision.Accepted(lesson.Tool) : Save(lesson.Tool, kept.Add(lesson));
     }
