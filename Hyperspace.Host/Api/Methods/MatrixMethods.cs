@@ -72,7 +72,9 @@ internal static class MatrixMethods
     internal static OutcomeSharing GetSharing(Dto.MatrixFeedback request, IPeerDirectory directory, ShareMode share) =>
         new(
             request.Audience is not null ? directory.ResolveAudience(request.Audience) : directory.GetSharingAudience(directory.GetRequestScope(), share),
-            PublishesCounts: share != ShareMode.None && request.Audience != PeerDirectoryExtensions.PrivateName
+            PublishesCounts: share != ShareMode.None
+                && request.Audience != PeerDirectoryExtensions.PrivateName
+                && (request.Audience is not null || directory.GetRequestScope() is { IsPrivateProject: false, UnlistedCheckout: null })
         );
 
     private static async Task<IReadOnlyList<Dto.Hit>> SearchAsync(
@@ -94,11 +96,12 @@ internal static class MatrixMethods
         }
 
         var load = new ToolCommands.LoadProviders(request.Query, [.. found.Hits.Select(hit => hit.Capability)]);
-        var providers = await actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct);
-        if (providers.HasChanged || found.Hits is [{ Relation: Contracts.Circles.PeerRelation.Stranger }, ..])
-        {
-            found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search with { AwaitsEvidence = true }, cancellationToken: ct);
-        }
+        var loading = actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct);
+
+        // The evidence about the known strangers travels while the index names the others.
+        var comparing = found.Hits is [{ Relation: Contracts.Circles.PeerRelation.Stranger }, ..] ? CompareAsync() : Task.FromResult(found);
+        await Task.WhenAll(loading, comparing);
+        found = await ((await loading).HasChanged ? CompareAsync() : comparing);
 
         var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;
         var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, ct) : [];
@@ -109,6 +112,8 @@ internal static class MatrixMethods
 
         var hits = remote.Count > 0 ? remote : found.Hits;
         return ApiResults.MapAll(hits.Where(isVisible), hit => ToApi(hit, request.Query));
+
+        Task<MatrixHits> CompareAsync() => actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search with { AwaitsEvidence = true }, cancellationToken: ct);
     }
 
     private static string GetCapabilityId(Dto.MatrixFeedback request)
