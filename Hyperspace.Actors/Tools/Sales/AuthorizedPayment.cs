@@ -37,7 +37,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
     private static readonly Refusal Unserved = new(
         ErrorCodes.AlreadyServed,
         "An earlier attempt of this request failed or was interrupted, and may have run. Nothing was charged, and its payment will never be collected. "
-            + "To run the request again, send it with a new payment."
+            + "To run the request again, send it with a new payment and a new idempotency key."
     );
 
     private readonly ChargeAuthorization _authorization = charge.Authorization;

@@ -48,7 +48,7 @@ public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
     }
 
     /// <summary>
-    /// The tool fails, and the seller crashes before it reports the refund. The first retry receives that result, and the next retry pays again and succeeds.
+    /// The tool fails, and the seller crashes before it reports the refund. Retries receive that result and sign nothing, and a new key pays again.
     /// The first authorization stays reserved until it expires, because only the chain can prove to the buyer that the seller did not settle it.
     /// </summary>
     [ThoroughFact]
@@ -61,7 +61,8 @@ public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
 
         await RecoverAsync(victim);
         Assert.Equal("409 refused", await FetchAsync(session, "given-back"));
-        Assert.Equal("200 paid", await FetchAsync(session, "given-back"));
+        Assert.Equal("409 refused", await FetchAsync(session, "given-back"));
+        Assert.Equal("200 paid", await FetchAsync(session, "new-key"));
         await AssertSettledOnceAsync();
         Assert.Equal((Price, Price), await session.GetBudgetAsync());
     }
@@ -77,7 +78,8 @@ public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
 
         await RecoverAsync(victim);
         Assert.Equal(("409 refused", runs), (await FetchAsync(session, point), tool.Served));
-        Assert.Equal(("200 paid", runs + 1), (await FetchAsync(session, point), tool.Served));
+        Assert.Equal(("409 refused", runs), (await FetchAsync(session, point), tool.Served));
+        Assert.Equal(("200 paid", runs + 1), (await FetchAsync(session, "new-key"), tool.Served));
         await AssertSettledOnceAsync();
         Assert.Equal((Price, Price), await session.GetBudgetAsync());
     }
