@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Microsoft.Extensions.DependencyInjection;
@@ -82,6 +83,7 @@ public sealed partial class EscrowOperationTests
         var unreachable = options with { Chains = [options.Chains[0] with { FacilitatorUrl = new Uri("http://127.0.0.1:9") }] };
         await using (var whole = await PeerProcess.StartAsync(unreachable, apiPort: 0, default))
         {
+            RequestScope.Begin(ApiCaller.Owner);
             string[] expected = ["A buyer has started a withdrawal", "Send a little ETH", "no working facilitator", "Check facilitatorUrl"];
             await Eventually.PollAsync(
                 async () => string.Join('\n', (await whole.Services.GetRequiredService<PeerDiagnosis>().DiagnoseAsync(default)).Findings),
