@@ -215,7 +215,7 @@ public static class SwitchLimits
     /// <summary>
     /// The time without incoming data after which the side that dialed sends a ping. Routers commonly drop a TCP mapping after four minutes or more.
     /// </summary>
-    public static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(150);
+    public static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(210);
 
     /// <summary>The time without incoming data after which an idle peer pings a relay that it listens at.</summary>
     public static readonly TimeSpan RelayKeepAliveInterval = TimeSpan.FromSeconds(25);
