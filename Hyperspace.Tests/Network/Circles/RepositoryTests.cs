@@ -176,6 +176,19 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
     }
 
     [Fact]
+    public async Task Vote_from_a_private_project_publishes_no_counts()
+    {
+        var schema = JsonSerializer.SerializeToElement(new { type = "object" });
+        var tool = await _bob.CallAsync(new ToolRegister("track", "Tracks a parcel.", schema, new("http", "http://127.0.0.1:9/"), Audience: "public"));
+        var vote = new MatrixFeedback(1, tool.ToolId, "track a parcel");
+        await Network.PollAsync(() => _bob.CallAsync(new MatrixSearch(vote.Query!)), hits => hits.Any(hit => hit.Id == tool.ToolId));
+        Assert.True((await _bob.CallAsync(vote)).CountsPublished);
+
+        await _bob.CallAsync(new CircleSetDefault("private", _git["shop"]));
+        Assert.False((await _bob.CallAsync(vote with { Folder = _git["shop"] })).CountsPublished);
+    }
+
+    [Fact]
     public async Task Repository_that_was_bound_without_a_remote_shares_only_under_its_first_remote()
     {
         var agent = CreateAgent(_git.Create("new"));

@@ -360,7 +360,10 @@ public class ToolRegistryStateTests
         var state = Apply(ToolRegistryState.Empty, ToolRegistryState.Empty.Decide(new ToolCommands.Register(Tool("orders"), Provider)));
         for (var i = 0; i < 100; i++)
         {
-            state = Apply(state, state.LessonBook.Decide(new SellerLessonCommands.Propose(new SellerLesson("orders", $"Rule {i}.") { Subject = $"s{i}" })));
+            state = Apply(
+                state,
+                state.LessonBook.Decide(new SellerLessonCommands.Propose(new SellerLesson("orders", $"Rule {i}.") { Subject = "argument id" }))
+            );
             var pending = Assert.Single(state.LessonBook.List(), lesson => lesson.Status == SellerLessonStatus.Pending);
             state = Apply(state, state.LessonBook.Decide(new SellerLessonCommands.Review(pending.Id, IsApproved: false)));
         }
