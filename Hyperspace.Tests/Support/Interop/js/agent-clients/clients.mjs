@@ -63,7 +63,8 @@ const clients = {
   },
   'openai-agents': async () => {
     const { MCPServerStdio } = await import('@openai/agents');
-    const server = new MCPServerStdio({ name: 'hyperspace', ...command });
+    // The other clients also wait a minute. This one's default of five seconds fails on a busy machine.
+    const server = new MCPServerStdio({ name: 'hyperspace', clientSessionTimeoutSeconds: 60, ...command });
     await server.connect();
     return {
       list: async () => (await server.listTools()).map((t) => t.name),
