@@ -179,7 +179,7 @@ public sealed class RepositoryTests : VirtualTimeTest, IDisposable
     public async Task Vote_from_a_private_project_publishes_no_counts()
     {
         var schema = JsonSerializer.SerializeToElement(new { type = "object" });
-        var tool = await _bob.CallAsync(new ToolRegister("track", "Tracks a parcel.", schema, new("http", "http://127.0.0.1:9/"), Audience: "public"));
+        var tool = await _ada.CallAsync(new ToolRegister("track", "Tracks a parcel.", schema, new("http", "http://127.0.0.1:9/"), Audience: "public"));
         var vote = new MatrixFeedback(1, tool.ToolId, "track a parcel");
         await Network.PollAsync(() => _bob.CallAsync(new MatrixSearch(vote.Query!)), hits => hits.Any(hit => hit.Id == tool.ToolId));
         Assert.True((await _bob.CallAsync(vote)).CountsPublished);
