@@ -32,7 +32,7 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
 /// <summary>An event that turns some of a provider's answered calls into failures, because their run failed. A count of 0 ends a series of such runs.</summary>
 internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : IReputationEvent
 {
-    /// <summary>Who may learn of the judgement.</summary>
+    /// <summary>The audience of the judged run.</summary>
     public Audience Audience { get; init; } = Audience.Public;
 }
 
