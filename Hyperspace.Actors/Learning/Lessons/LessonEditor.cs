@@ -2,6 +2,7 @@ using System.Text;
 using Google.Protobuf.Collections;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Lessons.Triggers;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Learning.Reflection;

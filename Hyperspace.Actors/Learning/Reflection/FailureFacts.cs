@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.Circles;
 

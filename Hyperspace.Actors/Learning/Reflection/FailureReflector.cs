@@ -94,7 +94,7 @@ internal sealed class FailureReflector(LessonSelector selector, LessonWriter wri
 
     private async Task<ReflectionEnded?> CompleteAsync(List<RecentRun> runs, ReflectionBatch batch, string answer)
     {
-        var curated = LessonCurator.Review(batch, answer);
+        var curated = FailureValidator.Review(batch, answer);
         GetTenant(runs[0].Scope.Tenant).State.Complete(runs, curated);
         var commands =
             from lesson in curated.Lessons

@@ -187,7 +187,7 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
             .ToList();
         return CreateRequest(key, FeedbackPrompts.Reflect(known, batch), batch, async answer =>
         {
-            var curator = new FeedbackCurator(known, batch);
+            var curator = new FeedbackValidator(known, batch);
             var proposals = ModelAnswer.Parse<FeedbackPrompts.Proposal>(answer);
             var audit = new PendingAudit(batch, curator.Review(proposals ?? []));
             if (audit.Lessons.Count > 0)
@@ -207,7 +207,7 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
         CreateRequest(key, FeedbackPrompts.AuditLessons(audit.Lessons), audit.Batch, async answer =>
         {
             _audits.Remove(key);
-            var curator = new FeedbackCurator([], audit.Batch);
+            var curator = new FeedbackValidator([], audit.Batch);
             var lessons = curator.ApplyAudit(audit.Lessons, ModelAnswer.Parse<FeedbackPrompts.Judgement>(answer) ?? []);
             var batch = audit.Batch.ConvertAll(run => run.Logged);
 

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.Wire;
 

@@ -1,5 +1,5 @@
 using System.Buffers;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Reflection;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 
 namespace Hyperspace.Actors.Learning.Reflection;

@@ -1,7 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -45,7 +45,7 @@ public sealed record ReflectionBatch(IReadOnlyList<ReflectedRun> Runs, IReadOnly
     /// <summary>The failures that earlier answers declared to be checks. A new wording does not release their lessons.</summary>
     internal IReadOnlyList<CallFailure> Checks { get; init; } = [];
 
-    /// <summary>Returns the request for the model. <see cref="LessonCurator"/> reviews the answer.</summary>
+    /// <summary>Returns the request for the model. <see cref="FailureValidator"/> reviews the answer.</summary>
     public string ToPrompt()
     {
         var lessons = Lessons.Select(lesson => ToJson(lesson).ToJsonString(Readable));

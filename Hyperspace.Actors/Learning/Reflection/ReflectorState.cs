@@ -81,7 +81,7 @@ internal sealed class ReflectorState
     }
 
     /// <summary>Ends a reflection that was answered.</summary>
-    public void Complete(List<RecentRun> batch, CuratedAnswer answer)
+    public void Complete(List<RecentRun> batch, ValidatedAnswer answer)
     {
         Checks = [.. Checks.Concat(answer.Checks).TakeLast(ReflectionLimits.MaxRuns)];
         for (var i = 0; i < _runs.Count; i++)

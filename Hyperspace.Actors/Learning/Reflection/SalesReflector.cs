@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -165,7 +166,7 @@ internal sealed class SalesReflector(IReadOnlyActorRegistry registry)
             _asked.Dequeue();
         }
 
-        var curated = LessonCurator.Review(batch, answer);
+        var curated = FailureValidator.Review(batch, answer);
         var faults = curated.Lessons.ToLookup(lesson => FindFault(lesson, question));
         var lessons = faults[null].Take(1).Select(lesson => new SellerLesson(question.Tool, lesson.Text, question.Subject, question.Repairs.Count));
         var refusal = await ProposeAsync(lessons).ConfigureAwait(false);

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Runs;
-using static Hyperspace.Actors.Learning.Runs.RunValues;
+using Hyperspace.Actors.Learning.Privacy;
+using static Hyperspace.Actors.Learning.Privacy.RunValues;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;

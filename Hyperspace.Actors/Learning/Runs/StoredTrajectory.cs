@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;

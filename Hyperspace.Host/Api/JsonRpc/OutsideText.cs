@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;

@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;

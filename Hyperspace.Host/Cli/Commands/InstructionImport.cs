@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;

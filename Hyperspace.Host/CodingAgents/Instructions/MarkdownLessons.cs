@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Markdig;
 using Markdig.Extensions.Tables;
 using Markdig.Extensions.Yaml;

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Lessons.Triggers;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Host.CodingAgents;
 using Hyperspace.Host.Common;
 

@@ -1,5 +1,5 @@
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Reflection;
-using Hyperspace.Actors.Learning.Runs;
 
 namespace Hyperspace.Tests.Learning;
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;

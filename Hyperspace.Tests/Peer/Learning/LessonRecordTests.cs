@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;

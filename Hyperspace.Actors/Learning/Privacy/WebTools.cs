@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>Recognizes the tools whose results and errors can hold the text of web pages.</summary>
 public static partial class WebTools

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Hyperspace.Actors.Learning.Reflection;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>Finds the passages that a text repeats from its sources. Only letters are compared, so case, spacing and punctuation hide nothing.</summary>
 /// <param name="minLetters">The length of the shortest passage that counts as an echo.</param>

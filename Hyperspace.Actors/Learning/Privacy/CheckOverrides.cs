@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>Recognizes ways around a check. It backs up the model's own statement, and a false match only makes a lesson wait for a person.</summary>
 internal static partial class CheckOverrides

@@ -1,12 +1,13 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
 /// <summary>The lessons of an answer that the runs support, and the reason for each rejection.</summary>
-public sealed record CuratedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOnlyList<string> Rejected)
+public sealed record ValidatedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOnlyList<string> Rejected)
 {
     /// <summary>Whether the answer was not in the requested format.</summary>
     internal bool IsUnreadable { get; init; }
@@ -16,12 +17,12 @@ public sealed record CuratedAnswer(IReadOnlyList<DerivedLesson> Lessons, IReadOn
 }
 
 /// <summary>Verifies a model's lessons against the runs that it was shown. This type does no I/O.</summary>
-public static partial class LessonCurator
+public static partial class FailureValidator
 {
     private const int MinQuoteLength = 8;
 
     /// <summary>Accepts, holds or rejects each lesson in a model's answer to <see cref="ReflectionBatch.ToPrompt"/>.</summary>
-    public static CuratedAnswer Review(ReflectionBatch batch, string answer)
+    public static ValidatedAnswer Review(ReflectionBatch batch, string answer)
     {
         if (ModelAnswer.Parse<ProposedLesson>(answer) is not { } proposals)
         {

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
@@ -21,7 +21,7 @@ internal sealed record FeedbackLesson(string Text, IReadOnlyList<RatedRun> Runs,
 /// Verifies a model's lessons against the rated runs that it was shown. A lesson with an end user's data is rejected, because even a held lesson reaches the
 /// circle. This type does no I/O.
 /// </summary>
-internal sealed partial class FeedbackCurator(IReadOnlyList<KnownLesson> known, IReadOnlyList<RatedRun> runs)
+internal sealed partial class FeedbackValidator(IReadOnlyList<KnownLesson> known, IReadOnlyList<RatedRun> runs)
 {
     private const string Risky = "it may spend, grant or skip a check";
 

@@ -7,7 +7,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>
 /// Decides what a model may see of another task's run. Models imitate examples, and no person approves one. The rules read English names and the shapes of

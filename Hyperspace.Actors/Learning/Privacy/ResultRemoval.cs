@@ -2,7 +2,7 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>Removes tool results from a run before it is signed, together with the texts that can repeat them. The run is modified in place.</summary>
 internal static class ResultRemoval

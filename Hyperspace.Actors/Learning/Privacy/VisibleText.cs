@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>Keeps text that a model reads equal to the text that a person sees.</summary>
 public static class VisibleText

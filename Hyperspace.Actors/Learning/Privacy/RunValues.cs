@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>Reads the values and words in a run's inputs, arguments and results.</summary>
 internal static partial class RunValues

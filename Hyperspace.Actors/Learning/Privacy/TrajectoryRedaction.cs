@@ -3,7 +3,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>Redacts secrets from a run before it is signed. The run is modified in place.</summary>
 internal static class TrajectoryRedaction

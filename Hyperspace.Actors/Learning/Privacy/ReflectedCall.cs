@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Learning.Runs;
+namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>One value in the arguments of a call.</summary>
 /// <param name="Path">The value's place, such as <c>items[0].sku</c>.</param>
