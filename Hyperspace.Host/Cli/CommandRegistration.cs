@@ -32,6 +32,7 @@ internal static class CommandRegistration
                 "Learning",
                 new("lessons", LessonsCommand.Create, IsCommon: true),
                 new("runs", RunsCommand.Create, IsCommon: true),
+                new("playbook", PlaybookCommand.Create, IsCommon: true),
                 new("notes", NotesCommand.Create, IsCommon: true),
                 new("skills", SkillsCommand.Create, IsCommon: true),
                 new("practice", PracticeCommand.Create)

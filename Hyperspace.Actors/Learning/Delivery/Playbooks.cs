@@ -99,7 +99,7 @@ public sealed class Playbooks
         {
             return new Refusal(
                 ErrorCodes.NotFound,
-                $"Task type '{taskType}' has no lessons or feedback. To list the task types, run 'hyperspace lessons effect'."
+                $"Task type '{taskType}' has no lessons or feedback. To list the task types, run 'hyperspace playbook status'."
             );
         }
 

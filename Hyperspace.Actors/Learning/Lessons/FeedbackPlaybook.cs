@@ -15,7 +15,7 @@ internal sealed record PlaybookChanged(PlaybookKey Key);
 internal sealed record FeedbackPlaybook(PlaybookControl Control, HoldoutResult Holdout, IReadOnlyDictionary<string, Selection> Selections)
 {
     /// <summary>The stage of a lesson that came after its playbook was frozen.</summary>
-    public static readonly LessonStage Frozen = new(StageReasons.Frozen, "its playbook is frozen. Run 'hyperspace lessons resume'");
+    public static readonly LessonStage Frozen = new(StageReasons.Frozen, "its playbook is frozen. Run 'hyperspace playbook resume'");
 
     /// <summary>A playbook without records.</summary>
     public static FeedbackPlaybook Empty { get; } = new(new(), HoldoutResult.Empty, new Dictionary<string, Selection>());
@@ -47,7 +47,7 @@ internal sealed record FeedbackPlaybook(PlaybookControl Control, HoldoutResult H
         return stage.Kind == StageKind.Active && Holdout.Verdict == HoldoutVerdict.Harm
             ? new(
                 StageReasons.Suspended,
-                "runs with its playbook did worse than runs without it. Delete the wrong lessons, then run 'hyperspace lessons resume'"
+                "runs with its playbook did worse than runs without it. Delete the wrong lessons, then run 'hyperspace playbook resume'"
             )
             : stage;
     }

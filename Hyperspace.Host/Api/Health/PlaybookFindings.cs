@@ -21,12 +21,12 @@ internal static class PlaybookFindings
         var name = playbook.Key.TaskType;
         if (playbook.Holdout.Verdict == HoldoutVerdict.Harm)
         {
-            var remedy = $"Find the wrong lessons with 'hyperspace lessons list --tag {name}', remove them, and run 'hyperspace lessons resume {name}'.";
+            var remedy = $"Find wrong lessons with 'hyperspace lessons list --task-type {name}', remove them, and run 'hyperspace playbook resume {name}'.";
             yield return Findings.Warning(Name, $"Task type '{name}': {playbook.Holdout.Describe()}", remedy);
         }
         else if (playbook.FrozenAt is not null)
         {
-            yield return Findings.Warning(Name, $"The playbook of '{name}' is frozen.", $"To learn again, run 'hyperspace lessons resume {name}'.");
+            yield return Findings.Warning(Name, $"The playbook of '{name}' is frozen.", $"To learn again, run 'hyperspace playbook resume {name}'.");
         }
 
         if (playbook.Lessons.Count(lesson => lesson.Stage.Reason == StageReasons.AwaitsPerson) is > 0 and var held)

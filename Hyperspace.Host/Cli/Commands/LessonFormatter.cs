@@ -52,7 +52,7 @@ internal static class LessonFormatter
         if (stats.Playbooks.Count > 0)
         {
             lines.Add("\nLearned from feedback:");
-            lines.AddRange(stats.Playbooks.Select(PlaybookCommands.Format));
+            lines.AddRange(stats.Playbooks.Select(PlaybookCommand.Format));
         }
 
         if (stats.MostUseful.Count > 0)
@@ -174,7 +174,7 @@ internal static class LessonFormatter
             ("project", lesson.Project),
             ("folder", lesson.Location.Length == 0 ? null : lesson.Location),
             ("origin", OutsideText.GetLabel(lesson.Origin) ?? lesson.Origin),
-            ("tag", lesson.TaskType),
+            ("task type", lesson.TaskType),
             ("when", lesson.AppliesWhen is { } phrases ? string.Join("; ", phrases) : null),
             ("trigger", lesson.Before is null ? null : lesson.Stops),
             ("audience", lesson.Audience),
@@ -191,7 +191,7 @@ internal static class LessonFormatter
             [
                 Print.EscapeLine(lesson.Text) + FormatConflicts(lesson),
                 "",
-                .. fields.Where(field => field.Value is not null).Select(field => $"{field.Name, -10}{Print.EscapeLine(field.Value!)}"),
+                .. fields.Where(field => field.Value is not null).Select(field => $"{field.Name, -11}{Print.EscapeLine(field.Value!)}"),
                 "",
                 lesson.Ratings.Count == 0 ? "No peer has reported using this lesson." : "Used by:",
                 .. ratings,
@@ -199,13 +199,13 @@ internal static class LessonFormatter
         );
     }
 
-    /// <summary>Returns a lesson's author, date, project, tag and evidence as unescaped phrases. A phrase that does not apply is null.</summary>
+    /// <summary>Returns a lesson's author, date, project, task type and evidence as unescaped phrases. A phrase that does not apply is null.</summary>
     public static IEnumerable<string?> Describe(Lesson lesson, bool isForFile = false) =>
         [
             NameAuthor(lesson.Author, lesson.AuthorName),
             isForFile ? FormatDate(lesson.CreatedAt) : FormatAge(lesson.CreatedAt),
             lesson.Project is null ? null : $"project {lesson.Project}",
-            lesson.TaskType == "general" ? null : $"tag {lesson.TaskType}",
+            lesson.TaskType == "general" ? null : $"task type {lesson.TaskType}",
             lesson.Generated ? "generated from runs" : null,
             lesson.Check is { } check ? Describe(check) : DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
             lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,

@@ -23,16 +23,16 @@ internal static class LessonsCommand
         var triggers = new TriggerOptions();
         var subscriptions = new Table<LessonSubscription>("No subscriptions. To add one, run 'hyperspace lessons subscribe PUBLISHER'.")
             .Label("PUBLISHER", subscription => subscription.Publisher)
-            .Label("TAG", subscription => subscription.TaskType)
+            .Label("TASK TYPE", subscription => subscription.TaskType)
             .Number("LESSONS", subscription => subscription.Lessons);
         return new("lessons", "Manage lessons: short advice that reaches your team's agents.")
         {
             new ApiCommand<LessonsList>("list", "List lessons.")
-                .Option(r => r.TaskType, "--tag")
+                .Option(r => r.TaskType)
                 .With(r => r.Project, r => r.Status, r => r.Audience, r => r.Author, r => r.Evidence, r => r.Sort, r => r.Limit, r => r.Offset)
                 .Runs(ListAsync),
             new ApiCommand<LearningRecall>("search", "Search lessons, best match first. The query stays on this machine.") { all }
-                .Option(r => r.TaskType, "--tag")
+                .Option(r => r.TaskType)
                 .Option(r => r.TokenBudget, "--tokens")
                 .Runs((cli, r) => cli.ShowAsync(r with { Kinds = cli.Get(all) ? null : ["lesson"] }, LessonFormatter.FormatMatches)),
             new ApiCommand<LessonsGet>("show", "Show a lesson, the peers that used it and their ratings.").Shows(LessonFormatter.FormatDetails),
@@ -43,7 +43,7 @@ internal static class LessonsCommand
                 preview,
                 yes,
             }
-                .Option(r => r.TaskType, "--tag", "A tag, such as ci-fix (default: general).")
+                .Option(r => r.TaskType, help: "The task type, such as ci-fix (default: general).")
                 .With(r => r.Tools, r => r.AppliesWhen, r => r.Audience)
                 .Runs((cli, r) => AddAsync(cli, r with { Before = triggers.Read(cli) })),
             new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.")
@@ -64,15 +64,11 @@ internal static class LessonsCommand
             new ApiCommand<LessonsStats>("stats", "Show the effect of feedback, deliveries, stopped actions, and recurring errors without a lesson.")
                 .With(r => r.Days)
                 .Shows(LessonFormatter.FormatStats),
-            PlaybookCommands.Effect(),
-            PlaybookCommands.Freeze(),
-            PlaybookCommands.Resume(),
-            PlaybookCommands.Copy(),
             new ApiCommand<LessonsPublish>("publish", "Send your lesson to the public, after a confirmation, or to a circle.") { preview, yes }
                 .Option(r => r.Audience, initial: Public)
                 .Runs(PublishAsync),
             new ApiCommand<LessonsSubscribe>("subscribe", "Receive a publisher's public lessons. The publisher gets no trust and no credit.")
-                .Option(r => r.TaskType, "--tag")
+                .Option(r => r.TaskType)
                 .With(r => r.Undo)
                 .ShowsTable(subscriptions),
             new ApiCommand<LessonsSubscriptions>("subscriptions", "List the publishers whose lessons your agents receive.").ShowsTable(subscriptions),
@@ -144,7 +140,7 @@ internal static class LessonsCommand
         var shared = new
         {
             Text = string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)),
-            Tag = content.TaskType ?? "general",
+            TaskType = content.TaskType ?? "general",
             Tools = content.Tools is [] ? null : content.Tools,
             Before = content.Before?.Select(trigger => PreviewTrigger(trigger, preview.Audience)).ToList(),
             preview.Audience,

@@ -50,9 +50,6 @@ internal static class RunsCommand
                         .Label("FOLLOWED", type => type.Followed)
                         .Number("PEERS", type => type.Peers)
                 ),
-            new ApiCommand<LearningFollow>("follow", "Subscribe to the public runs and lessons of a task type.").Shows(followed =>
-                $"Following '{followed.TaskType}'."
-            ),
             new ApiCommand<SelfImprovingCurriculum>("suggest", "Suggest task inputs to practice next. Prefers inputs on which agents succeed only sometimes.")
                 .Argument(r => r.TaskType)
                 .With(r => r.Limit)

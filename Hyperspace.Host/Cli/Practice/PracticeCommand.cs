@@ -25,7 +25,7 @@ internal sealed class PracticeCommand
     private readonly Option<int> _timeout = CreateNumber("--timeout", "The time in seconds after which a run counts as failed.", 600, 1, 86_400);
     private readonly Option<int> _rounds = CreateNumber("--rounds", "The number of rounds, each with up to 32 of your tasks.", 2, 1, 100);
     private readonly Option<int> _samples = CreateNumber("--samples", "The number of attempts at each task.", 1, 1, 16);
-    private readonly Option<string?> _tag = new("--tag") { Description = "The task type whose lessons to use and extend (default: the folder's name)." };
+    private readonly Option<string?> _taskType = new("--task-type") { Description = "The task type whose lessons to use and extend (default: the folder's name)." };
     private readonly Option<FileInfo?> _export = new("--export")
     {
         Description = "Write rollouts with ADPO advantages to a JSON Lines file for a trainer. Hyperspace changes no model weights (default: no file).",
@@ -53,7 +53,7 @@ internal sealed class PracticeCommand
 
     private Command Build(Command command)
     {
-        List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout, _rounds, _samples, _tag, _export];
+        List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout, _rounds, _samples, _taskType, _export];
         options.ForEach(command.Add);
         return command.Runs(async cli =>
         {
@@ -90,7 +90,7 @@ internal sealed class PracticeCommand
         }
 
         var tasks = tasksPath is null ? [] : PracticeTask.ReadFile(tasksPath);
-        var tag = cli.Get(_tag) ?? Path.GetFileName(folder);
+        var taskType = cli.Get(_taskType) ?? Path.GetFileName(folder);
         var timeout = TimeSpan.FromSeconds(cli.Get(_timeout));
         var agent = new PracticeAgent(cli.Get(_agent)!, cli.Get(_check)!, folder, [data, tasksPath, exportPath], timeout);
 
@@ -101,11 +101,11 @@ internal sealed class PracticeCommand
         // The worker would wait indefinitely for a peer that is not running.
         await api.CallAsync(new NodeInfo(), cli.Token);
         var session = new PracticeSession(api, agent, cli.Get(_maxRuns), cli.Get(_atOnce));
-        object?[] sessionInputs = [tasks, tag, cli.Get(CommonOptions.Circle)];
+        object?[] sessionInputs = [tasks, taskType, cli.Get(CommonOptions.Circle)];
         await session.ServeAsync(data, sessionInputs, async () =>
         {
             await using var export = exportPath is null ? TextWriter.Null : File.CreateText(exportPath);
-            var loop = new PracticeLoop(api, session, agent, tag, export, cli.Token);
+            var loop = new PracticeLoop(api, session, agent, taskType, export, cli.Token);
             var report = await loop.PracticeAsync(tasks, cli.Get(_rounds), cli.Get(_samples));
             await cli.ReportAsync(report, Format(report));
         });

@@ -30,7 +30,7 @@ internal sealed class PracticeLoop(
     ApiClient api,
     PracticeSession session,
     PracticeAgent agent,
-    string tag,
+    string taskType,
     TextWriter export,
     CancellationToken cancellationToken
 )
@@ -71,7 +71,7 @@ internal sealed class PracticeLoop(
             await LendModelAsync();
         }
 
-        var playbooks = await api.CallAsync(new PlaybookList(tag), cancellationToken);
+        var playbooks = await api.CallAsync(new PlaybookList(taskType), cancellationToken);
         return new PracticeReport(scores, playbooks is [var playbook, ..] ? playbook : null, session.Runs);
     }
 
@@ -138,7 +138,7 @@ internal sealed class PracticeLoop(
 
     private async Task<Rollout> AttemptAsync(PracticeTask task, CancellationToken stop)
     {
-        var step = new AgentStep(tag, _model, Tools: [], task.Text);
+        var step = new AgentStep(taskType, _model, Tools: [], task.Text);
         var guidance = await api.CallAsync(step, stop);
         var prompt = $"{guidance.Instructions}\n\n{task.Text}".TrimStart();
         var result = await agent.RunAsync(prompt, task, stop);
@@ -164,7 +164,7 @@ internal sealed class PracticeLoop(
         // An open reflection that nobody answers would delay the next one.
         while (session.HasRunsLeft)
         {
-            var request = await api.CallAsync(new LearningBeginReflection(tag, _model), cancellationToken);
+            var request = await api.CallAsync(new LearningBeginReflection(taskType, _model), cancellationToken);
             Print.Notices(request.Notice is null ? [] : [request.Notice]);
             if (request is not { Id: { } id, Prompt: { } prompt })
             {

@@ -138,7 +138,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             : LessonText.FormatPublic(context.PublicLessons, context.PublicBullets);
 
         static string FormatFollowHint(string name) =>
-            $"No lessons from strangers are known. The peer receives them only after the user runs 'hyperspace runs follow {name}'.";
+            $"No lessons from strangers are known. The peer receives them only after the user runs 'hyperspace playbook follow {name}'.";
     }
 
     // "task" is accepted as an alias of "query", because find_tools uses that name.

@@ -67,7 +67,7 @@ start_nginx() {
 call_with_each_sdk() {
   local lesson='Greet each customer by name.' programs
   programs=$(dirname "$(readlink -f "$WORK/bin/hyperspace")")
-  hyperspace lessons add "$lesson" --tag support
+  hyperspace lessons add "$lesson" --task-type support
   [ -e node_modules/@hyperspace/sdk ] || npm install --install-links --no-audit --no-fund --prefix . "$HOME/hyperspace/sdk/typescript"
   printf '%s\n' "#r \"$programs/Hyperspace.Client.dll\"" 'let step = Hyperspace.Client.Api.AgentStep(Tools = [||])' \
     'printfn "%s" ((new Hyperspace.Client.HyperspaceClient()).CallAsync(step).Result.Instructions)' >step.fsx

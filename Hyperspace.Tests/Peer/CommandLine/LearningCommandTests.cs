@@ -16,7 +16,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     [ThoroughFact]
     public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
     {
-        Assert.Equal(TaskType, (await JsonAsync("runs", "follow", TaskType))["taskType"]!.GetValue<string>());
+        Assert.Equal(TaskType, (await JsonAsync("playbook", "follow", TaskType))["taskType"]!.GetValue<string>());
         Assert.Contains(TaskType, await TextAsync("runs", "types"), StringComparison.Ordinal);
         var dry = await TextAsync("runs", "record", Run("use password=hunter2", 1), "--preview");
         Assert.Contains("[redacted:secret]", dry, StringComparison.Ordinal);
@@ -30,7 +30,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         Assert.Contains("say hello", await TextAsync("runs", "suggest", TaskType), StringComparison.Ordinal);
         Assert.Equal(0.5, (await JsonAsync("runs", "suggest", TaskType, "--limit", "1"))[0]!["successRate"]!.GetValue<double>());
 
-        await TextAsync("lessons", "add", "Greet first.", "--tag", TaskType);
+        await TextAsync("lessons", "add", "Greet first.", "--task-type", TaskType);
         var context = await TextAsync("lessons", "context", TaskType, "say hello", "--limit", "8");
         foreach (var told in new[] { "- Greet first.", "## say hello", "peer/echo {\"message\":\"hi\"} → hi", "contextId ctx_" })
         {
@@ -64,8 +64,8 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         await TextAsync("runs", "rate", id, "false", "--correction", "Use billing.");
         Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "recent", "triage"));
         Assert.Contains("triage: Nothing is known yet", await TextAsync("lessons", "stats"), StringComparison.Ordinal);
-        Assert.Contains("Frozen at", await TextAsync("lessons", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
-        Assert.Contains("lessons resume triage", await TextAsync("status"), StringComparison.Ordinal);
+        Assert.Contains("Frozen at", await TextAsync("playbook", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
+        Assert.Contains("playbook resume triage", await TextAsync("status"), StringComparison.Ordinal);
         Assert.Equal(1, (await JsonAsync("runs", "erase", "ann"))["runs"]!.GetValue<int>());
     }
 

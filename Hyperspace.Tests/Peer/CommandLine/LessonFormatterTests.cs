@@ -14,7 +14,7 @@ public sealed class LessonFormatterTests
         Assert.Equal(
             [
                 "5f1c0a7b  Use C++.",
-                "          ada, 2026-12-01, project shop, tag ci-fix, helped 3x, wrong 1x, the tool has changed since, replaced by 01234567, circle team",
+                "          ada, 2026-12-01, project shop, task type ci-fix, helped 3x, wrong 1x, the tool has changed since, replaced by 01234567, circle team",
                 "",
                 "Showing 21-21 of 30 lessons. For the next page, pass --offset 21.",
             ],

@@ -10,7 +10,7 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
     [ThoroughFact]
     public async Task Lesson_is_added_found_corrected_exported_and_deleted_by_its_short_id()
     {
-        var first = (await RunAsync("lessons", "add", "Put -lzstd first to define zstd_compress.", "--tag", "link", "--audience", "private"))[..8];
+        var first = (await RunAsync("lessons", "add", "Put -lzstd first to define zstd_compress.", "--task-type", "link", "--audience", "private"))[..8];
         Assert.StartsWith(first, await RunAsync("lessons", "search", "undefined reference to zstd_compress"), StringComparison.Ordinal);
 
         var second = (await RunAsync("lessons", "edit", first, "Link C++ with -lzstd after the object files."))[..8];
@@ -19,12 +19,12 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
         var folder = Path.Combine(peer.DataDirectory, "link-lessons");
         Assert.Matches(
             "Omitted 1 private lesson",
-            (await Cli.RunAsync(null, "lessons", "export", folder, "--tag", "link", "--data", peer.DataDirectory)).Errors
+            (await Cli.RunAsync(null, "lessons", "export", folder, "--task-type", "link", "--data", peer.DataDirectory)).Errors
         );
         Assert.False(Directory.Exists(folder));
         Assert.Contains(
             "includes 1 private lesson.",
-            await RunAsync("lessons", "export", folder, "--tag", "link", "--audience", "private"),
+            await RunAsync("lessons", "export", folder, "--task-type", "link", "--audience", "private"),
             StringComparison.Ordinal
         );
         var exported = (await File.ReadAllLinesAsync(Path.Combine(folder, "SKILL.md"))).Where(line => line.StartsWith("- ", StringComparison.Ordinal));

@@ -9,32 +9,24 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace lessons</c> commands that concern all lessons of a task type. The API calls those a playbook.</summary>
-internal static class PlaybookCommands
+/// <summary>The <c>hyperspace playbook</c> command, which inspects and controls all lessons of a task type.</summary>
+internal static class PlaybookCommand
 {
     private const int MaxListedChanges = 5;
 
-    public static Command Effect() =>
-        new ApiCommand<PlaybookList>("effect", "Compare the rated conversations with and without each task type's lessons from feedback.")
-            .Argument(r => r.TaskType)
-            .Shows(all =>
-                all.Count == 0
-                    ? "No task type has feedback yet. To rate a run, see 'hyperspace help runs rate'."
-                    : string.Join("\n\n", all.Select(FormatDetails))
-            );
-
-    public static Command Freeze() =>
-        new ApiCommand<PlaybookFreeze>("freeze", "Keep a task type's lessons as they are, or return them to an earlier time, at every member.")
-            .Option(r => r.At, help: "The earlier time, such as 2026-12-31T14:00Z, or an age such as 2h. The default is now.", parse: ParseTime)
-            .Shows(Format);
-
-    public static Command Resume() =>
-        new ApiCommand<PlaybookResume>("resume", "End the freeze or suspension of a task type's lessons at every member.").Shows(Format);
-
-    public static Command Copy() =>
-        new ApiCommand<PlaybookCopy>("copy", "Copy the active lessons of one task type to another, such as from staging to production.").Shows(copied =>
-            $"Lessons copied: {copied.Lessons}."
-        );
+    public static Command Create() =>
+        new("playbook", "Inspect and control playbooks: the lessons of a task type.")
+        {
+            Status(),
+            Follow(),
+            new ApiCommand<PlaybookFreeze>("freeze", "Keep a playbook as it is, or return it to an earlier time, at every member.")
+                .Option(r => r.At, help: "The earlier time, such as 2026-12-31T14:00Z, or an age such as 2h. The default is now.", parse: ParseTime)
+                .Shows(Format),
+            new ApiCommand<PlaybookResume>("resume", "End a playbook's freeze or suspension at every member.").Shows(Format),
+            new ApiCommand<PlaybookCopy>("copy", "Copy the active lessons of one task type to another, such as from staging to production.").Shows(copied =>
+                $"Lessons copied: {copied.Lessons}."
+            ),
+        };
 
     /// <summary>Formats a playbook as two lines: its measured effect, and the number of lessons in each stage.</summary>
     public static string Format(PlaybookStatus playbook)
@@ -43,6 +35,20 @@ internal static class PlaybookCommands
         var stages = $"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting their check, {playbook.Held} awaiting a person.";
         return $"{Print.EscapeLine(playbook.TaskType)}: {playbook.Summary}\n  {stages}{frozen}";
     }
+
+    private static Command Status() =>
+        new ApiCommand<PlaybookList>("status", "Compare the rated conversations with and without each task type's lessons from feedback.")
+            .Argument(r => r.TaskType)
+            .Shows(all =>
+                all.Count == 0
+                    ? "No task type has feedback yet. To rate a run, see 'hyperspace help runs rate'."
+                    : string.Join("\n\n", all.Select(FormatDetails))
+            );
+
+    private static Command Follow() =>
+        new ApiCommand<LearningFollow>("follow", "Subscribe to the public runs and lessons of a task type.").Shows(followed =>
+            $"Following '{followed.TaskType}'."
+        );
 
     private static string FormatDetails(PlaybookStatus playbook)
     {
