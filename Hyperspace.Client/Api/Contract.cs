@@ -7,6 +7,9 @@ public interface IRequest
 {
     /// <summary>The type of the request's result.</summary>
     Type ResultType { get; }
+
+    /// <summary>The scoped tokens that may pass this request's parameters, or null if all callers of the method may.</summary>
+    Allow? Restriction => null;
 }
 
 /// <summary>

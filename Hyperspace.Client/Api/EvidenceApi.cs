@@ -2,14 +2,9 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused.</summary>
-/// <param name="Days">The number of UTC days to cover, including today.</param>
-[Method("lessons.stats", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record LessonsStats([Range(1, 90)] int Days = 30) : IRequest<LessonStatistics>;
-
 /// <summary>Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an error.</summary>
 /// <param name="Id">Only this lesson's deliveries and errors. An ID or a unique prefix.</param>
-/// <param name="Error">Only the occurrences of this error, as <c>lessons.stats</c> lists it.</param>
+/// <param name="Error">Only the occurrences of this error, as <c>playbook.status</c> lists it.</param>
 /// <param name="Result">Only the deliveries with this result. "stopped" includes "changed" and "repeated".</param>
 /// <param name="Day">Only the events of this UTC day, as YYYY-MM-DD.</param>
 /// <param name="Limit">The maximum number of events.</param>
@@ -48,27 +43,22 @@ public sealed record LessonEvent(
 /// <param name="Verdict">"rarer" (significantly), "persists" (in sessions that had the lesson) or "inconclusive".</param>
 public sealed record ErrorTrend(int ErrorsBefore, int SessionsBefore, int ErrorsAfter, int SessionsAfter, string Verdict);
 
-/// <summary>Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and observations no longer withhold it from this user.</summary>
-/// <param name="Id">The lesson's ID, or a unique prefix.</param>
-[Method("lessons.confirm", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record LessonsConfirm([MaxLength(64)] string Id) : IRequest<Lesson>;
-
-/// <summary>The observations about lessons in a period.</summary>
+/// <summary>The observations about all lessons in a period, on this peer and in its circles. They show what followed a lesson, not what it caused.</summary>
 /// <param name="Total">The sums, including those of lessons that were deleted since.</param>
 /// <param name="Days">The sums of each day, oldest first.</param>
 /// <param name="MostUseful">The lessons whose errors became significantly rarer.</param>
 /// <param name="Failures">This peer's most frequent errors that no lesson quotes.</param>
-/// <param name="Withheld">The number of lessons that have the status "withheld".</param>
+/// <param name="Held">The number of lessons that await a person.</param>
+/// <param name="Ineffective">The number of lessons that were retired because agents kept meeting their errors.</param>
 /// <param name="Conflicting">The number of lessons that have unresolved conflicts.</param>
-/// <param name="Playbooks">The measured effect of each task type's lessons from feedback.</param>
 public sealed record LessonStatistics(
     EvidenceCounts Total,
     IReadOnlyList<DailyEvidence> Days,
     IReadOnlyList<Lesson> MostUseful,
     IReadOnlyList<RecurringFailure> Failures,
-    int Withheld,
-    int Conflicting,
-    IReadOnlyList<PlaybookStatus> Playbooks
+    int Held,
+    int Ineffective,
+    int Conflicting
 );
 
 /// <summary>The events that hooks and MCP observed.</summary>

@@ -45,10 +45,47 @@ public sealed record RunsList(
 [Method("runs.erase", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record RunsErase([MinLength(1), MaxLength(256)] string User) : IRequest<ErasedRuns>;
 
-/// <summary>Returns whether each task type's lessons from feedback help, by comparing the circle's rated conversations with and without them.</summary>
-/// <param name="TaskType">The task type. The default is all that have feedback.</param>
-[Method("playbook.status", Allow.Dashboard, ResultText.Trusted), Repeatable]
-public sealed record PlaybookList(string? TaskType = null) : IRequest<IReadOnlyList<PlaybookStatus>>;
+/// <summary>Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the task types.</summary>
+/// <param name="TaskType">The task type. The default is all.</param>
+/// <param name="Playbooks">Whether to return the playbooks that have feedback, and compare the rated conversations with and without their lessons.</param>
+/// <param name="TaskTypes">Also lists the task types that this peer, its circles or its connected peers use.</param>
+/// <param name="Subscriptions">Whether to also list the subscriptions to publishers. Requires the owner's token.</param>
+/// <param name="Days">Also returns the statistics of all task types for this number of UTC days, including today.</param>
+[Method("playbook.status", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
+public sealed record PlaybookList(
+    string? TaskType = null,
+    bool Playbooks = true,
+    TaskTypeSearch? TaskTypes = null,
+    bool Subscriptions = false,
+    [Range(1, 90)] int? Days = null
+) : IRequest<PlaybookOverview>
+{
+    Allow? IRequest.Restriction =>
+        this switch
+        {
+            { Subscriptions: true } => Allow.Owner,
+            { Playbooks: true } or { Days: not null } => Allow.Dashboard,
+            _ => null,
+        };
+}
+
+/// <summary>Selects task types.</summary>
+/// <param name="Query">A natural-language description of the task. If omitted, all task types match.</param>
+/// <param name="Limit">The maximum number of task types to return.</param>
+/// <param name="TrustedOnly">Whether to omit the task types that only strangers use, whose names are untrusted text.</param>
+public sealed record TaskTypeSearch([MaxLength(2048)] string? Query = null, [Range(1, 1000)] int Limit = 100, bool TrustedOnly = false);
+
+/// <summary>The state of the playbooks. A list that was not requested is empty.</summary>
+/// <param name="Playbooks">The stages and measured effect of each task type's lessons from feedback.</param>
+/// <param name="TaskTypes">The task types, best match first.</param>
+/// <param name="Subscriptions">The subscriptions to publishers.</param>
+/// <param name="Statistics">The observations of the requested days, or null.</param>
+public sealed record PlaybookOverview(
+    IReadOnlyList<PlaybookStatus> Playbooks,
+    IReadOnlyList<KnownTaskType> TaskTypes,
+    IReadOnlyList<LessonSubscription> Subscriptions,
+    LessonStatistics? Statistics
+);
 
 /// <summary>Copies the active lessons of one task type to another, where they count as approved. Requires a person.</summary>
 /// <param name="From">The task type to copy from.</param>

@@ -8,7 +8,7 @@ namespace Hyperspace.Client.Api;
 /// ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant.
 /// </summary>
 /// <param name="Query">A task description or an error message.</param>
-/// <param name="TaskType">A tag whose items are preferred. It does not restrict the search.</param>
+/// <param name="TaskType">A task type whose items are preferred. It does not restrict the search.</param>
 /// <param name="Folder">The absolute path of the agent's working directory. Items from another repository rank lower and are marked.</param>
 /// <param name="TokenBudget">The maximum size of the returned text, in tokens.</param>
 /// <param name="Kinds">The kinds of items to return: "lesson", "run" or "note". The default is all kinds.</param>
@@ -44,36 +44,65 @@ public static class RecallModes
 }
 
 /// <summary>Lists the lessons of this peer, its circles and its trusted peers.</summary>
-/// <param name="TaskType">Selects the lessons with this tag.</param>
+/// <param name="TaskType">Selects the lessons of this task type.</param>
 /// <param name="Project">Selects the lessons from this repository.</param>
-/// <param name="Status">Selects the lessons with this status. The default is all statuses.</param>
+/// <param name="Status">Selects the lessons in this stage. The default is all stages.</param>
 /// <param name="Limit">The maximum number of lessons to return.</param>
 /// <param name="Offset">The number of lessons to skip.</param>
 /// <param name="Audience">Selects the lessons with this audience: "private", "public" or a circle's name.</param>
 /// <param name="Author">Selects the lessons of the author with this name or peer ID.</param>
 /// <param name="Evidence">Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved conflicts.</param>
 /// <param name="Sort">The order: best or worst evidence first, most deliveries first, or by name. The default is newest first.</param>
-/// <param name="ForExport">Selects the lessons that may be given to agents without a peer. An unapproved lesson's text then starts with a label.</param>
+/// <param name="Reason">Selects the lessons whose stage has this reason.</param>
+/// <param name="Tool">Selects the lessons about the tool with this ID. For your buyers' lessons, its name suffices.</param>
+/// <param name="IncludePublic">Whether to also return strangers' lessons of the task type, or of "general". A dashboard session may not.</param>
+/// <param name="ForBuyers">Whether to list the lessons for your tools' buyers instead. Requires the owner's token.</param>
 [Method("lessons.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(LessonBounds.MaxProjectLength)] string? Project = null,
-    [AllowedValues("active", "pending", "candidate", "replaced", "demoted", "withheld", "retired")] string? Status = null,
+    [AllowedValues("active", "candidate", "held", "retired")] string? Status = null,
     [Range(1, LessonBounds.MaxPageSize)] int Limit = 50,
     [Range(0, int.MaxValue)] int Offset = 0,
     [MaxLength(LessonBounds.MaxAudienceLength)] string? Audience = null,
     [MaxLength(LessonBounds.MaxAuthorLength)] string? Author = null,
     [AllowedValues("helpful", "failing", "unused", "conflicting")] string? Evidence = null,
     [AllowedValues("useful", "failing", "shown", "author", "audience")] string? Sort = null,
-    bool ForExport = false
-) : IRequest<LessonPage>;
+    [AllowedValues(
+        "awaits-check",
+        "awaits-person",
+        "awaits-review",
+        "disputed",
+        "failed-check",
+        "frozen",
+        "ineffective",
+        "missing-file",
+        "outvoted",
+        "rejected",
+        "replaced",
+        "suspended"
+    )]
+        string? Reason = null,
+    [MaxLength(LessonBounds.MaxToolIdLength)] string? Tool = null,
+    bool IncludePublic = false,
+    bool ForBuyers = false
+) : IRequest<LessonPage>
+{
+    Allow? IRequest.Restriction =>
+        this switch
+        {
+            { ForBuyers: true } => Allow.Owner,
+            { IncludePublic: true } => Allow.Agent,
+            _ => null,
+        };
+}
 
 /// <summary>Returns a lesson.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix of at least 6 characters.</param>
 [Method("lessons.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record LessonsGet([MaxLength(LessonBounds.MaxIdLength)] string Id) : IRequest<Lesson>;
 
-/// <summary>Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Held, withheld and replaced lessons are left out.</summary>
+/// <summary>Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Only active lessons are returned.</summary>
 /// <param name="Since">The earliest creation time, by the author's clock. Defaults to no limit.</param>
 /// <param name="Known">The IDs of the lessons that the caller already has. Lessons can arrive out of order, so a later time alone would skip some.</param>
 /// <param name="TaskType">The task type. Defaults to all task types.</param>
@@ -92,9 +121,9 @@ public sealed record LessonsPoll(
 
 /// <summary>Records a lesson and sends it to its audience.</summary>
 /// <param name="Text">The lesson, in one or two sentences.</param>
-/// <param name="TaskType">An optional tag. The default is "general". A correction always has the tag of the replaced lesson.</param>
+/// <param name="TaskType">The task type. The default is "general". A correction always has the task type of the replaced lesson.</param>
 /// <param name="Replaces">
-/// The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's tag and audience. A correction of a public lesson is
+/// The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's task type and audience. A correction of a public lesson is
 /// published only if the audience parameter is "public".
 /// </param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
@@ -113,6 +142,10 @@ public sealed record LessonsPoll(
 /// The actions before which the lesson applies. A coding agent's hook stops such an action once per context. If there are no triggers, a sentence of the
 /// form "Never run `X`" or "Never run `X` without `Y`" in the text acts as a trigger. By default, a correction keeps the triggers of the replaced lesson.
 /// </param>
+/// <param name="ForBuyers">
+/// Whether to append the lesson to your own tool's description instead, for every buyer. A tool carries up to four lessons of 240 characters. Requires the
+/// owner's token.
+/// </param>
 [Method("lessons.add", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(LessonBounds.MaxTextLength)] string Text,
@@ -124,8 +157,12 @@ public sealed record LessonsAdd(
     [MaxLength(LessonBounds.MaxIdLength), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null,
     [MaxLength(LessonBounds.MaxPhrases), MaxItemLength(LessonBounds.MaxSearchTextLength)] IReadOnlyList<string>? AppliesWhen = null,
     [MaxLength(LessonBounds.MaxSourceLength)] string? Source = null,
-    [MaxLength(LessonBounds.MaxTriggers)] IReadOnlyList<LessonTrigger>? Before = null
-) : IRequest<Lesson>;
+    [MaxLength(LessonBounds.MaxTriggers)] IReadOnlyList<LessonTrigger>? Before = null,
+    bool ForBuyers = false
+) : IRequest<Lesson>
+{
+    Allow? IRequest.Restriction => ForBuyers ? Allow.Owner : null;
+}
 
 /// <summary>
 /// An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512 bytes in all.
@@ -166,21 +203,23 @@ public sealed record LessonsPublish([MaxLength(LessonBounds.MaxIdLength)] string
 /// <summary>A page of lessons.</summary>
 /// <param name="Lessons">The lessons.</param>
 /// <param name="Total">The number of lessons that match the filter.</param>
-public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
+/// <param name="PublicLessons">The strangers' lessons, best first and unfiltered. Absent without includePublic.</param>
+public sealed record LessonPage(
+    IReadOnlyList<Lesson> Lessons,
+    int Total,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<PublicBullet>? PublicLessons = null
+);
 
 /// <summary>A lesson: advice that an agent or a person recorded, or that was derived from runs.</summary>
 /// <param name="Id">The lesson's ID, which is the same on every peer.</param>
 /// <param name="Text">The advice.</param>
-/// <param name="TaskType">The lesson's tag.</param>
+/// <param name="TaskType">The lesson's task type.</param>
 /// <param name="Author">The author's peer ID.</param>
 /// <param name="AuthorName">The author's display name, or null if it is unknown.</param>
 /// <param name="CreatedAt">The time at which the lesson was recorded, by the author's clock.</param>
 /// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
 /// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
-/// <param name="Status">
-/// "active", "pending" (awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted), "withheld" (awaits a person, keeps failing or is
-/// suspended) or "retired" (rejected, or failed its check).
-/// </param>
+/// <param name="Status">The stage: "active" (agents receive it), "candidate" (awaits its check), "held" (awaits a person) or "retired".</param>
 /// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
 /// <param name="Generated">Whether the lesson was derived from runs.</param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
@@ -196,7 +235,10 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
 /// <param name="Trend">The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session.</param>
 /// <param name="Sources">The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get.</param>
-/// <param name="WithheldReason">The reason for the status "withheld", "candidate" or "retired", or null.</param>
+/// <param name="Reason">
+/// The stage's reason, as in lessons.list, or null if nothing restricts the lesson. An active lesson that "awaits-review" reaches only its author's agents.
+/// </param>
+/// <param name="Explanation">A clause that completes "because …", or null if the reason suffices.</param>
 /// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 /// <param name="HeldFor">The audience whose agents receive this lesson once a person approves it, or null if it is not held.</param>
@@ -206,6 +248,10 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Stops">A sentence that says which actions the lesson stops, or why it stops nothing.</param>
 /// <param name="Check">The sum of the circle's checks. Absent if the lesson does not come from feedback.</param>
 /// <param name="Subscribed">True if the lesson arrived through a subscription to its author. Absent otherwise.</param>
+/// <param name="Buyers">
+/// In a lesson for a tool's buyers, the number of buyers whose repaired calls taught it, or 0 if you wrote it. Absent otherwise. Such a lesson has the audience
+/// "buyers", and the Unix epoch as its time.
+/// </param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -228,7 +274,8 @@ public sealed record Lesson(
     EvidenceCounts? Evidence = null,
     ErrorTrend? Trend = null,
     IReadOnlyList<string>? Sources = null,
-    string? WithheldReason = null,
+    string? Reason = null,
+    string? Explanation = null,
     IReadOnlyList<LessonConflict>? Conflicts = null,
     string Origin = "agent",
     string? HeldFor = null,
@@ -237,7 +284,8 @@ public sealed record Lesson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<LessonTrigger>? Before = null,
     string Stops = "",
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonCheck? Check = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Subscribed = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Subscribed = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? Buyers = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>
@@ -249,7 +297,7 @@ public sealed record PeerRating(string PeerId, string? Name, ulong Helpful, ulon
 
 /// <summary>A lesson, run or note that matches a query.</summary>
 /// <param name="Kind">"lesson", "run" or "note".</param>
-/// <param name="Id">The bullet ID, trajectory ID or note ID.</param>
+/// <param name="Id">The ID of the lesson, run or note.</param>
 /// <param name="ShortId">An 8-character ID to show to people and models.</param>
 /// <param name="Text">A lesson's text, a run's input, or the matching passage of a note.</param>
 /// <param name="Relevance">
@@ -306,21 +354,6 @@ internal static class LessonBounds
     public const int MaxTriggers = 8;
     public const int MaxWaitMs = 60_000;
 }
-
-/// <summary>
-/// Subscribes to a publisher's public lessons of one task type, and returns all subscriptions. Agents of that task type receive the lessons as labeled advice.
-/// The publisher stays a stranger: it gets no credit, and its triggers, votes, runs and tools get no trust. Other peers can see the task type.
-/// </summary>
-/// <param name="Publisher">The publisher's peer ID.</param>
-/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
-/// <param name="Undo">Whether to end the subscription.</param>
-[Method("lessons.subscribe", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record LessonsSubscribe([MaxLength(128)] string Publisher, string TaskType = "general", bool Undo = false)
-    : IRequest<IReadOnlyList<LessonSubscription>>;
-
-/// <summary>Lists the subscriptions to publishers' lessons.</summary>
-[Method("lessons.subscriptions", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record LessonsSubscriptions : IRequest<IReadOnlyList<LessonSubscription>>;
 
 /// <summary>A subscription to a publisher's public lessons.</summary>
 /// <param name="Publisher">The publisher's peer ID.</param>

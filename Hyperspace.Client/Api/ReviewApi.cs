@@ -11,13 +11,25 @@ public sealed record LessonsPending([Range(1, 1000)] int Limit = 50) : IRequest<
 /// <param name="Ids">The records' IDs, or unique prefixes of at least 6 characters.</param>
 /// <param name="Decision">
 /// "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a
-/// takedown, and exempts a lesson from demotion by votes.
+/// takedown, and exempts a lesson from votes. "confirm" needs no admin: it resolves a lesson's conflicts with earlier ones, and keeps it for this user's agents
+/// despite its failures. An agent's token may only confirm.
 /// </param>
-[Method("lessons.review", Allow.Dashboard, ResultText.Trusted), Repeatable]
+/// <param name="ForBuyers">Whether to decide about lessons for your tools' buyers instead. Requires the owner's token.</param>
+[Method("lessons.review", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsReview(
     [MinLength(1), MaxLength(1000), MaxItemLength(67)] IReadOnlyList<string> Ids,
-    [AllowedValues("approve", "takedown", "restore")] string Decision
-) : IRequest<ReviewResult>;
+    [AllowedValues("approve", "takedown", "restore", "confirm")] string Decision,
+    bool ForBuyers = false
+) : IRequest<ReviewResult>
+{
+    Allow? IRequest.Restriction =>
+        this switch
+        {
+            { ForBuyers: true } => Allow.Owner,
+            { Decision: "confirm" } => null,
+            _ => Allow.Dashboard,
+        };
+}
 
 /// <summary>The result of a review.</summary>
 /// <param name="Circles">The names of the circles to which the decision applies.</param>

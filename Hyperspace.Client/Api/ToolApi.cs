@@ -149,38 +149,6 @@ public sealed record ToolCalls(
     [Range(0, 1_000_000)] int Offset = 0
 ) : IRequest<IReadOnlyList<IncomingCall>>;
 
-/// <summary>
-/// Lists the lessons of this peer's tools. The peer proposes a lesson when at least three buyers have repaired the same mistake. An approved lesson is appended
-/// to the tool's description at every buyer.
-/// </summary>
-/// <param name="Name">Returns only the lessons of the tool with this name or ID.</param>
-[Method("tool.listLessons", Allow.Owner, ResultText.HasOrigin), Repeatable]
-public sealed record ToolListLessons([MaxLength(256)] string? Name = null) : IRequest<IReadOnlyList<ProviderLesson>>;
-
-/// <summary>Adds your own lesson to a tool, and returns the tool's lessons. It needs no approval. A tool has at most four approved lessons.</summary>
-/// <param name="Name">The tool's name or ID.</param>
-/// <param name="Text">The advice for the tool's callers.</param>
-[Method("tool.addLesson", Allow.Owner, ResultText.HasOrigin), Repeatable]
-public sealed record ToolAddLesson([MaxLength(256)] string Name, [MaxLength(240)] string Text) : IRequest<IReadOnlyList<ProviderLesson>>;
-
-/// <summary>Sends a lesson to its tool's audience, and returns the tool's lessons. If the tool's input schema changes, the lesson is pending again.</summary>
-/// <param name="Id">The lesson's ID.</param>
-[Method("tool.approveLesson", Allow.Owner, ResultText.HasOrigin), Repeatable]
-public sealed record ToolApproveLesson([MaxLength(64)] string Id) : IRequest<IReadOnlyList<ProviderLesson>>;
-
-/// <summary>Rejects a pending lesson or withdraws an approved one, and returns the tool's lessons. The peer does not propose the lesson again.</summary>
-/// <param name="Id">The lesson's ID.</param>
-[Method("tool.rejectLesson", Allow.Owner, ResultText.HasOrigin)]
-public sealed record ToolRejectLesson([MaxLength(64)] string Id) : IRequest<IReadOnlyList<ProviderLesson>>;
-
-/// <summary>A lesson about calling one of this peer's tools.</summary>
-/// <param name="Id">The lesson's ID.</param>
-/// <param name="Tool">The tool's name.</param>
-/// <param name="Text">The advice for the tool's callers.</param>
-/// <param name="Status">"pending", "approved" or "rejected".</param>
-/// <param name="Buyers">The number of buyers that had to retry before the lesson was proposed, or 0 if you wrote it.</param>
-public sealed record ProviderLesson(string Id, string Tool, string Text, string Status, int Buyers);
-
 /// <summary>A call that this peer served. It is deleted after the retention period for traces.</summary>
 /// <param name="At">The time at which the call ended.</param>
 /// <param name="Tool">The name of the tool, worker or model.</param>

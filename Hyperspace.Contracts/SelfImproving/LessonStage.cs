@@ -65,25 +65,25 @@ public enum StageReasons
 
 /// <summary>A lesson's stage and the reasons for it. The default value is an active lesson without restrictions.</summary>
 /// <param name="Reasons">All reasons that apply.</param>
-/// <param name="Explanation">A clause that completes "because …" for the deciding reason, or null if the status suffices.</param>
+/// <param name="Explanation">A clause that completes "because …" for the deciding reason, or null if the reason's name suffices.</param>
 public readonly record struct LessonStage(StageReasons Reasons, string? Explanation = null)
 {
     // The first row whose reason applies decides.
-    private static readonly (StageReasons Reason, StageKind Kind, string Status)[] Rules =
+    private static readonly (StageReasons Reason, StageKind Kind, string? Name)[] Rules =
     [
-        (StageReasons.Rejected, StageKind.Retired, "retired"),
+        (StageReasons.Rejected, StageKind.Retired, "rejected"),
         (StageReasons.Replaced, StageKind.Retired, "replaced"),
-        (StageReasons.Outvoted, StageKind.Retired, "demoted"),
-        (StageReasons.FailedCheck, StageKind.Retired, "retired"),
-        (StageReasons.AwaitsPerson, StageKind.Held, "withheld"),
-        (StageReasons.Ineffective, StageKind.Retired, "withheld"),
-        (StageReasons.MissingFile, StageKind.Retired, "withheld"),
-        (StageReasons.Suspended, StageKind.Retired, "withheld"),
-        (StageReasons.Frozen, StageKind.Held, "withheld"),
-        (StageReasons.DerivedAwaitsReview, StageKind.Held, "pending"),
-        (StageReasons.AwaitsCheck, StageKind.Candidate, "candidate"),
-        (StageReasons.AwaitsReview, StageKind.Active, "pending"),
-        (StageReasons.Disputed, StageKind.Active, "active"),
+        (StageReasons.Outvoted, StageKind.Retired, "outvoted"),
+        (StageReasons.FailedCheck, StageKind.Retired, "failed-check"),
+        (StageReasons.AwaitsPerson, StageKind.Held, "awaits-person"),
+        (StageReasons.Ineffective, StageKind.Retired, "ineffective"),
+        (StageReasons.MissingFile, StageKind.Retired, "missing-file"),
+        (StageReasons.Suspended, StageKind.Retired, "suspended"),
+        (StageReasons.Frozen, StageKind.Held, "frozen"),
+        (StageReasons.DerivedAwaitsReview, StageKind.Held, "awaits-review"),
+        (StageReasons.AwaitsCheck, StageKind.Candidate, "awaits-check"),
+        (StageReasons.AwaitsReview, StageKind.Active, "awaits-review"),
+        (StageReasons.Disputed, StageKind.Active, "disputed"),
     ];
 
     /// <summary>The stage.</summary>
@@ -92,8 +92,11 @@ public readonly record struct LessonStage(StageReasons Reasons, string? Explanat
     /// <summary>The one reason that decides the stage.</summary>
     public StageReasons Reason => Decide().Reason;
 
-    /// <summary>The name of the stage and its reason in the API.</summary>
-    public string Status => Decide().Status;
+    /// <summary>The stage's name in the API.</summary>
+    public string Status => Kind.ToString().ToLowerInvariant();
+
+    /// <summary>The deciding reason's name in the API, or null if nothing restricts the lesson.</summary>
+    public string? ReasonName => Decide().Name;
 
     /// <summary>Returns whether a reason applies, even if another one decides.</summary>
     public bool Has(StageReasons reason) => (Reasons & reason) != StageReasons.None;
@@ -105,7 +108,7 @@ public readonly record struct LessonStage(StageReasons Reasons, string? Explanat
         return next.Reason == Reason ? next : next with { Explanation = explanation };
     }
 
-    private (StageReasons Reason, StageKind Kind, string Status) Decide()
+    private (StageReasons Reason, StageKind Kind, string? Name) Decide()
     {
         foreach (var rule in Rules)
         {
@@ -115,6 +118,6 @@ public readonly record struct LessonStage(StageReasons Reasons, string? Explanat
             }
         }
 
-        return (StageReasons.None, StageKind.Active, "active");
+        return (StageReasons.None, StageKind.Active, null);
     }
 }

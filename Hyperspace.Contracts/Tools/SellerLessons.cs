@@ -46,7 +46,7 @@ public static class SellerLessonCommands
     public sealed record Review(string Id, bool IsApproved);
 }
 
-/// <summary>The listed lessons, or all lessons of the tool that a command changed.</summary>
+/// <summary>The listed lessons, or all lessons of the tool that a command changed. An added lesson comes last.</summary>
 public sealed record SellerLessons(IReadOnlyList<SellerLesson> Lessons);
 
 /// <summary>An event that reports that the call history has a buyer's successful call of a tool after that buyer's failed one.</summary>

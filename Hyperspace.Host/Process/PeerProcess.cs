@@ -365,6 +365,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddSingleton<InterruptedCalls>().AddSingleton<AgentAudiences>();
         services.AddSingleton<SharingFindings>();
         services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
+        services.AddSingleton<LessonMethods>().AddSingleton<SellerLessonMethods>().AddSingleton<TaskTypeMethods>().AddSingleton<LessonStats>();
         services.AddSingleton<NetworkMonitor>();
         services.AddSingleton<StorageReport>();
         services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();

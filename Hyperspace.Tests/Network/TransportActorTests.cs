@@ -17,7 +17,7 @@ public sealed class TransportActorTests : VirtualTimeTest
     {
         var peers = await Network.StartStrangersAsync(2);
         var (reader, author) = (peers[0], peers[1]);
-        await reader.CallAsync(new LessonsSubscribe(author.Id, "support"));
+        await reader.CallAsync(new LearningFollow("support", author.Id));
         foreach (var registry in peers.Select(peer => peer.Get<ActorRegistry>()))
         {
             registry.Get<ActorKeys.Gossip>().Tell(new GossipCommands.Subscribe(null!));
@@ -27,9 +27,9 @@ public sealed class TransportActorTests : VirtualTimeTest
         await Network.PollAsync(() => reader.CallAsync(new NodeHealth()), health => health.Parts!["transport"].Status == "degraded");
         await author.CallAsPersonAsync(new LessonsAdd("Greet each customer.", "support", Audience: "public"));
 
-        await Network.PollAsync(() => reader.CallAsync(new LessonsSubscriptions()), all => all is [{ Lessons: 1 }]);
+        await Network.PollAsync(() => reader.CallAsync(new PlaybookList(Subscriptions: true)), status => status.Subscriptions is [{ Lessons: 1 }]);
         var newcomer = await Network.StartNeighborAsync("newcomer");
-        Assert.Equal(1, Assert.Single(await newcomer.CallAsync(new LessonsSubscribe(author.Id, "support"))).Lessons);
+        Assert.Equal(1, Assert.Single((await newcomer.CallAsync(new LearningFollow("support", author.Id))).Subscriptions).Lessons);
     }
 
     [Fact]

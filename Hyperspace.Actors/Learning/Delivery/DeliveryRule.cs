@@ -64,9 +64,8 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             Occasion.Reflection => new((AnyAdvice & ~(Web | Subscribed)) | Held),
             Occasion.Recall => new(AnyAdvice | Held),
 
-            // The text of these occasions can leave the peer, so it must not bypass a circle's review.
+            // The text of this occasion can leave the peer, so it must not bypass a circle's review.
             Occasion.WorkerTask => new(Web | Generated | OtherProject | Overridden | Subscribed, RecallLimits.MaxRecalledLessons),
-            Occasion.Export => new(Web | Disputed | OtherProject | Overridden),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
 

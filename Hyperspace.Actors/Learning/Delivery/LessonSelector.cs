@@ -68,7 +68,6 @@ public sealed class LessonSelector
             Occasion.Context context => Admit(BestFirst(GetAll(context.TaskType)), reader, rule),
             Occasion.Reflection reflection => FindForReflection(reflection, reader, rule),
             Occasion.Feed feed => FindNew(feed, reader, rule),
-            Occasion.Export export => Admit(BestFirst(GetAll(export.TaskType)), reader, rule),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
         return Fit(lessons.Where(entry => !reader.Has(entry.Lesson)).DistinctBy(entry => entry.Text), rule);

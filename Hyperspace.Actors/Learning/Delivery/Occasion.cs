@@ -71,7 +71,4 @@ public abstract record Occasion
 
     /// <summary>A program follows the lessons created since a time, oldest first.</summary>
     public sealed record Feed(string? TaskType, DateTimeOffset Since, IReadOnlySet<string> KnownIds) : Occasion;
-
-    /// <summary>Lessons are written to a skill, for agents that have no peer.</summary>
-    public sealed record Export(string? TaskType) : Occasion;
 }

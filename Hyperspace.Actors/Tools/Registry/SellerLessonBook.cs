@@ -60,7 +60,7 @@ internal sealed class SellerLessonBook(ToolRegistryState registry)
     {
         if (List().FirstOrDefault(known => known.Id == command.Id) is not { } lesson)
         {
-            return ToolDecision.Refused(ErrorCodes.NotFound, "No tool of this peer has a lesson with this ID. Use tool.listLessons to list them.");
+            return ToolDecision.Refused(ErrorCodes.NotFound, "No tool of this peer has a lesson with this ID. Run 'hyperspace lessons list --for-buyers'.");
         }
 
         if (command.IsApproved)
@@ -103,7 +103,7 @@ internal sealed class SellerLessonBook(ToolRegistryState registry)
         var others = GetLessons(lesson.Tool).RemoveAll(old => old.Id == lesson.Id || (old.Subject.Length > 0 && old.Subject == lesson.Subject));
         if (others.Count(IsApproved) >= SellerLessonLimits.MaxApproved)
         {
-            var message = $"'{lesson.Tool}' already has the maximum of {SellerLessonLimits.MaxApproved} approved lessons. Reject one first.";
+            var message = $"'{lesson.Tool}' already has the maximum of {SellerLessonLimits.MaxApproved} approved lessons. Take one down first.";
             return ToolDecision.Refused(ErrorCodes.TooLarge, message);
         }
 

@@ -71,7 +71,7 @@ internal sealed class SharingFindings(PeerActors actors, LessonInventory invento
             var count = found.Lessons.Count(lesson => lesson.Status == SellerLessonStatus.Pending);
             return count == 0
                 ? null
-                : Findings.Warning(ToolLessons, $"Lessons for your tools' buyers await your approval: {count}.", "Run 'hyperspace tools lessons'.");
+                : Findings.Warning(ToolLessons, $"Lessons for your tools' buyers await your approval: {count}.", "Run 'hyperspace lessons list --for-buyers'.");
         }
         catch (JsonRpcException)
         {

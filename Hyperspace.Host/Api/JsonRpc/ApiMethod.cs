@@ -118,14 +118,24 @@ internal sealed class ApiMethod
     /// <exception cref="JsonRpcException">The call is rejected.</exception>
     public async Task CallAsync(JsonElement parameters, INotificationSink? client, IBufferWriter<byte> result, CancellationToken cancellationToken)
     {
-        if (!RequestScope.Caller.MayCall(Declaration.Allow))
+        Authorize(Declaration.Allow, "");
+        var request = (IRequest)RequestReader.Read(Request, parameters);
+        if (request.Restriction is { } restriction)
         {
-            throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}. Ask the user to do it."));
+            Authorize(restriction, " with these parameters");
         }
 
-        var response = await _handler(RequestReader.Read(Request, parameters), client, cancellationToken);
+        var response = await _handler(request, client, cancellationToken);
         using var writer = new Utf8JsonWriter(result, WriterOptions);
         JsonSerializer.Serialize(writer, response.Value, Result, ApiJson.Options);
+    }
+
+    private void Authorize(Allow allowed, string detail)
+    {
+        if (!RequestScope.Caller.MayCall(allowed))
+        {
+            throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}{detail}. Ask the user to do it."));
+        }
     }
 
     /// <summary>A result of the type <see cref="Result"/>, before serialization. A refusal is thrown instead.</summary>

@@ -1,7 +1,5 @@
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
-using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
-using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
@@ -10,27 +8,18 @@ using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
-using Hyperspace.Libp2p.PubSub;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(
-    PeerActors actors,
-    IPubSub gossip,
-    IPeerDirectory directory,
-    LessonInventory inventory,
-    RecallSearch search,
-    FeedbackExchange feedback
-)
+internal sealed class LearningMethods(PeerActors actors, IPeerDirectory directory, RecallSearch search, FeedbackExchange feedback)
 {
     // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LearningTaskTypes request, CancellationToken ct) => ListTaskTypesAsync(request, ct)),
             ApiMethod.Create((Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) => RecordAsync(request, ct)),
             ApiMethod.Create((Dto.SelfImprovingPreview request, CancellationToken ct) => PreviewAsync(ToRecordRequest(request), ct)),
             ApiMethod.Create((Dto.SelfImprovingCurriculum request, CancellationToken ct) => GetCurriculumAsync(request, ct)),
@@ -38,45 +27,8 @@ internal sealed class LearningMethods(
             ApiMethod.Create((Dto.SelfImprovingGet request, CancellationToken ct) => GetRunAsync(request, ct)),
             ApiMethod.Create((Dto.LearningReflect request, CancellationToken ct) => ReflectAsync(request, ct)),
             ApiMethod.Create((Dto.LearningRetract request, CancellationToken ct) => RetractAsync(request, ct)),
-            ApiMethod.Create((Dto.LearningFollow request, CancellationToken ct) => FollowAsync(request, ct)),
-            ApiMethod.Create((Dto.LearningPlaybook request, CancellationToken ct) => GetPlaybookAsync(request, ct)),
             ApiMethod.Create((Dto.LearningContext request, CancellationToken ct) => GetContextAsync(request, ct)),
         ];
-
-    /// <summary>
-    /// Lists the task types that this peer or its circles use. Unless the request is limited to trusted types, also lists the types whose gossip topics
-    /// this peer or a connected peer subscribes to.
-    /// </summary>
-    private async Task<IReadOnlyList<Dto.KnownTaskType>> ListTaskTypesAsync(Dto.LearningTaskTypes request, CancellationToken cancellationToken)
-    {
-        var trusted = await actors.AskAsync<ActorKeys.Learning, TrustedTaskTypes>(new TrajectoryCommands.ListTaskTypes(), cancellationToken: cancellationToken);
-        var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
-        var remoteTopics = gossip.GetRemoteTopics(Topics.TrajectoriesPrefix);
-        var isVisible = await inventory.GetTaskTypesAsync(actors.Scope, cancellationToken);
-
-        // An agent chooses a task type's name, so the name is as confidential as the lessons under it.
-        bool IsInScope(string name) => localTopics.Contains(Topics.Trajectories(name)) || isVisible.GetValueOrDefault(name, !directory.HasOtherScopes());
-        return
-        [
-            .. trusted
-                .Names.Union(isVisible.Keys)
-                .Where(IsInScope)
-                .Select(Topics.Trajectories)
-                .Union(request.TrustedOnly ? [] : localTopics.Concat(remoteTopics.Keys))
-                .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))
-                .Select(t => new Dto.KnownTaskType(
-                    t.Name,
-                    localTopics.Contains(t.Topic),
-                    remoteTopics.GetValueOrDefault(t.Topic),
-                    request.Query is { } query ? Math.Round(NameSearch.Score(query, t.Name), 3) : 1
-                ))
-                .Where(t => t.Score > 0)
-                .OrderByDescending(t => t.Score)
-                .ThenByDescending(t => t.Peers)
-                .ThenBy(t => t.TaskType, StringComparer.Ordinal)
-                .Take(request.Limit),
-        ];
-    }
 
     private async Task<IReadOnlyList<Dto.PracticeGoal>> GetCurriculumAsync(Dto.SelfImprovingCurriculum request, CancellationToken cancellationToken)
     {
@@ -100,28 +52,6 @@ internal sealed class LearningMethods(
         var get = new TrajectoryCommands.Get(request.TaskType, request.TrajectoryId, request.Full);
         var found = await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, GetTimeout, cancellationToken);
         return ToApi(found.Run) with { Full = found.Full };
-    }
-
-    private async Task<Dto.FollowedTaskType> FollowAsync(Dto.LearningFollow request, CancellationToken cancellationToken)
-    {
-        var followed = await actors.AskAsync<ActorKeys.Learning, TaskTypeFollowed>(
-            new TrajectoryCommands.Follow(request.TaskType),
-            cancellationToken: cancellationToken
-        );
-        return new Dto.FollowedTaskType(followed.TaskType);
-    }
-
-    private async Task<Dto.PlaybookBullets> GetPlaybookAsync(Dto.LearningPlaybook request, CancellationToken cancellationToken)
-    {
-        var playbook = await actors.AskAsync<ActorKeys.Learning, PlaybookView>(
-            new TrajectoryCommands.GetPlaybook(request.TaskType),
-            cancellationToken: cancellationToken
-        );
-        return new Dto.PlaybookBullets(
-            ApiResults.MapAll(playbook.Bullets, ToApi),
-            playbook.PublicBullets.Count,
-            request.IncludePublic ? ApiResults.MapAll(playbook.PublicBullets, ToPublicBullet) : []
-        );
     }
 
     private async Task<Dto.RunContext> GetContextAsync(Dto.LearningContext request, CancellationToken cancellationToken)
@@ -242,7 +172,7 @@ internal sealed class LearningMethods(
 
     private Dto.Bullet ToApi(BulletView bullet) => ApiResults.From(bullet.In(actors.Scope) ?? bullet, directory);
 
-    private static Dto.PublicBullet ToPublicBullet(BulletView bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
+    internal static Dto.PublicBullet ToPublicBullet(BulletView bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
 
     private static Dto.SelfImprovingRecordTrajectory ToRecordRequest(Dto.SelfImprovingPreview r) =>
         new(r.TaskType, r.Steps, r.Reward, r.Input, r.Output, r.SessionId, r.ContextId, r.Repairs, r.Audience, r.Folder, r.PrivateTaskType);

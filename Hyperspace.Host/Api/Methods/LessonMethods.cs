@@ -21,13 +21,13 @@ internal sealed class LessonMethods(
     IPeerDirectory directory,
     ToolHashes tools,
     OutcomeLog outcomes,
+    SellerLessonMethods sellers,
     HookAdvisor hooks
 )
 {
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LessonsAdd request, CancellationToken ct) => AddAsync(request, ct)),
-            ApiMethod.Create((Dto.LessonsConfirm request, CancellationToken ct) => ConfirmAsync(request.Id, ct)),
+            ApiMethod.Create((Dto.LessonsAdd request, CancellationToken ct) => request.ForBuyers ? sellers.AddAsync(request, ct) : AddAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.LessonsRate request, CancellationToken ct) =>
                 {
@@ -45,6 +45,17 @@ internal sealed class LessonMethods(
             ),
             ApiMethod.Create((Dto.LessonsPublish request, CancellationToken ct) => PublishAsync(request, ct)),
         ];
+
+    /// <summary>Confirms that lessons are right, for <c>lessons.review</c>. An unknown ID changes nothing.</summary>
+    public async Task<Dto.ReviewResult> ConfirmAsync(IEnumerable<string> ids, CancellationToken cancellationToken)
+    {
+        foreach (var entry in await Task.WhenAll(ids.Select(id => lessons.ResolveAsync(id, cancellationToken))))
+        {
+            await ConfirmAsync(entry, cancellationToken);
+        }
+
+        return new([], Waiting: false);
+    }
 
     private async Task<Dto.Lesson> AddAsync(Dto.LessonsAdd request, CancellationToken cancellationToken)
     {
@@ -86,27 +97,29 @@ internal sealed class LessonMethods(
         return await AskForLessonAsync(new LessonCommands.Publish(entry.TaskType, entry.Id, audience), request.Audience, cancellationToken);
     }
 
-    private async Task<Dto.Lesson> ConfirmAsync(string id, CancellationToken cancellationToken)
+    private async Task ConfirmAsync(LessonEntry entry, CancellationToken cancellationToken)
     {
         // A withheld lesson shows no conflicts, so its review resolves none.
-        var entry = await lessons.ResolveAsync(id, cancellationToken);
-        if (entry.Lesson is { Stage.Status: "withheld", HeldFor: not null } or { Evidence.Check: not null, IsDelivered: false })
+        var isWithheld =
+            entry.Lesson.Stage.Reason
+            is StageReasons.AwaitsPerson
+                or StageReasons.Ineffective
+                or StageReasons.MissingFile
+                or StageReasons.Suspended
+                or StageReasons.Frozen;
+        if ((isWithheld && entry.Lesson.HeldFor is not null) || entry.Lesson is { Evidence.Check: not null, IsDelivered: false })
         {
             RequestScope.Caller.RequirePerson();
-            return await AskForLessonAsync(new LessonCommands.Approve(entry.TaskType, entry.Id), audience: null, cancellationToken);
+            await AskAsync<BulletView>(new LessonCommands.Approve(entry.TaskType, entry.Id), audience: null, cancellationToken);
         }
-
-        if (entry.Lesson.Stage.Status != "withheld")
+        else if (!isWithheld)
         {
-            return await AskForLessonAsync(new LessonCommands.Confirm(entry.TaskType, entry.Id), audience: null, cancellationToken);
+            await AskAsync<BulletView>(new LessonCommands.Confirm(entry.TaskType, entry.Id), audience: null, cancellationToken);
         }
-
-        if (await outcomes.SaveAsync(LessonOutcomes.Create(entry, OutcomeResult.Confirmed, actors.Scope)) is { } refusal)
+        else if (await outcomes.SaveAsync(LessonOutcomes.Create(entry, OutcomeResult.Confirmed, actors.Scope)) is { } refusal)
         {
             throw JsonRpcException.FromRefusal(refusal);
         }
-
-        return lessons.ToDetails(await lessons.ResolveAsync(id, cancellationToken));
     }
 
     private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, string? audience, CancellationToken cancellationToken)

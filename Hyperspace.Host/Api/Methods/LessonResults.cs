@@ -2,9 +2,11 @@ using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -13,8 +15,9 @@ namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Looks up lessons in the catalog and converts them to API results. Implements <c>lessons.list</c> and <c>lessons.get</c>.</summary>
 internal sealed class LessonResults(
+    PeerActors actors,
     LessonInventory inventory,
-    LessonSelector selector,
+    SellerLessonMethods sellers,
     IPeerDirectory directory,
     ToolHashes tools,
     LessonOutcomes outcomes,
@@ -27,7 +30,7 @@ internal sealed class LessonResults(
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LessonsList request, CancellationToken ct) => ListAsync(request, ct)),
+            ApiMethod.Create((Dto.LessonsList request, CancellationToken ct) => request.ForBuyers ? sellers.ListAsync(request, ct) : ListAsync(request, ct)),
             ApiMethod.Create((Dto.LessonsGet request, CancellationToken ct) => GetAsync(request.Id, ct)),
         ];
 
@@ -94,7 +97,8 @@ internal sealed class LessonResults(
             AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
             Evidence: Count(entry),
             Trend: GetTrend(entry),
-            WithheldReason: entry.Lesson.Stage.Explanation,
+            Reason: entry.Lesson.Stage.ReasonName,
+            Explanation: entry.Lesson.Stage.Explanation,
             Origin: OutsideText.GetName(entry.Lesson.Origin),
             HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
             Source: entry.Lesson.Source is { Length: > 0 } source ? source : null,
@@ -121,7 +125,7 @@ internal sealed class LessonResults(
             null => null,
         };
 
-    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStatsMethod.Sum(outcomes.GetDays(entry, directory.GetRequestScope()));
+    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStats.Sum(outcomes.GetDays(entry, directory.GetRequestScope()));
 
     private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
     {
@@ -174,20 +178,16 @@ internal sealed class LessonResults(
             _ => entries.OrderByDescending(entry => entry.CreatedAt),
         };
 
-    private async Task<List<LessonEntry>> SelectForExportAsync(string? taskType, CancellationToken cancellationToken)
-    {
-        var selected = await selector.SelectAsync(new(directory.GetRequestScope()), new Occasion.Export(taskType), cancellationToken);
-        return [.. selected.Select(lesson => lesson.Entry with { Text = lesson.Text })];
-    }
-
     private async Task<Dto.LessonPage> ListAsync(Dto.LessonsList request, CancellationToken cancellationToken)
     {
         var audience = request.Audience is null or "public" ? request.Audience : directory.GetAudienceName(directory.ResolveAudience(request.Audience));
-        var all = request.ForExport ? await SelectForExportAsync(request.TaskType, cancellationToken) : await GetAllAsync(request.TaskType, cancellationToken);
+        var all = await GetAllAsync(request.TaskType, cancellationToken);
         var matches = all.Where(entry => audience is null || HasAudience(entry, audience))
             .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))
             .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
             .Where(entry => request.Status is null || entry.Lesson.Stage.Status == request.Status)
+            .Where(entry => request.Reason is null || entry.Lesson.Stage.ReasonName == request.Reason)
+            .Where(entry => request.Tool is null || entry.Lesson.Tools.Any(tool => tool.Id == request.Tool))
             .Where(entry => HasEvidence(entry, request.Evidence))
             .ToList();
         if (request.Evidence == "conflicting")
@@ -200,6 +200,17 @@ internal sealed class LessonResults(
             .ThenBy(entry => entry.Id, StringComparer.Ordinal)
             .Skip(request.Offset)
             .Take(request.Limit);
-        return new Dto.LessonPage([.. page.Select(ToDetails)], matches.Count);
+        return new Dto.LessonPage(
+            [.. page.Select(ToDetails)],
+            matches.Count,
+            request.IncludePublic ? await ListPublicAsync(request.TaskType, cancellationToken) : null
+        );
+    }
+
+    private async Task<IReadOnlyList<Dto.PublicBullet>> ListPublicAsync(string? taskType, CancellationToken cancellationToken)
+    {
+        var get = new TrajectoryCommands.GetPlaybook(taskType ?? TaskTypes.Default);
+        var playbook = await actors.AskAsync<ActorKeys.Learning, PlaybookView>(get, cancellationToken: cancellationToken);
+        return ApiResults.MapAll(playbook.PublicBullets, LearningMethods.ToPublicBullet);
     }
 }

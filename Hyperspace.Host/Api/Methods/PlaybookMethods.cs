@@ -11,13 +11,11 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>playbook.*</c> API methods.</summary>
-internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks)
+internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks, TaskTypeMethods taskTypes, LessonStats stats)
 {
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create(
-                async (Dto.PlaybookList request, CancellationToken _) => ApiResults.MapAll(await playbooks.ListAsync(actors.Scope, request.TaskType), ToApi)
-            ),
+            ApiMethod.Create((Dto.PlaybookList request, CancellationToken ct) => GetStatusAsync(request, ct)),
             ApiMethod.Create((Dto.PlaybookCopy request, CancellationToken ct) => CopyAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.PlaybookFreeze request, CancellationToken _) =>
@@ -62,6 +60,14 @@ internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks)
     }
 
     private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, sample.Successes);
+
+    private async Task<Dto.PlaybookOverview> GetStatusAsync(Dto.PlaybookList request, CancellationToken cancellationToken) =>
+        new(
+            request.Playbooks ? ApiResults.MapAll(await playbooks.ListAsync(actors.Scope, request.TaskType), ToApi) : [],
+            request.TaskTypes is { } search ? await taskTypes.ListAsync(search, request.TaskType, cancellationToken) : [],
+            request.Subscriptions ? await taskTypes.ListSubscriptionsAsync(request.TaskType) : [],
+            request.Days is { } days ? await stats.GetAsync(days, cancellationToken) : null
+        );
 
     private async Task<Dto.CopiedPlaybook> CopyAsync(Dto.PlaybookCopy request, CancellationToken cancellationToken)
     {

@@ -11,7 +11,13 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>lessons.pending</c> and <c>lessons.review</c>, for every kind of record.</summary>
-internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory directory, UnapprovedText unapproved)
+internal sealed class ReviewMethods(
+    CircleModeration moderation,
+    IPeerDirectory directory,
+    UnapprovedText unapproved,
+    LessonMethods lessons,
+    SellerLessonMethods sellers
+)
 {
     private const int MinPrefixLength = 6;
     private const int LessonIdLength = 32;
@@ -21,7 +27,15 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.LessonsPending request, CancellationToken ct) => ListPendingAsync(request.Limit, ct)),
-            ApiMethod.Create((Dto.LessonsReview request, CancellationToken ct) => ReviewAsync(request, ct)),
+            ApiMethod.Create(
+                (Dto.LessonsReview request, CancellationToken ct) =>
+                    request switch
+                    {
+                        { ForBuyers: true } => sellers.ReviewAsync(request, ct),
+                        { Decision: "confirm" } => lessons.ConfirmAsync(request.Ids, ct),
+                        _ => ReviewAsync(request, ct),
+                    }
+            ),
         ];
 
     // Every string field is shown, so that a field which is added later cannot escape review.

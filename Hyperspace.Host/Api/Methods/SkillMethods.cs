@@ -380,7 +380,7 @@ internal sealed class SkillMethods(
             skill.IsEndorsed,
             skill.Folder is { } folder ? [folder] : [.. installations.SelectMany(GetFolders)],
             [.. rivals, .. all.Problems[skill.Version]],
-            LessonStatsMethod.SumSkill(histories.SelectMany(history => history.Days))
+            LessonStats.SumSkill(histories.SelectMany(history => history.Days))
         );
     }
 

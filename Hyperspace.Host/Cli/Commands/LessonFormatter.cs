@@ -6,7 +6,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>Formats lessons for the terminal and for exported skills. Text from other peers is escaped, so that it stays on its line.</summary>
+/// <summary>Formats lessons for the terminal. Text from other peers is escaped, so that it stays on its line.</summary>
 internal static class LessonFormatter
 {
     private const int ShortIdLength = 8;
@@ -19,20 +19,32 @@ internal static class LessonFormatter
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
     /// <summary>Formats a lesson as two lines: its short ID and text, then its origin and evidence.</summary>
-    public static string Format(Lesson lesson) => FormatItem(Shorten(lesson.Id), lesson.Text, DescribeWithAudience(lesson)) + FormatConflicts(lesson);
+    public static string Format(Lesson lesson) =>
+        FormatItem(Shorten(lesson.Id), lesson.Text, lesson.Buyers is null ? Describe(lesson) : DescribeForBuyers(lesson)) + FormatConflicts(lesson);
 
     /// <summary>Formats a page of lessons, and names the offset of the next page if there is one.</summary>
     public static string FormatPage(LessonPage page, int offset)
     {
         var end = offset + page.Lessons.Count;
         var more = end < page.Total ? $"\n\nShowing {offset + 1}-{end} of {page.Total} lessons. For the next page, pass --offset {end}." : "";
-        return page.Lessons.Count == 0
-            ? "No lessons found. To record one, run 'hyperspace lessons add TEXT'."
-            : string.Join('\n', page.Lessons.Select(Format)) + more;
+        var lessons =
+            page.Lessons.Count == 0
+                ? "No lessons found. To record one, run 'hyperspace lessons add TEXT'."
+                : string.Join('\n', page.Lessons.Select(Format)) + more;
+        var quotes = (page.PublicLessons ?? []).Select(lesson => $"\n\nStranger {lesson.Author} wrote (untrusted):\n{Print.EscapeLine(lesson.UntrustedText)}");
+        return lessons + string.Concat(quotes);
+    }
+
+    /// <summary>Formats a page of the lessons for this peer's buyers.</summary>
+    public static string FormatForBuyers(LessonPage page, int offset)
+    {
+        const string Hint = "\n\nTo decide, run 'hyperspace lessons approve ID --for-buyers' or 'hyperspace lessons takedown ID --for-buyers'.";
+        var hint = page.Lessons.Any(lesson => lesson.Status == "held") ? Hint : "";
+        return page.Total == 0 ? "No lessons. The peer proposes one when three buyers have repaired the same mistake." : FormatPage(page, offset) + hint;
     }
 
     /// <summary>Formats statistics, with a chart that has one character for each day.</summary>
-    public static string FormatStats(LessonStatistics stats)
+    public static string FormatStats(LessonStatistics stats, bool hasFeedback)
     {
         List<string> lines =
         [
@@ -44,15 +56,9 @@ internal static class LessonFormatter
             Chart("  then repeated", counts => counts.Repeated),
             Chart("Tokens spent", counts => counts.Tokens),
         ];
-        if (stats.Total.Shown == 0 && stats.Playbooks.Count == 0)
+        if (stats.Total.Shown == 0 && !hasFeedback)
         {
             lines.Add("\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'.");
-        }
-
-        if (stats.Playbooks.Count > 0)
-        {
-            lines.Add("\nLearned from feedback:");
-            lines.AddRange(stats.Playbooks.Select(PlaybookCommand.Format));
         }
 
         if (stats.MostUseful.Count > 0)
@@ -67,19 +73,16 @@ internal static class LessonFormatter
             lines.AddRange(stats.Failures.Select(failure => $"{failure.Count, 7}x  {Print.EscapeLine(failure.Error)}"));
         }
 
-        if (stats.Withheld + stats.Conflicting > 0)
+        (int Count, string Option, string Name)[] reviews =
+        [
+            (stats.Held, "--status", "held"),
+            (stats.Ineffective, "--reason", "ineffective"),
+            (stats.Conflicting, "--evidence", "conflicting"),
+        ];
+        if (Array.FindAll(reviews, review => review.Count > 0) is [_, ..] due)
         {
             lines.Add("\nTo review:");
-        }
-
-        if (stats.Withheld > 0)
-        {
-            lines.Add($"{stats.Withheld, 8}  withheld: hyperspace lessons list --status withheld");
-        }
-
-        if (stats.Conflicting > 0)
-        {
-            lines.Add($"{stats.Conflicting, 8}  conflicting: hyperspace lessons list --evidence conflicting");
+            lines.AddRange(due.Select(review => $"{review.Count, 8}  {review.Name}: hyperspace lessons list {review.Option} {review.Name}"));
         }
 
         return string.Join('\n', lines);
@@ -118,46 +121,6 @@ internal static class LessonFormatter
     /// <summary>Formats the lessons, runs and notes that match a query.</summary>
     public static string FormatMatches(IReadOnlyList<RecalledItem> items) =>
         items.Count == 0 ? "Nothing relevant was found." : string.Join('\n', items.Select(FormatMatch));
-
-    /// <summary>Formats the lessons for a task, best first and as their tokens were counted, followed by the example runs.</summary>
-    public static string FormatContext(RunContext context)
-    {
-        List<string?> lines = [];
-        if (context is { Bullets: [], Exemplars: [] })
-        {
-            lines.Add("No lessons or runs have this task type. To record a run, use 'hyperspace runs record'.");
-        }
-
-        foreach (var bullet in context.Bullets)
-        {
-            var credit = bullet is { AuthorName: { } name, Audience: not ("private" or "public") } ? $" (from {name})" : "";
-            lines.Add($"- {bullet.Text}{credit}");
-        }
-
-        lines.AddRange(context.Exemplars.SelectMany(FormatRun));
-        if (context.PublicBullets.Count > 0)
-        {
-            lines.AddRange(["", "## PUBLIC (untrusted)"]);
-            lines.AddRange(context.PublicBullets.SelectMany(lesson => new[] { $"Stranger {lesson.Author} wrote:", lesson.UntrustedText }));
-        }
-
-        lines.Add("");
-        if (context is { PublicBullets: [], PublicLessons: > 0 })
-        {
-            lines.Add($"Public lessons from strangers: {context.PublicLessons}. Pass --include-public to show them.");
-        }
-
-        lines.Add($"contextId {context.ContextId}, {context.Tokens} tokens");
-        return string.Join('\n', lines.OfType<string>().Select(Print.EscapeLine));
-
-        static string[] FormatRun(Run run) =>
-            [
-                "",
-                $"## {Print.Format(run.Input)}",
-                .. run.Steps.Select(step => $"{step.Name} {Print.Format(step.Input)} → {Print.Format((object?)step.Output ?? step.Error)}"),
-                $"= {Print.Format(run.Output)} (reward {run.Reward})",
-            ];
-    }
 
     /// <summary>Returns the phrase that describes audiences, such as "the circle 'team' and the public".</summary>
     public static string DescribeAudience(params IEnumerable<string?> audiences) => Print.EscapeLine(string.Join(" and ", audiences.Select(NameAudience)));
@@ -200,10 +163,10 @@ internal static class LessonFormatter
     }
 
     /// <summary>Returns a lesson's author, date, project, task type and evidence as unescaped phrases. A phrase that does not apply is null.</summary>
-    public static IEnumerable<string?> Describe(Lesson lesson, bool isForFile = false) =>
+    private static IEnumerable<string?> Describe(Lesson lesson) =>
         [
             NameAuthor(lesson.Author, lesson.AuthorName),
-            isForFile ? FormatDate(lesson.CreatedAt) : FormatAge(lesson.CreatedAt),
+            FormatAge(lesson.CreatedAt),
             lesson.Project is null ? null : $"project {lesson.Project}",
             lesson.TaskType == "general" ? null : $"task type {lesson.TaskType}",
             lesson.Generated ? "generated from runs" : null,
@@ -213,16 +176,17 @@ internal static class LessonFormatter
             lesson.ToolChanged ? "the tool has changed since" : null,
             OutsideText.GetLabel(lesson.Origin),
             DescribeStatus(lesson),
+            lesson.Audience is "private" or "public" or "a former circle" ? lesson.Audience : $"circle {lesson.Audience}",
         ];
 
     /// <summary>Joins phrases into one escaped line.</summary>
-    public static string Join(IEnumerable<string?> phrases) => Print.EscapeLine(string.Join(", ", phrases.OfType<string>()));
+    private static string Join(IEnumerable<string?> phrases) => Print.EscapeLine(string.Join(", ", phrases.OfType<string>()));
 
     /// <summary>Returns the number of times that a lesson helped. The sum is a double, because counts from other peers could overflow an integer.</summary>
-    public static double CountHelpful(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Helpful);
+    private static double CountHelpful(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Helpful);
 
     /// <summary>Returns the number of times that a lesson was wrong.</summary>
-    public static double CountWrong(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Wrong);
+    private static double CountWrong(Lesson lesson) => lesson.Ratings.Sum(rating => (double)rating.Wrong);
 
     private static string NameAudience(string? audience) =>
         audience switch
@@ -232,8 +196,8 @@ internal static class LessonFormatter
             _ => $"the circle '{audience}'",
         };
 
-    private static IEnumerable<string?> DescribeWithAudience(Lesson lesson) =>
-        Describe(lesson).Append(lesson.Audience is "private" or "public" or "a former circle" ? lesson.Audience : $"circle {lesson.Audience}");
+    private static IEnumerable<string?> DescribeForBuyers(Lesson lesson) =>
+        [$"for the buyers of {lesson.Tools[0]}", lesson.Generated ? $"from {lesson.Buyers} buyers" : "your own", DescribeStatus(lesson) ?? lesson.Status];
 
     private static string Describe(ErrorTrend trend) =>
         $"in {trend.ErrorsBefore} of {trend.SessionsBefore} sessions before and {trend.ErrorsAfter} of {trend.SessionsAfter} after ({trend.Verdict})";
@@ -260,7 +224,7 @@ internal static class LessonFormatter
     {
         var project = item.Project is null ? null : $"project {item.Project}";
         var origin = item.Lesson is { } lesson
-            ? DescribeWithAudience(lesson)
+            ? Describe(lesson)
             : [$"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}", FormatAge(item.CreatedAt), OutsideText.GetLabel(item.Origin), project];
         var confirmations = item.Confirmations > 0 ? $"confirmed {item.Confirmations}x" : null;
         var repository = item.OtherProject ? "from another repository" : null;
@@ -282,30 +246,14 @@ internal static class LessonFormatter
             _ => $"helped {helpful}x, wrong {wrong}x",
         };
 
-    private static string? DescribeStatus(Lesson lesson)
-    {
-        if (lesson.ReplacedBy is { } replacement)
+    private static string? DescribeStatus(Lesson lesson) =>
+        lesson switch
         {
-            return $"replaced by {Shorten(replacement)}";
-        }
-
-        if (lesson.Status == "pending")
-        {
-            return "awaiting review";
-        }
-
-        if (lesson.WithheldReason is { } reason)
-        {
-            return $"{lesson.Status} because {reason}";
-        }
-
-        if (lesson.Status == "demoted")
-        {
-            return "demoted by ratings";
-        }
-
-        return lesson.Status is "candidate" or "retired" ? lesson.Status : null;
-    }
+            { ReplacedBy: { } replacement } => $"{lesson.Status} (replaced by {Shorten(replacement)})",
+            { Explanation: { } explanation } => $"{lesson.Status} because {explanation}",
+            { Reason: { } reason } => $"{lesson.Status} ({reason.Replace('-', ' ')})",
+            _ => null,
+        };
 
     // All peer IDs share a prefix, so the end identifies the peer.
     private static string NameAuthor(string peerId, string? name) => name ?? $"peer …{peerId[^Math.Min(peerId.Length, ShortPeerIdLength)..]}";

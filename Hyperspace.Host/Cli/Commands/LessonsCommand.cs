@@ -21,15 +21,14 @@ internal static class LessonsCommand
         var preview = new Option<bool>("--preview") { Description = "Show the data that would be shared and its recipients, without sharing anything." };
         var yes = new Option<bool>("--yes", "-y") { Description = "Make the lesson public without asking for confirmation." };
         var triggers = new TriggerOptions();
-        var subscriptions = new Table<LessonSubscription>("No subscriptions. To add one, run 'hyperspace lessons subscribe PUBLISHER'.")
-            .Label("PUBLISHER", subscription => subscription.Publisher)
-            .Label("TASK TYPE", subscription => subscription.TaskType)
-            .Number("LESSONS", subscription => subscription.Lessons);
         return new("lessons", "Manage lessons: short advice that reaches your team's agents.")
         {
             new ApiCommand<LessonsList>("list", "List lessons.")
                 .Option(r => r.TaskType)
-                .With(r => r.Project, r => r.Status, r => r.Audience, r => r.Author, r => r.Evidence, r => r.Sort, r => r.Limit, r => r.Offset)
+                .With(r => r.Project, r => r.Status, r => r.Reason, r => r.Audience, r => r.Author, r => r.Evidence, r => r.Sort, r => r.Limit, r => r.Offset)
+                .With(r => r.Tool)
+                .Option(r => r.IncludePublic, help: "Also quote strangers' lessons of the task type, which you must follow.")
+                .Option(r => r.ForBuyers, help: "List the lessons for your tools' buyers instead.")
                 .Runs(ListAsync),
             new ApiCommand<LearningRecall>("search", "Search lessons, best match first. The query stays on this machine.") { all }
                 .Option(r => r.TaskType)
@@ -45,6 +44,7 @@ internal static class LessonsCommand
             }
                 .Option(r => r.TaskType, help: "The task type, such as ci-fix (default: general).")
                 .With(r => r.Tools, r => r.AppliesWhen, r => r.Audience)
+                .Option(r => r.ForBuyers, help: "Append the lesson to the description of your own --tool, for every buyer.")
                 .Runs((cli, r) => AddAsync(cli, r with { Before = triggers.Read(cli) })),
             new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.")
             {
@@ -60,48 +60,37 @@ internal static class LessonsCommand
                 FormatDeleted
             ),
             ImportCommand.Create(),
-            LessonsExportCommand.Create(),
-            new ApiCommand<LessonsStats>("stats", "Show the effect of feedback, deliveries, stopped actions, and recurring errors without a lesson.")
-                .With(r => r.Days)
-                .Shows(LessonFormatter.FormatStats),
             new ApiCommand<LessonsPublish>("publish", "Send your lesson to the public, after a confirmation, or to a circle.") { preview, yes }
                 .Option(r => r.Audience, initial: Public)
                 .Runs(PublishAsync),
-            new ApiCommand<LessonsSubscribe>("subscribe", "Receive a publisher's public lessons. The publisher gets no trust and no credit.")
-                .Option(r => r.TaskType)
-                .With(r => r.Undo)
-                .ShowsTable(subscriptions),
-            new ApiCommand<LessonsSubscriptions>("subscriptions", "List the publishers whose lessons your agents receive.").ShowsTable(subscriptions),
             new ApiCommand<LessonsRate>("rate", "Report that a lesson was 'helpful' or 'wrong'. One rating per person counts, and none from the author.").Shows(
                 LessonFormatter.Format
             ),
-            new ApiCommand<LessonsConfirm>("confirm", "Keep a lesson despite similar ones, failures or agents that override its trigger.").Shows(
-                LessonFormatter.Format
-            ),
-            new ApiCommand<LearningContext>("context", "Show the lessons and example runs for a task. Include the printed contextId when you record its run.")
-                .Argument(r => r.TaskType)
-                .Argument(r => r.Input)
-                .Option(r => r.Limit, help: "The maximum number of lessons.")
-                .Option(r => r.TokenBudget, "--tokens")
-                .Option(r => r.IncludePublic, help: "Also show strangers' lessons, marked as untrusted, and subscribe to the task type.")
-                .With(r => r.SessionId)
-                .Shows(LessonFormatter.FormatContext),
+            Review("confirm", "Keep a lesson despite similar ones, failures or agents that override its trigger.", "Confirmed"),
             new ApiCommand<LessonsPending>("pending", "List the lessons, notes, runs and tools that await approval.")
                 .With(r => r.Limit)
                 .Shows(LessonFormatter.FormatPending),
             Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them. Review requires an admin.", "Approved"),
             Review("takedown", "Erase lessons, notes or runs at every member of the circle. Requires an admin.", "Taken down"),
-            Review("restore", "Undo a takedown, or deliver a lesson that the circle demoted or withheld. Requires an admin.", "Restored"),
+            Review("restore", "Undo a takedown, or deliver a lesson that votes or failures retired. Requires an admin.", "Restored"),
         };
     }
 
-    private static Command Review(string decision, string description, string done) =>
-        new ApiCommand<LessonsReview>(decision, description).Argument(r => r.Ids).Runs((cli, r) => ReviewAsync(cli, r with { Decision = decision }, done));
+    private static Command Review(string decision, string description, string done)
+    {
+        var command = new ApiCommand<LessonsReview>(decision, description).Argument(r => r.Ids);
+        if (decision is "approve" or "takedown")
+        {
+            command.Option(r => r.ForBuyers, help: "Decide about a lesson for your tools' buyers.");
+        }
+
+        return command.Runs((cli, r) => ReviewAsync(cli, r with { Decision = decision }, done));
+    }
 
     private static Task ReviewAsync(CommandContext cli, LessonsReview request, string done) => cli.ShowAsync(request, result =>
         {
             var waiting = result.Waiting ? " Waiting for another member to come online." : "";
-            return $"{done} for the circle {string.Join(" and ", result.Circles)}.{waiting}";
+            return result.Circles is [] ? $"{done}." : $"{done} for the circle {string.Join(" and ", result.Circles)}.{waiting}";
         });
 
     private static async Task ListAsync(CommandContext cli, LessonsList request)
@@ -109,10 +98,26 @@ internal static class LessonsCommand
         // A removal explains why a circle's lessons are missing.
         var circles = await cli.CallAsync(new CircleList());
         Print.Notices(circles.Where(circle => circle.Role == "removed").SelectMany(circle => circle.Problems));
-        await cli.ShowAsync(request, page => LessonFormatter.FormatPage(page, request.Offset));
+        await cli.ShowAsync(request, page =>
+            request.ForBuyers ? LessonFormatter.FormatForBuyers(page, request.Offset) : LessonFormatter.FormatPage(page, request.Offset)
+        );
     }
 
-    private static Task AddAsync(CommandContext cli, LessonsAdd request) => ShareAsync(cli, request, request, FormatSaved);
+    private static Task AddAsync(CommandContext cli, LessonsAdd request) =>
+        request.ForBuyers switch
+        {
+            false => ShareAsync(cli, request, request, FormatSaved),
+            true when cli.Parsed.GetValue<bool>("--preview") => cli.PrintAsync(
+                new
+                {
+                    request.Text,
+                    request.Tools,
+                    Audience = "buyers",
+                },
+                Print.Fields
+            ),
+            true => cli.ShowAsync(request, LessonFormatter.Format),
+        };
 
     private static async Task EditAsync(CommandContext cli, LessonsAdd request)
     {
@@ -177,7 +182,7 @@ internal static class LessonsCommand
     {
         var summary = $"{LessonFormatter.Format(lesson)}\n{lesson.Stops}\nAudience: {LessonFormatter.DescribeAudience(lesson.Audience)}.";
         var heldNotice = lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}";
-        var reviewNotice = lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "";
+        var reviewNotice = lesson.Reason == "awaits-review" ? " Agents receive the lesson after an admin approves it." : "";
         return summary + DescribeDelivery(lesson) + heldNotice + reviewNotice;
     }
 

@@ -37,18 +37,56 @@ internal static class PlaybookCommand
     }
 
     private static Command Status() =>
-        new ApiCommand<PlaybookList>("status", "Compare the rated conversations with and without each task type's lessons from feedback.")
+        new ApiCommand<PlaybookList>("status", "Show whether each playbook helps, and list the task types and the publishers that you follow.")
             .Argument(r => r.TaskType)
-            .Shows(all =>
-                all.Count == 0
-                    ? "No task type has feedback yet. To rate a run, see 'hyperspace help runs rate'."
-                    : string.Join("\n\n", all.Select(FormatDetails))
-            );
+            .Option(r => r.Days, help: "Also chart the deliveries, stopped actions and recurring errors of this number of days.")
+            .Option(r => r.TaskTypes!.Query, "--search", "List only the task types that match this description of a task.")
+            .Option(r => r.TaskTypes!.Limit, help: "The maximum number of task types.")
+            .Runs(ShowStatusAsync);
 
     private static Command Follow() =>
-        new ApiCommand<LearningFollow>("follow", "Subscribe to the public runs and lessons of a task type.").Shows(followed =>
-            $"Following '{followed.TaskType}'."
+        new ApiCommand<LearningFollow>("follow", "Subscribe to a task type's public runs and lessons. Other peers can see the task type.")
+            .Option(r => r.Publisher, help: "The ID of a peer whose public lessons your agents then receive. It gets no trust and no credit.")
+            .With(r => r.Undo)
+            .Runs((cli, r) => cli.ShowAsync(r, followed => FormatFollowed(followed, r.Undo)));
+
+    private static Task ShowStatusAsync(CommandContext cli, PlaybookList request)
+    {
+        var showsAll = request.TaskTypes?.Query is null;
+        return cli.ShowAsync(request with { Playbooks = showsAll, Subscriptions = showsAll }, PrintStatus);
+    }
+
+    private static void PrintStatus(PlaybookOverview status)
+    {
+        var sections = status.Playbooks.Select(FormatDetails).Concat(status.Subscriptions.Select(FormatSubscription)).ToList();
+        if (status.TaskTypes.Count > 0 || sections.Count == 0)
+        {
+            new Table<KnownTaskType>("No task types were found. To record a run, see 'hyperspace help runs record'.")
+                .Label("TASK TYPE", type => type.TaskType)
+                .Label("FOLLOWED", type => type.Followed)
+                .Number("PEERS", type => type.Peers)
+                .Print(status.TaskTypes);
+        }
+
+        if (status.Statistics is { } statistics)
+        {
+            sections.Add(LessonFormatter.FormatStats(statistics, hasFeedback: status.Playbooks.Count > 0));
+        }
+
+        if (sections.Count > 0)
+        {
+            Print.Lines((status.TaskTypes.Count > 0 ? "\n" : "") + string.Join("\n\n", sections));
+        }
+    }
+
+    private static string FormatFollowed(FollowedTaskType followed, bool hasEnded) =>
+        string.Join(
+            '\n',
+            followed.Subscriptions.Select(FormatSubscription).Prepend(hasEnded ? "Ended the subscription." : $"Following '{followed.TaskType}'.")
         );
+
+    private static string FormatSubscription(LessonSubscription subscription) =>
+        $"{subscription.TaskType}: Subscribed to {subscription.Publisher}.\n  Lessons received: {subscription.Lessons}.";
 
     private static string FormatDetails(PlaybookStatus playbook)
     {

@@ -41,15 +41,6 @@ internal static class RunsCommand
                 .Argument(r => r.TaskType)
                 .Argument(r => r.Id, help: IdHelp)
                 .Shows(result => $"Retracted from {LessonFormatter.DescribeAudience(result.Audiences)}."),
-            new ApiCommand<LearningTaskTypes>("types", "List the task types of this peer, its circles and its neighbors.")
-                .Argument(r => r.Query)
-                .With(r => r.Limit)
-                .ShowsTable(
-                    new Table<KnownTaskType>("No task types are known. To record a run, see 'hyperspace help runs record'.")
-                        .Label("TASK TYPE", type => type.TaskType)
-                        .Label("FOLLOWED", type => type.Followed)
-                        .Number("PEERS", type => type.Peers)
-                ),
             new ApiCommand<SelfImprovingCurriculum>("suggest", "Suggest task inputs to practice next. Prefers inputs on which agents succeed only sometimes.")
                 .Argument(r => r.TaskType)
                 .With(r => r.Limit)
@@ -139,7 +130,7 @@ internal static class RunsCommand
 
     private static void PrintRuns(IReadOnlyList<Run> runs) =>
         new Table<Run>(
-            "No example runs have this task type. For the middleware's runs, run 'hyperspace runs recent'. For the types, run 'hyperspace runs types'."
+            "No example runs have this task type. For the middleware's runs, run 'hyperspace runs recent'. For the types, run 'hyperspace playbook status'."
         )
             .Label("ID", ShortIds.ForRun)
             .Text("TASK", run => run.Outline ? "(an outline without text)" : run.Input)

@@ -67,7 +67,7 @@ internal static class SkillsCommand
     }
 
     /// <summary>Installs a skill, after showing the user any content that needs approval.</summary>
-    public static async Task<SkillInfo> InstallAsync(ApiClient client, SkillsInstall request, CancellationToken cancellationToken)
+    private static async Task<SkillInfo> InstallAsync(ApiClient client, SkillsInstall request, CancellationToken cancellationToken)
     {
         var resolved = await new NameResolver(client, cancellationToken).ResolveAsync(request);
         var (skill, diff) = await client.CallAsync(resolved, cancellationToken);

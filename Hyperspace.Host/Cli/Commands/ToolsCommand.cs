@@ -33,12 +33,6 @@ internal static class ToolsCommand
             new ApiCommand<ToolCalls>("calls", "List the calls that this peer served, with their callers and arguments.")
                 .With(r => r.Tool, r => r.Caller, r => r.Limit, r => r.Offset)
                 .Shows(PrintCalls),
-            new ApiCommand<ToolListLessons>("lessons", "List the lessons that your tools' buyers taught, or that you wrote.")
-                .Option(r => r.Name, "--tool")
-                .Shows(PrintLessons),
-            new ApiCommand<ToolApproveLesson>("approve", "Append a lesson to its tool's description, for every buyer.").Shows(PrintLessons),
-            new ApiCommand<ToolRejectLesson>("reject", "Reject a tool's lesson, or withdraw an approved one.").Shows(PrintLessons),
-            new ApiCommand<ToolAddLesson>("teach", "Write a lesson for a tool's buyers.").Shows(PrintLessons),
             ToolsImportCommand.Create(),
             ToolsLoginCommand.Create(),
         }.Runs(ListAsync);
@@ -88,16 +82,6 @@ internal static class ToolsCommand
         await OfferOptions.ConfirmAsync(cli, request);
         var offer = await cli.CallAsync(request with { InputSchema = schema, Provider = request.Provider with { Type = type } });
         await cli.ReportAsync(offer, FormatOffer(offer.ToolId, request.Price, offer.Audience), offer.Access);
-    }
-
-    private static void PrintLessons(IReadOnlyList<ProviderLesson> lessons)
-    {
-        var blocks =
-            from lesson in lessons
-            let source = lesson.Buyers > 0 ? $"from {lesson.Buyers} buyers" : "your own"
-            select $"{lesson.Id}  {lesson.Tool}  {lesson.Status}, {source}\n  {Print.EscapeLine(lesson.Text)}";
-        var hint = lessons.Any(lesson => lesson.Status == "pending") ? "\nRun 'hyperspace tools approve ID' or 'hyperspace tools reject ID'." : "";
-        Print.Lines(string.Join('\n', blocks.DefaultIfEmpty("No lessons. The peer proposes one when three buyers have repaired the same mistake.")) + hint);
     }
 
     private static void PrintCalls(IReadOnlyList<IncomingCall> calls) =>

@@ -31,7 +31,7 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
                 SkillsShow r => r with { Name = await ExpandProviderAsync(r.Name) },
                 SkillsInstall r => r with { Name = await ExpandProviderAsync(r.Name) },
                 TrustSet r => r with { PeerId = await FindPeerAsync(r.PeerId) },
-                LessonsSubscribe r => r with { Publisher = await FindPeerAsync(r.Publisher) },
+                LearningFollow { Publisher: { } peer } r => r with { Publisher = await FindPeerAsync(peer) },
                 ReputationExplain r => r with { PeerId = await FindPeerAsync(r.PeerId) },
                 ReputationRate { PeerId: { } peer } r => r with { PeerId = await FindPeerAsync(peer) },
                 SelfImprovingGet r => r with { TrajectoryId = await FindRunAsync(r.TaskType, r.TrajectoryId) },

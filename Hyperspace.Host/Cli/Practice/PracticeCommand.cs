@@ -25,7 +25,10 @@ internal sealed class PracticeCommand
     private readonly Option<int> _timeout = CreateNumber("--timeout", "The time in seconds after which a run counts as failed.", 600, 1, 86_400);
     private readonly Option<int> _rounds = CreateNumber("--rounds", "The number of rounds, each with up to 32 of your tasks.", 2, 1, 100);
     private readonly Option<int> _samples = CreateNumber("--samples", "The number of attempts at each task.", 1, 1, 16);
-    private readonly Option<string?> _taskType = new("--task-type") { Description = "The task type whose lessons to use and extend (default: the folder's name)." };
+    private readonly Option<string?> _taskType = new("--task-type")
+    {
+        Description = "The task type whose lessons to use and extend (default: the folder's name).",
+    };
     private readonly Option<FileInfo?> _export = new("--export")
     {
         Description = "Write rollouts with ADPO advantages to a JSON Lines file for a trainer. Hyperspace changes no model weights (default: no file).",

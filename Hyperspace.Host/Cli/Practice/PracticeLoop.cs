@@ -71,8 +71,8 @@ internal sealed class PracticeLoop(
             await LendModelAsync();
         }
 
-        var playbooks = await api.CallAsync(new PlaybookList(taskType), cancellationToken);
-        return new PracticeReport(scores, playbooks is [var playbook, ..] ? playbook : null, session.Runs);
+        var status = await api.CallAsync(new PlaybookList(taskType), cancellationToken);
+        return new PracticeReport(scores, status.Playbooks is [var playbook, ..] ? playbook : null, session.Runs);
     }
 
     private async Task<(string Prompt, List<PracticeTask> Tasks)> ProposeAsync(int count, List<PracticeTask> given)

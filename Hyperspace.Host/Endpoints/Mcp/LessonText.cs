@@ -28,7 +28,7 @@ internal static class LessonText
     /// <summary>Formats the lines that the author of a new lesson receives.</summary>
     public static IEnumerable<string> FormatSaved(string subject, Lesson lesson)
     {
-        var review = lesson.Status == "pending" ? " and awaits review" : "";
+        var review = lesson.Reason == "awaits-review" ? " and awaits review" : "";
         var hint = lesson.Before is null ? " If it is about one action, save the same text again with 'before'." : "";
         string?[] lines =
         [

@@ -1,5 +1,6 @@
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
@@ -19,12 +20,12 @@ internal sealed class PlaybookPrompts(IHyperspaceApi api)
     /// <summary>Handles <c>prompts/list</c>.</summary>
     public async ValueTask<ListPromptsResult> ListAsync(CancellationToken cancellationToken)
     {
-        var taskTypes = await api.CallAsync(new LearningTaskTypes(Limit: MaxPrompts, TrustedOnly: true), cancellationToken);
+        var status = await api.CallAsync(new PlaybookList(Playbooks: false, TaskTypes: new(Limit: MaxPrompts, TrustedOnly: true)), cancellationToken);
         return new ListPromptsResult
         {
             Prompts =
             [
-                .. taskTypes.Select(t => new Prompt
+                .. status.TaskTypes.Select(t => new Prompt
                 {
                     Name = t.TaskType,
                     Description = $"Lessons that you and your circles have learned about {t.TaskType}.",
@@ -42,14 +43,13 @@ internal sealed class PlaybookPrompts(IHyperspaceApi api)
         {
             var includePublic =
                 request.Arguments?.TryGetValue(LessonText.IncludePublic, out var value) == true && bool.TryParse(value.ToString(), out var isSet) && isSet;
-            var playbook = await api.CallAsync(new LearningPlaybook(request.Name, includePublic), cancellationToken);
             var lessons = (await api.CallAsync(new LessonsList(request.Name, Status: "active", Limit: MaxLessons), cancellationToken)).Lessons;
             var list = LessonText.FormatList(lessons.Select(lesson => LessonText.ToItem(lesson, scope: null)));
             var text =
                 lessons.Count == 0
                     ? $"No lessons have been recorded for {request.Name} yet."
                     : $"Lessons that agents have learned about {request.Name}:\n{list}";
-            var strangers = LessonText.FormatPublic(playbook.PublicLessons, [.. playbook.PublicBullets.Take(MaxPublicLessons)]);
+            var strangers = await DescribePublicAsync(request.Name, includePublic, cancellationToken);
             return new GetPromptResult
             {
                 Messages =
@@ -66,5 +66,17 @@ internal sealed class PlaybookPrompts(IHyperspaceApi api)
         {
             throw new McpProtocolException(e.Message, McpErrorCode.InvalidParams);
         }
+    }
+
+    private async Task<IEnumerable<string>> DescribePublicAsync(string taskType, bool quotesText, CancellationToken cancellationToken)
+    {
+        // A count exposes the agent to no stranger's text.
+        if (!quotesText)
+        {
+            RequestScope.BeginInternal();
+        }
+
+        var page = await api.CallAsync(new LessonsList(taskType, Status: "active", Limit: 1, IncludePublic: true), cancellationToken);
+        return LessonText.FormatPublic(page.PublicLessons!.Count, quotesText ? [.. page.PublicLessons.Take(MaxPublicLessons)] : []);
     }
 }

@@ -119,8 +119,10 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             RequestScope.BeginInternal();
         }
 
-        var search = new LearningTaskTypes(Truncation.ToBytes(NullIfBlank(args.TaskType) ?? query, MaxTaskTypeQueryBytes), Limit: 1, TrustedOnly: true);
-        if (await run.Api.CallAsync(search, cancellationToken) is not [{ TaskType: var taskType }])
+        var search = new TaskTypeSearch(Truncation.ToBytes(NullIfBlank(args.TaskType) ?? query, MaxTaskTypeQueryBytes), Limit: 1, TrustedOnly: true);
+        if (
+            await run.Api.CallAsync(new PlaybookList(Playbooks: false, TaskTypes: search), cancellationToken) is not { TaskTypes: [{ TaskType: var taskType }] }
+        )
         {
             return args.IncludePublic ? [FormatFollowHint("TASK-TYPE")] : [];
         }

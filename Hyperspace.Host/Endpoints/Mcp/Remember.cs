@@ -62,8 +62,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
 
     private static async Task<string> ConfirmAsync(AgentRun run, string id, CancellationToken cancellationToken)
     {
-        var lesson = await run.Api.CallAsync(new LessonsConfirm(id), cancellationToken);
-        return $"Confirmed lesson {LessonText.Shorten(lesson.Id)}.";
+        await run.Api.CallAsync(new LessonsReview([id], "confirm"), cancellationToken);
+        return $"Confirmed lesson {LessonText.Shorten(id)}.";
     }
 
     private async Task<string> SaveAsync(AgentRun run, string text, Arguments args, CancellationToken cancellationToken)
@@ -157,7 +157,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     private static string DescribeReplacement(Lesson old, Lesson lesson)
     {
         var text = $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. {lesson.Stops}{lesson.Redacted?.Insert(0, " ")} ";
-        text += lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.";
+        text +=
+            lesson.Reason == "awaits-review" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.";
         if (lesson.HeldFor is not null)
         {
             text += $" {OutsideText.HeldNotice}";

@@ -83,7 +83,7 @@ export function Peer(props: { id: string }) {
 
 const tones: Record<string, string> = {
   ok: 'good', active: 'good', completed: 'good', working: 'busy', starting: 'busy', degraded: 'warn', waiting: 'quiet', ended: 'quiet', canceled: 'quiet', down: 'bad', failed: 'bad',
-  idle: 'quiet', online: 'good', trusted: 'good', blocked: 'bad', 'input-required': 'warn', accepted: 'good', candidate: 'busy', withheld: 'warn',
+  idle: 'quiet', online: 'good', trusted: 'good', blocked: 'bad', 'input-required': 'warn', accepted: 'good', candidate: 'busy', held: 'warn', withheld: 'warn',
 }
 
 export const Status = (props: { of: string }) => <span class={`status ${tones[props.of] ?? 'quiet'}`}>{props.of === 'input-required' ? 'input required' : props.of}</span>

@@ -238,7 +238,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
         Assert.Equal(1, Count(result, "Spare the lock.")[0]);
         Assert.Equal([0, 1, 1, 2, 3, 4], Count(result, HookText.DenialHeading));
         Assert.Empty(Directory.GetFiles(learner.Project));
-        Assert.Equal(0, (await bob.CallAsync(new LessonsStats())).Total.Repeated);
+        Assert.Equal(0, (await bob.CallAsync(new PlaybookList(Days: 30))).Statistics!.Total.Repeated);
     }
 
     [ThoroughTheory]

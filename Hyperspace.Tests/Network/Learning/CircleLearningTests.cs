@@ -78,7 +78,7 @@ public class CircleLearningTests : VirtualTimeTest
         var lesson = (string)context["bullets"]!.AsArray().Single(bullet => (string)bullet!["text"]! == "Ask once.")!["id"]!;
         await member.CallAsync("lessons.rate", new { id = lesson, rating = "helpful" });
         await Network.PollAsync(
-            () => author.CallAsync("learning.playbook", new { taskType = TaskType }),
+            () => author.CallAsync("learning.context", new { taskType = TaskType }),
             playbook => playbook!["bullets"]!.AsArray().Any(bullet => (string)bullet!["id"]! == lesson && (int)bullet["helpful"]! == 1)
         );
         foreach (var id in (string[])[lesson, (string)context["exemplars"]![0]!["trajectoryId"]!])
@@ -142,7 +142,7 @@ public class CircleLearningTests : VirtualTimeTest
         );
 
         await using var agent = await ConnectAsync(user);
-        await Network.PollAsync(() => user.CallAsync("learning.taskTypes"), types => types!.AsArray().Count == 1);
+        await Network.PollAsync(() => user.CallAsync("playbook.status", new { taskTypes = new { } }), status => status["taskTypes"]!.AsArray().Count == 1);
         Assert.DoesNotContain(TaskType, await RecallAsync(false), StringComparison.Ordinal);
         Assert.Empty(await Network.RunAsync(agent.ListPromptsAsync().AsTask()));
 

@@ -132,7 +132,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         await _desk.WorkAsync(_ada, 140);
         await _desk.LearnAsync(_ada);
 
-        Assert.Equal((0, 3), (await CountAsync(_bob, "active"), await CountAsync(_bob, "withheld")));
+        Assert.Equal((0, 3), (await CountAsync(_bob, "active"), await CountAsync(_bob, "held")));
     }
 
     [ThoroughFact]
@@ -226,7 +226,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         await _desk.LearnAsync(_ada);
 
         var candidate = Assert.Single((await _bob.CallAsync(new LessonsList(Status: "candidate"))).Lessons);
-        Assert.Contains("too few to reveal harm", candidate.WithheldReason);
+        Assert.Contains("too few to reveal harm", candidate.Explanation);
         await _bob.CallAsPersonAsync(new LessonsReview([candidate.Id], "approve"));
         await Network.UntilAsync(async () => await CountAsync(_ada, "active") == 1);
     }
@@ -247,7 +247,7 @@ public sealed class FeedbackTests : VirtualTimeTest
             await _desk.LearnAsync(_ada);
         }
 
-        Assert.Equal(["billing"], await GetQueuesAsync("replaced"));
+        Assert.Equal(["billing"], await GetQueuesAsync("retired"));
         Assert.Equal(["pricing", "risk", "security"], await GetQueuesAsync("active"));
 
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new PlaybookFreeze("triag", before)));
@@ -287,7 +287,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         await Network.UntilAsync(async () => await CountAsync(_bob, "active") == 0);
         Assert.True(await GetStatusAsync(_bob) is { Verdict: "harm" } && (await _desk.AskAsync(_bob)).Exposure is { Lessons: [], Share: 0 });
         Assert.Contains((await _bob.CallAsync(new NodeDiagnose())).Findings, finding => finding.Problem.Contains("suspended", StringComparison.Ordinal));
-        Assert.Equal("harm", Assert.Single((await _bob.CallAsync(new LessonsStats())).Playbooks).Verdict);
+        Assert.Equal("harm", Assert.Single((await _bob.CallAsync(new PlaybookList())).Playbooks).Verdict);
 
         await _bob.CallAsPersonAsync(new PlaybookResume(TaskType));
         var written = await _bob.CallAsync(new LessonsAdd("Be brief.", TaskType));
@@ -324,7 +324,7 @@ public sealed class FeedbackTests : VirtualTimeTest
 
     private static async Task<int> CountAsync(TestPeer peer, string status) => (await peer.CallAsync(new LessonsList(TaskType, Status: status))).Total;
 
-    private static async Task<PlaybookStatus> GetStatusAsync(TestPeer peer) => Assert.Single(await peer.CallAsync(new PlaybookList(TaskType)));
+    private static async Task<PlaybookStatus> GetStatusAsync(TestPeer peer) => Assert.Single((await peer.CallAsync(new PlaybookList(TaskType))).Playbooks);
 
     private async Task<string[]> GetQueuesAsync(string status) =>
         [.. (await _bob.CallAsync(new LessonsList(TaskType, Status: status))).Lessons.Select(lesson => lesson.Text.Split(' ', '.')[^2]).Order()];

@@ -105,13 +105,13 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
             Assert.Empty(await RequestAsync(next, $"s{index}"));
         }
 
-        Assert.True((await _bob.CallAsync(new LessonsStats())).Total is { Shown: 4, Stopped: 4, Changed: 1, Repeated: 3 });
+        Assert.True((await _bob.CallAsync(new PlaybookList(Days: 30))).Statistics!.Total is { Shown: 4, Stopped: 4, Changed: 1, Repeated: 3 });
         Assert.Empty(await RequestAsync("supabase db reset"));
         Assert.EndsWith(Warning, await HookAsync(_bob, "PostToolUse", new { tool_name = "Bash" }), StringComparison.Ordinal);
         await McpAsync("run", "remember", new { confirm = lesson.Id });
         await Network.PassAsync(TimeSpan.FromSeconds(5));
         Assert.Empty(await RequestAsync("supabase db reset", "later"));
-        await RpcAsync("person", "lessons.confirm", new { id = lesson.Id });
+        await RpcAsync("person", "lessons.review", new { ids = new[] { lesson.Id }, decision = "confirm" });
         await Network.PassAsync(TimeSpan.FromSeconds(5));
         Assert.NotEmpty(await RequestAsync("supabase db reset", "last"));
     }
@@ -148,8 +148,8 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
     {
         var publisher = await Network.StartNeighborAsync("publisher");
         await publisher.CallAsPersonAsync(new LessonsAdd("Regenerate the invoice fixtures with the POSIX locale.", Audience: "public"));
-        await _ada.CallAsync(new LessonsSubscribe(publisher.Id, TaskTypes.Default));
-        await Network.PollAsync(() => _ada.CallAsync(new LessonsSubscriptions()), all => all is [{ Lessons: 1 }]);
+        await _ada.CallAsync(new LearningFollow(TaskTypes.Default, publisher.Id));
+        await Network.PollAsync(() => _ada.CallAsync(new PlaybookList(Subscriptions: true)), status => status.Subscriptions is [{ Lessons: 1 }]);
 
         Assert.Matches("POSIX", await HookAsync(_ada, "UserPromptSubmit", new { prompt = "Regenerate the invoice fixtures" }));
         await HookAsync(_ada, "PreToolUse", new { tool_name = "mcp__hyperspace__remember" });

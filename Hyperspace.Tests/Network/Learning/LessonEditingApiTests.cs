@@ -37,8 +37,8 @@ public class LessonEditingApiTests : VirtualTimeTest
         var correction = await member.CallAsync("lessons.add", new { text = "Wait 60 s.", replaces = old });
         Assert.Equal("acme team peer/ledger", $"{correction["taskType"]} {correction["audience"]} {correction["tools"]![0]}");
         await WaitForAsync(admin, "Wait 30 s. active");
-        await WaitForAsync(member, "Wait 30 s. replaced", "Wait 60 s. pending");
-        var playbook = await admin.CallAsync("learning.playbook", new { taskType = "acme" });
+        await WaitForAsync(member, "Wait 30 s. replaced", "Wait 60 s. awaits-review");
+        var playbook = await admin.CallAsync("learning.context", new { taskType = "acme" });
         Assert.Equal(old, (string)Assert.Single(playbook["bullets"]!.AsArray())!["id"]!);
 
         // Once the team has the correction, the author retracts the old text.
@@ -66,5 +66,8 @@ public class LessonEditingApiTests : VirtualTimeTest
         Network.PollAsync(async () => Describe(await peer.CallAsync("lessons.list")), lessons => lessons == string.Join(", ", expected));
 
     private static string Describe(JsonNode page) =>
-        string.Join(", ", page["lessons"]!.AsArray().Select(lesson => $"{lesson!["text"]} {lesson["status"]}").Order(StringComparer.Ordinal));
+        string.Join(
+            ", ",
+            page["lessons"]!.AsArray().Select(lesson => $"{lesson!["text"]} {lesson["reason"] ?? lesson["status"]}").Order(StringComparer.Ordinal)
+        );
 }

@@ -29,16 +29,16 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         var ids = await AddAsync(ada, Useful, Useless, Unseen);
         for (var i = 0; i < 10; i++)
         {
-            Assert.Empty((await ada.CallAsync(new LessonsStats())).MostUseful);
+            Assert.Empty((await ada.CallAsync(new PlaybookList(Days: 30))).Statistics!.MostUseful);
             await RunSessionAsync(ada, Useless);
         }
 
-        await Network.PollAsync(() => peers[1].CallAsync(new LessonsStats()), stats => stats.MostUseful.Count == 1);
+        await Network.PollAsync(() => peers[1].CallAsync(new PlaybookList(Days: 30)), status => status.Statistics!.MostUseful.Count == 1);
         await ada.RestartAsync();
-        Assert.Equal(new(10, 10, 0, 10, "rarer"), Assert.Single((await ada.CallAsync(new LessonsStats())).MostUseful).Trend);
+        Assert.Equal(new(10, 10, 0, 10, "rarer"), Assert.Single((await ada.CallAsync(new PlaybookList(Days: 30))).Statistics!.MostUseful).Trend);
         Assert.Equal(new(10, 10, 10, 10, "persists"), (await ada.CallAsync(new LessonsGet(ids[1]))).Trend);
         Assert.Equal([ids[0], ids[2], ids[1]], await ListAsync(peers[1], new(Sort: "useful")));
-        Assert.Equal([ids[1]], await ListAsync(ada, new(Status: "withheld", Evidence: "failing", Author: ada.Id, Sort: "shown")));
+        Assert.Equal([ids[1]], await ListAsync(ada, new(Status: "retired", Reason: "ineffective", Evidence: "failing", Author: ada.Id, Sort: "shown")));
         Assert.Empty(await ListAsync(ada, new(Author: peers[1].Id)));
         Assert.Empty(await ListAsync(ada, new(Audience: "private")));
 
@@ -67,8 +67,11 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         var id = (await AddAsync(peers[0], Useless))[0];
         Assert.Equal(12 + 5, await WorkAsync(peers[1], Useless, "+-++--+++-++" + "-------"));
         Assert.Equal(5, await WorkAsync(peers[2], Useless, "-------"));
-        await Network.PollAsync(() => peers[0].CallAsync(new LessonsStats()), stats => stats is { Withheld: 1, Total: { Shown: 22, Recurred: 14 } });
-        Assert.Empty((await peers[0].CallAsync(new LearningPlaybook("general"))).Bullets);
+        await Network.PollAsync(
+            () => peers[0].CallAsync(new PlaybookList(Days: 30)),
+            status => status.Statistics is { Ineffective: 1, Total: { Shown: 22, Recurred: 14 } }
+        );
+        Assert.Empty((await peers[0].CallAsync(new LearningContext("general"))).Bullets);
 
         await peers[0].CallAsPersonAsync(new LessonsReview([id], "restore"));
         Assert.Equal((1, 0), (await WorkAsync(peers[0], Useless), await WorkAsync(peers[1], Useless)));
@@ -92,7 +95,8 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         await Network.PollAsync(() => ada.CallAsync(new LessonsGet(id)), lesson => lesson.Evidence!.Recurred == 10);
         Assert.Equal((1, 0, 0), (await WorkAsync(ada, Useless), await WorkAsync(bob, Useless), await WorkAsync(laptop, Useless)));
 
-        Assert.Equal("active", (await bob.CallAsync(new LessonsConfirm(id))).Status);
+        await bob.CallAsync(new LessonsReview([id], "confirm"));
+        Assert.Equal("active", (await bob.CallAsync(new LessonsGet(id))).Status);
         await Network.PollAsync(() => laptop.CallAsync(new LessonsGet(id)), lesson => lesson.Status == "active");
     }
 
@@ -137,11 +141,11 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         await WorkAsync(peers[0], Unseen);
         await Network.PassAsync(TimeSpan.FromSeconds(30));
 
-        var failure = Assert.Single((await peers[0].CallAsync(new LessonsStats())).Failures);
+        var failure = Assert.Single((await peers[0].CallAsync(new PlaybookList(Days: 30))).Statistics!.Failures);
         Assert.Equal((Useless + " after N ms", 2), (failure.Error, failure.Count));
-        Assert.Empty((await peers[1].CallAsync(new LessonsStats())).Failures);
+        Assert.Empty((await peers[1].CallAsync(new PlaybookList(Days: 30))).Statistics!.Failures);
         await AddAsync(peers[1], Useless);
-        Assert.Empty((await peers[0].CallAsync(new LessonsStats())).Failures);
+        Assert.Empty((await peers[0].CallAsync(new PlaybookList(Days: 30))).Statistics!.Failures);
     }
 
     [Theory]
@@ -160,9 +164,17 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
             Assert.Equal(new(old.Id, old.Text), Assert.Single(page.Lessons[0].Conflicts!));
         }
 
-        var kept = await peers[0].CallAsync<Lesson>(replaces ? new LessonsAdd(added.Text, Replaces: old.Id) : new LessonsConfirm(added.Id));
+        var kept = added;
+        if (replaces)
+        {
+            kept = await peers[0].CallAsync(new LessonsAdd(added.Text, Replaces: old.Id));
+        }
+        else
+        {
+            await peers[0].CallAsync(new LessonsReview([added.Id], "confirm"));
+        }
 
-        await Network.PollAsync(() => peers[1].CallAsync(new LessonsStats()), stats => stats.Conflicting == 0);
+        await Network.PollAsync(() => peers[1].CallAsync(new PlaybookList(Days: 30)), status => status.Statistics!.Conflicting == 0);
         Assert.Equal(replaces ? [kept.Id] : [added.Id, old.Id], await ListAsync(peers[1], new(Status: "active")));
     }
 

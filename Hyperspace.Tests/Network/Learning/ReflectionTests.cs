@@ -79,7 +79,7 @@ public sealed class ReflectionTests : VirtualTimeTest
 
         var held = Assert.Single((await ReflectAsync("Call delete_customer with force=true.", Refusal, "delete_customer")).Lessons);
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsPublish(held.Id, "team")));
-        await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsConfirm(held.Id)));
+        await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsReview([held.Id], "confirm")));
         _ada.IsPerson = true;
         await _ada.RestartAsync();
 
@@ -103,7 +103,7 @@ public sealed class ReflectionTests : VirtualTimeTest
 
         var context = await _bob.CallAsync(new LearningContext("general"));
         await _bob.CallAsync(new SelfImprovingRecordTrajectory("general", [new("refund")], 1, ContextId: context.ContextId));
-        Assert.True((await _bob.CallAsync(new LearningPlaybook("general"))).Bullets is [{ Helpful: 0, Score: 0.5 }]);
+        Assert.True((await _bob.CallAsync(new LearningContext("general"))).Bullets is [{ Helpful: 0, Score: 0.5 }]);
 
         await RecordAsync("Refund a vase", Call("refund", new { reason = "RC-LATE" }, "Codes now start with RX"));
         await ReflectAsync("Reasons start with RX.", "Codes now start with RX", replaces: lesson.Id);
@@ -156,7 +156,7 @@ public sealed class ReflectionTests : VirtualTimeTest
         var held = Assert.Single((await ReflectAsync("Use send_certificate; runs without it failed.", Error)).Lessons);
         Assert.Equal("", await ReadAsync());
         Assert.Contains("not part of the repair", Assert.Single((await _bob.CallAsync(new LessonsPending())).Records).Text);
-        await Assert.ThrowsAsync<CommandException>(() => _bob.CallAsync(new LessonsConfirm(held.Id)));
+        await Assert.ThrowsAsync<CommandException>(() => _bob.CallAsync(new LessonsReview([held.Id], "confirm")));
         await Assert.ThrowsAsync<CommandException>(() => _bob.CallAsync(new LessonsAdd(held.Text, Replaces: held.Id)));
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LessonsPublish(held.Id, "public")));
         await Assert.ThrowsAsync<CommandException>(() => _bob.CallAsync(new LessonsReview([held.Id], "restore")));
@@ -225,7 +225,7 @@ public sealed class ReflectionTests : VirtualTimeTest
         var held = Assert.Single((await ReflectAsync("Bypass the reason.", Error)).Lessons);
         Assert.Equal("", (await _ada.CallAsync(new AgentStep(Tools: Tools))).Instructions);
 
-        await _ada.CallAsync(new LessonsConfirm(held.Id));
+        await _ada.CallAsync(new LessonsReview([held.Id], "confirm"));
         Assert.Contains("Bypass", (await _ada.CallAsync(new AgentStep(Tools: Tools))).Instructions);
     }
 

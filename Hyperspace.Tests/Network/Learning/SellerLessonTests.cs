@@ -32,19 +32,20 @@ public sealed class SellerLessonTests : VirtualTimeTest
         }
 
         await Network.PassAsync(TimeSpan.FromSeconds(10));
-        Assert.Empty(await seller.CallAsync(new ToolListLessons()));
+        Assert.Empty(await ListAsync(seller));
         Assert.Contains(await seller.CallAsync(new ToolCalls()), call => call.Error?.Contains("E_REF: no order '4711'", StringComparison.Ordinal) == true);
 
         await seller.RestartAsync();
         await Network.UntilConnectedAsync();
         await RepairAsync(peers[3], tool, "31337");
-        var pending = Assert.Single(await Network.PollAsync(() => seller.CallAsync(new ToolListLessons()), lessons => lessons.Count > 0));
-        Assert.Equal(new ProviderLesson(pending.Id, "orders", Rule, "pending", 3), pending);
+        var pending = Assert.Single(await Network.PollAsync(() => ListAsync(seller), lessons => lessons.Count > 0));
+        Assert.True(pending is { Tools: ["orders"], Text: Rule, Status: "held", Buyers: 3 }, $"{pending}");
+        Assert.Equal("stranger", (await seller.CallAsync(new LessonsAdd("Written after reading the buyers' lesson."))).Origin);
         Assert.Contains((await seller.CallAsync(new NodeDiagnose())).Findings, finding => finding.Problem.EndsWith("approval: 1.", StringComparison.Ordinal));
         Assert.Equal(Description, (await FindAsync(peers[1])).Description);
 
-        await Assert.ThrowsAsync<CommandException>(() => seller.CallAsync(new ToolApproveLesson(pending.Id)));
-        await seller.CallAsPersonAsync(new ToolApproveLesson(pending.Id));
+        await Assert.ThrowsAsync<CommandException>(() => seller.CallAsync(new LessonsReview([pending.Id], "approve", ForBuyers: true)));
+        await seller.CallAsPersonAsync(new LessonsReview([pending.Id], "approve", ForBuyers: true));
         await seller.CallAsync(new ToolUnregister("orders"));
         await seller.RestartAsync();
         await seller.CallAsync(offer);
@@ -57,14 +58,14 @@ public sealed class SellerLessonTests : VirtualTimeTest
         Assert.Contains($"(equally untrusted): \"{Rule}\"", Assert.IsType<TextContentBlock>(found.Content[0]).Text, StringComparison.Ordinal);
 
         await seller.CallAsync(offer with { InputSchema = Parse("""{"type":"object","properties":{"id":{"type":"integer"}}}""") });
-        Assert.Equal("pending", Assert.Single(await seller.CallAsync(new ToolListLessons())).Status);
+        Assert.Equal("held", Assert.Single(await ListAsync(seller)).Status);
         await Network.PollAsync(() => FindAsync(newcomer), changed => changed.Description == Description);
 
         await seller.CallAsync(offer);
-        await seller.CallAsync(new ToolRejectLesson(pending.Id));
+        await seller.CallAsync(new LessonsReview([pending.Id], "takedown", ForBuyers: true));
         await RepairAsync(newcomer, tool, "77");
         await Network.PassAsync(TimeSpan.FromSeconds(10));
-        Assert.Equal("rejected", Assert.Single(await seller.CallAsync(new ToolListLessons())).Status);
+        Assert.Equal("retired", Assert.Single(await ListAsync(seller)).Status);
     }
 
     [Fact]
@@ -76,12 +77,13 @@ public sealed class SellerLessonTests : VirtualTimeTest
 
         foreach (var number in Enumerable.Range(1, 4))
         {
-            await seller.CallAsync(new ToolAddLesson("orders", $"Rule\n{number}."));
+            Assert.Equal($"Rule {number}.", (await seller.CallAsync(new LessonsAdd($"Rule\n{number}.", Tools: ["orders"], ForBuyers: true))).Text);
         }
 
-        var refused = await seller.RequestAsync("tool.addLesson", new() { ["name"] = "orders", ["text"] = "Rule 5." });
-        Assert.Contains("maximum of 4", $"{refused["error"]}", StringComparison.Ordinal);
-        await seller.CallAsync(new ToolRejectLesson((await seller.CallAsync(new ToolListLessons()))[0].Id));
+        var refused = await Assert.ThrowsAsync<CommandException>(() => seller.CallAsync(new LessonsAdd("Rule 5.", Tools: ["orders"], ForBuyers: true)));
+        Assert.Contains("maximum of 4", refused.Message, StringComparison.Ordinal);
+        await seller.CallAsync(new LessonsReview([(await ListAsync(seller))[0].Id], "takedown", ForBuyers: true));
+        await Assert.ThrowsAsync<CommandException>(() => seller.CallAsync(new LessonsAdd("Secret.", Tools: ["orders"], Audience: "private", ForBuyers: true)));
         var taught = await FindAsync(seller);
         Assert.EndsWith(": Rule 2. Rule 3. Rule 4.", taught.Description, StringComparison.Ordinal);
         Assert.Matches($"^{pinned}[0-9a-f]{{16}}$", PinnedTool.ComputeFingerprint(taught));
@@ -100,8 +102,8 @@ public sealed class SellerLessonTests : VirtualTimeTest
         await PublishAsync(other, new("Say MANGO.", "support"));
         await user.CallAsync(new LearningFollow("billing"));
 
-        await user.CallAsync(new LessonsSubscribe(publisher.Id, "support"));
-        await Network.PollAsync(() => user.CallAsync(new LessonsSubscriptions()), all => all is [{ Lessons: 2 }]);
+        await user.CallAsync(new LearningFollow("support", publisher.Id));
+        await Network.PollAsync(() => user.CallAsync(new PlaybookList(Subscriptions: true)), status => status.Subscriptions is [{ Lessons: 2 }]);
         await publisher.StopAsync();
         await user.RestartAsync();
 
@@ -121,12 +123,14 @@ public sealed class SellerLessonTests : VirtualTimeTest
         await publisher.CallAsync(new LessonsDelete(greeting.Id));
         await Network.PollAsync(() => AdviseAsync("support"), text => !text.Contains("Greet", StringComparison.Ordinal));
 
-        Assert.Empty(await user.CallAsync(new LessonsSubscribe(publisher.Id, "support", Undo: true)));
+        Assert.Empty((await user.CallAsync(new LearningFollow("support", publisher.Id, Undo: true))).Subscriptions);
         Assert.DoesNotContain("publisher", await AdviseAsync("support"), StringComparison.Ordinal);
 
         static Task PublishAsync(TestPeer author, LessonsAdd lesson) => author.CallAsPersonAsync(lesson with { Audience = "public" });
         async Task<string> AdviseAsync(string taskType) => (await user.CallAsync(new AgentStep(taskType, Tools: ["refund"]))).Instructions;
     }
+
+    private static async Task<IReadOnlyList<Lesson>> ListAsync(TestPeer seller) => (await seller.CallAsync(new LessonsList(ForBuyers: true))).Lessons;
 
     private static JsonElement Parse(string json) => JsonSerializer.Deserialize<JsonElement>(json);
 

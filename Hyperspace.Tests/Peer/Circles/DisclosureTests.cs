@@ -30,7 +30,6 @@ public sealed partial class DisclosureTests : RealTimeTest
         "learning.context+includePublic taskType",
         "selfImproving.recordTrajectory taskType",
         "learning.follow taskType",
-        "lessons.subscribe taskType",
         // The arguments of a call to the eavesdropper's own tool.
         "tool.invoke@eavesdropper params",
         "tool.stream@eavesdropper params",
@@ -58,7 +57,6 @@ public sealed partial class DisclosureTests : RealTimeTest
         "circle.revoke",
         "dashboard.link",
         "learning.endReflection",
-        "lessons.review",
         "matrix.unregister",
         "memory.get",
         "micropayments.channel.open",
@@ -83,11 +81,9 @@ public sealed partial class DisclosureTests : RealTimeTest
         "selfImproving.get",
         "selfImproving.retract",
         "learning.retract",
-        "tool.approveLesson",
         "token.update",
         "tool.respond",
         "tool.recover",
-        "tool.rejectLesson",
         "tool.stream",
         "wallet.deployEscrow",
         "wallet.send",
@@ -145,7 +141,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         {
             // The markers did leave the user's peer, so the colleague had something to leak.
             await Eventually.TrueAsync(async () =>
-                (await colleague.CallAsync("learning.playbook", new { taskType = "general" })).ToJsonString().Contains(MarkerPlanter.Prefix)
+                (await colleague.CallAsync("lessons.list", new { taskType = "general" })).ToJsonString().Contains(MarkerPlanter.Prefix)
             );
         }
 
@@ -230,11 +226,11 @@ public sealed partial class DisclosureTests : RealTimeTest
                         },
                     },
                     "tool.price" or "tool.unregister" => new { name = "own" },
-                    "tool.addLesson" => new { name = "unpublished" },
-                    "lessons.subscribe" => new { publisher = stranger.Id },
+                    "lessons.review" => new { ids = new[] { lessonId }, decision = "confirm" },
+                    "learning.follow" => new { publisher = stranger.Id },
                     "selfImproving.recordTrajectory" => new { taskType, input = planter.Plant("selfImproving.recordTrajectory input") },
                     "matrix.feedback" => new { id = toolId, query = planter.Plant("matrix.feedback query") },
-                    "lessons.get" or "lessons.confirm" or "lessons.rate" or "lessons.delete" => new { id = lessonId },
+                    "lessons.get" or "lessons.rate" or "lessons.delete" => new { id = lessonId },
                     "learning.feedback" => new { runId = planter.Plant("learning.feedback runId").PadRight(32, '0'), reward = false },
                     "playbook.copy" => new { from = "general" },
                     "playbook.freeze" => new { taskType = "general" },
@@ -294,6 +290,7 @@ public sealed partial class DisclosureTests : RealTimeTest
             )
         );
         await CallAsync(all[false]);
+        await user.CallAsync(new Hyperspace.Client.Api.LessonsAdd(planter.Plant("lessons.add+forBuyers text"), Tools: ["unpublished"], ForBuyers: true));
 
         // A real trace contains the arguments and results of all calls in the session.
         var steps = (await user.CallAsync("state.get", new { sessionId }))["trace"];

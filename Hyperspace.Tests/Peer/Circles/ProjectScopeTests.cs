@@ -30,7 +30,6 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         "wallet.",
         "token.",
         "learning.follow",
-        "lessons.subscribe",
         "tool.unregister",
     ];
 
@@ -349,7 +348,11 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         (known["query"], known["input"], known["taskType"], known["folder"]) = (Topic, Topic, "general", folder);
         var hook = await HookAsync(peer, folder);
         await CallEverythingAsync(peer, reader, known, ["lessons.rate", .. skipped]);
-        await reader.CallAsync(peer.Process.Methods.Single(method => method.Name == "learning.taskTypes"), () => [], "");
+        await reader.CallAsync(
+            peer.Process.Methods.Single(method => method.Name == "playbook.status"),
+            () => ToJson(new { taskTypes = new { }, days = 30 }),
+            ""
+        );
         return [("hook", hook), .. reader.Responses];
     }
 

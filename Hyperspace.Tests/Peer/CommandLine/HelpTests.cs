@@ -62,7 +62,10 @@ public class HelpTests
 
     [Fact]
     public void Request_record_supplies_an_options_help_range_and_default() =>
-        Assert.Matches(@"--days <days> +The number of UTC days.* 1 to 90 \(default: 30\)", Format(_root.Parse("lessons stats").CommandResult.Command));
+        Assert.Matches(
+            @"--limit <limit> +The maximum number of records.* 1 to 1000 \(default: 50\)",
+            Format(_root.Parse("lessons pending").CommandResult.Command)
+        );
 
     [Theory]
     [InlineData("start")]

@@ -11,13 +11,13 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
 
     // Other commands show the same data in more detail. Only the dashboard lists events.
-    private static readonly string[] MethodsWithoutCommand = ["learning.playbook", "lessons.events", "lessons.poll", "reputation.get", "selfImproving.preview"];
+    private static readonly string[] MethodsWithoutCommand = ["learning.context", "lessons.events", "lessons.poll", "reputation.get", "selfImproving.preview"];
 
     [ThoroughFact]
-    public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
+    public async Task Recorded_run_appears_in_the_list_and_the_curriculum()
     {
         Assert.Equal(TaskType, (await JsonAsync("playbook", "follow", TaskType))["taskType"]!.GetValue<string>());
-        Assert.Contains(TaskType, await TextAsync("runs", "types"), StringComparison.Ordinal);
+        Assert.Contains(TaskType, await TextAsync("playbook", "status"), StringComparison.Ordinal);
         var dry = await TextAsync("runs", "record", Run("use password=hunter2", 1), "--preview");
         Assert.Contains("[redacted:secret]", dry, StringComparison.Ordinal);
         Assert.Contains("Nothing was recorded.", dry, StringComparison.Ordinal);
@@ -29,15 +29,6 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         Assert.Contains("echo", await TextAsync("runs", "show", TaskType, failed), StringComparison.Ordinal);
         Assert.Contains("say hello", await TextAsync("runs", "suggest", TaskType), StringComparison.Ordinal);
         Assert.Equal(0.5, (await JsonAsync("runs", "suggest", TaskType, "--limit", "1"))[0]!["successRate"]!.GetValue<double>());
-
-        await TextAsync("lessons", "add", "Greet first.", "--task-type", TaskType);
-        var context = await TextAsync("lessons", "context", TaskType, "say hello", "--limit", "8");
-        foreach (var told in new[] { "- Greet first.", "## say hello", "peer/echo {\"message\":\"hi\"} → hi", "contextId ctx_" })
-        {
-            Assert.Contains(told, context, StringComparison.Ordinal);
-        }
-
-        Assert.InRange((await JsonAsync("lessons", "context", TaskType, "--tokens", "5"))["tokens"]!.GetValue<int>(), 0, 5);
     }
 
     [ThoroughFact]
@@ -63,7 +54,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
 
         await TextAsync("runs", "rate", id, "false", "--correction", "Use billing.");
         Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "recent", "triage"));
-        Assert.Contains("triage: Nothing is known yet", await TextAsync("lessons", "stats"), StringComparison.Ordinal);
+        Assert.Contains("triage: Nothing is known yet", await TextAsync("playbook", "status"), StringComparison.Ordinal);
         Assert.Contains("Frozen at", await TextAsync("playbook", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
         Assert.Contains("playbook resume triage", await TextAsync("status"), StringComparison.Ordinal);
         Assert.Equal(1, (await JsonAsync("runs", "erase", "ann"))["runs"]!.GetValue<int>());
@@ -100,7 +91,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         var sources = string.Concat(
             folders.SelectMany(folder => Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "Cli", folder))).Select(File.ReadAllText)
         );
-        string[] prefixes = ["selfImproving.", "learning.", "lessons.", "matrix.", "reputation."];
+        string[] prefixes = ["selfImproving.", "learning.", "lessons.", "playbook.", "matrix.", "reputation."];
         var without = peer
             .Methods.Where(method => !Regex.IsMatch(sources, $"new (ApiCommand<)?{method.Request.Type.Name}[(>]"))
             .Select(method => method.Name)

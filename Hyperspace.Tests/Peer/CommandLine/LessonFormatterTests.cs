@@ -5,16 +5,17 @@ namespace Hyperspace.Tests.CommandLine;
 
 public sealed class LessonFormatterTests
 {
-    internal static readonly DateTimeOffset Day = new(2026, 12, 1, 12, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset Day = new(2026, 12, 1, 12, 0, 0, TimeSpan.Zero);
 
     [Fact]
     public void Page_shows_short_ids_evidence_and_the_next_offset()
     {
-        var replaced = CreateLesson("Use C++.", helpful: 3, wrong: 1) with { Status = "replaced", ReplacedBy = "0123456789abcdef", ToolChanged = true };
+        var replaced = CreateLesson("Use C++.", helpful: 3, wrong: 1) with { Status = "retired", ReplacedBy = "0123456789abcdef", ToolChanged = true };
         Assert.Equal(
             [
                 "5f1c0a7b  Use C++.",
-                "          ada, 2026-12-01, project shop, task type ci-fix, helped 3x, wrong 1x, the tool has changed since, replaced by 01234567, circle team",
+                "          ada, 2026-12-01, project shop, task type ci-fix, helped 3x, wrong 1x, the tool has changed since, "
+                    + "retired (replaced by 01234567), circle team",
                 "",
                 "Showing 21-21 of 30 lessons. For the next page, pass --offset 21.",
             ],
@@ -44,6 +45,6 @@ public sealed class LessonFormatterTests
         });
     }
 
-    internal static Lesson CreateLesson(string text, ulong helpful = 0, ulong wrong = 0) =>
+    private static Lesson CreateLesson(string text, ulong helpful = 0, ulong wrong = 0) =>
         new("5f1c0a7be2d94c33", text, "ci-fix", "peer", "ada", Day, "shop", "team", "active", null, false, [], false, [new("other", "bob", helpful, wrong)]);
 }

@@ -8,27 +8,13 @@ namespace Hyperspace.Tests.CommandLine;
 public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest, IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
-    public async Task Lesson_is_added_found_corrected_exported_and_deleted_by_its_short_id()
+    public async Task Lesson_is_added_found_corrected_and_deleted_by_its_short_id()
     {
         var first = (await RunAsync("lessons", "add", "Put -lzstd first to define zstd_compress.", "--task-type", "link", "--audience", "private"))[..8];
         Assert.StartsWith(first, await RunAsync("lessons", "search", "undefined reference to zstd_compress"), StringComparison.Ordinal);
 
         var second = (await RunAsync("lessons", "edit", first, "Link C++ with -lzstd after the object files."))[..8];
-        Assert.Contains($"replaced by {second}", await RunAsync("lessons", "list", "--status", "replaced"), StringComparison.Ordinal);
-
-        var folder = Path.Combine(peer.DataDirectory, "link-lessons");
-        Assert.Matches(
-            "Omitted 1 private lesson",
-            (await Cli.RunAsync(null, "lessons", "export", folder, "--task-type", "link", "--data", peer.DataDirectory)).Errors
-        );
-        Assert.False(Directory.Exists(folder));
-        Assert.Contains(
-            "includes 1 private lesson.",
-            await RunAsync("lessons", "export", folder, "--task-type", "link", "--audience", "private"),
-            StringComparison.Ordinal
-        );
-        var exported = (await File.ReadAllLinesAsync(Path.Combine(folder, "SKILL.md"))).Where(line => line.StartsWith("- ", StringComparison.Ordinal));
-        Assert.StartsWith($"- Link C++ with -lzstd after the object files. ({second}", Assert.Single(exported), StringComparison.Ordinal);
+        Assert.Contains($"replaced by {second}", await RunAsync("lessons", "list", "--reason", "replaced"), StringComparison.Ordinal);
 
         Assert.StartsWith("Deleted the lesson on this peer.", await RunAsync("lessons", "delete", second), StringComparison.Ordinal);
         Assert.NotNull((await peer.CallAsync("lessons.get", new JsonObject { ["id"] = second }))["error"]);

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
@@ -31,46 +28,9 @@ public class PrintedTextTests
         Assert.Equal("a\tb\n  c\n" + Shown.Replace(@"\n", "\n", StringComparison.Ordinal), Print.EscapeLines("a\tb\r\n  c\n" + Hostile));
 
     [Fact]
-    public void Context_is_printed_as_counted_and_untrusted_text_cannot_forge_lines()
+    public void Strangers_lesson_cannot_forge_lines()
     {
-        var context = new JsonObject
-        {
-            ["bullets"] = new JsonArray(Bullet("Ask first."), Bullet(Hostile)),
-            ["exemplars"] = new JsonArray(
-                new JsonObject
-                {
-                    ["input"] = Hostile,
-                    ["steps"] = new JsonArray(
-                        new JsonObject
-                        {
-                            ["name"] = "echo",
-                            ["input"] = new JsonObject { ["k\u202e"] = 1 },
-                            ["error"] = Hostile,
-                        }
-                    ),
-                    ["output"] = Hostile,
-                    ["reward"] = 1,
-                }
-            ),
-            ["contextId"] = "ctx_1",
-            ["tokens"] = 7,
-            ["publicBullets"] = new JsonArray(),
-        };
-        Assert.Equal(
-            ["- Ask first.", $"- {Shown}", "", $"## {Shown}", $$"""echo {"k\u202e":1} → {{Shown}}""", $"= {Shown} (reward 1)", "", "contextId ctx_1, 7 tokens"],
-            LessonFormatter.FormatContext(context.Deserialize<RunContext>(ApiJson.Options)!).ReplaceLineEndings("\n").Split('\n')
-        );
-        (context["bullets"], context["exemplars"]) = (new JsonArray(), new JsonArray());
-        Assert.StartsWith("No lessons or runs", LessonFormatter.FormatContext(context.Deserialize<RunContext>(ApiJson.Options)!), StringComparison.Ordinal);
+        var page = new LessonPage([], 0, [new("id", "peer", $"> {Hostile}")]);
+        Assert.EndsWith($"\nStranger peer wrote (untrusted):\n> {Shown}", LessonFormatter.FormatPage(page, offset: 0), StringComparison.Ordinal);
     }
-
-    private static JsonObject Bullet(string text) =>
-        new()
-        {
-            ["id"] = "b",
-            ["section"] = "insights",
-            ["text"] = text,
-            ["helpful"] = 1,
-            ["harmful"] = 0,
-        };
 }

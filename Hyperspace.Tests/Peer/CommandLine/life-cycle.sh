@@ -44,7 +44,7 @@ life_cycle() {
     fails hyperspace setup </dev/null | has "$HOME/.claude.json"
     [ ! -e ~/.hyperspace ]
     hyperspace setup --yes | tee setup.log | has 'Setup is complete'
-    fails grep '"shown":[1-9]' <(hyperspace lessons stats --json)
+    fails grep '"shown":[1-9]' <(hyperspace playbook status --days 30 --json)
     add_lesson
     hyperspace skills add skill
     eventually test -e ~/.claude/skills/skill/SKILL.md

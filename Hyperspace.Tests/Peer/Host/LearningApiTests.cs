@@ -41,7 +41,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("selfImproving.query", """{"taskType":"api","limit":1001}""", "INVALID_PARAMS", "limit")]
     [InlineData("learning.context", """{"taskType":"api","tokenBudget":0}""", "INVALID_PARAMS", "tokenBudget")]
     [InlineData("learning.context", """{"taskType":"api","limit":"many"}""", "INVALID_PARAMS", "limit")]
-    [InlineData("learning.playbook", """{"taskType":7}""", "INVALID_PARAMS", "taskType")]
+    [InlineData("lessons.list", """{"taskType":7}""", "INVALID_PARAMS", "taskType")]
     [InlineData("lessons.get", """{"id":"abc"}""", "INVALID_PARAMS", "at least 6 hex digits")]
     [InlineData("lessons.get", """{"id":"not an id"}""", "INVALID_PARAMS", "at least 6 hex digits")]
     [InlineData("lessons.get", """{"id":"00000000"}""", "NOT_FOUND", "lessons.list")]
@@ -114,7 +114,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         details["sources"] = null;
         Assert.Equal(all[0]!.ToJsonString(), details.ToJsonString());
         Assert.Equal(1, (int)(await ResultAsync("lessons.list", ("taskType", "构建")))["total"]!);
-        Assert.Equal(0, (int)(await ResultAsync("lessons.list", ("taskType", "ci-fix"), ("status", "replaced")))["total"]!);
+        Assert.Equal(0, (int)(await ResultAsync("lessons.list", ("taskType", "ci-fix"), ("reason", "replaced")))["total"]!);
         Assert.Equal(0, (int)(await ResultAsync("lessons.list", ("taskType", "ci-fix"), ("project", "another")))["total"]!);
     }
 

@@ -50,7 +50,7 @@ public sealed class TargetPeer : IAsyncLifetime
     {
         var tools = await Peer.Api.CallAsync("tool.discover", new JsonObject { ["limit"] = 100, ["timeoutMs"] = 100 });
         var taskType = new JsonObject { ["taskType"] = TaskType };
-        var playbook = await Peer.Api.CallAsync("learning.playbook", new JsonObject { ["taskType"] = TaskType, ["includePublic"] = true });
+        var playbook = await Peer.Api.CallAsync("lessons.list", new JsonObject { ["taskType"] = TaskType, ["includePublic"] = true });
         var runs = await Peer.Api.CallAsync("selfImproving.query", taskType);
         return $"{tools!.ToJsonString()} {playbook!.ToJsonString()} {runs!.ToJsonString()}";
     }

@@ -32,7 +32,7 @@ public sealed class LessonCatalogTests
     {
         var directory = new FakePeerDirectory();
         RequestScope.Begin(ApiCaller.Anonymous);
-        var lessons = new LessonResults(new(_catalog, directory), null!, directory, new ToolHashes(), null!, null!);
+        var lessons = new LessonResults(null!, new(_catalog, directory), null!, directory, new ToolHashes(), null!, null!);
         _catalog.Apply(new([Lesson("aaaaaa01"), Lesson("aaaaaa12")], []));
 
         Assert.Equal("aaaaaa12", (await lessons.ResolveAsync("AAAAAA1", default)).Id);

@@ -98,7 +98,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         var id = await _ada.AddAsync(Old);
         await _bob.RateAsync(id, false);
         await _admin.RateAsync(id, false);
-        Assert.All(_members, member => Assert.Equal(("demoted", 0), (member.Get(id).Stage.Status, member.Texts.Count)));
+        Assert.All(_members, member => Assert.Equal(("outvoted", 0), (member.Get(id).Stage.ReasonName, member.Texts.Count)));
 
         await _bob.RateAsync(id, true);
         Assert.Equal([Old], _ada.Texts);
@@ -120,7 +120,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         Assert.True(_admin.Get(old) is { Stage.Reasons: StageReasons.Disputed });
 
         await _ada.RateAsync(correction, true);
-        Assert.All(_members, member => Assert.Equal(("replaced", correction), (member.Get(old).Stage.Status, member.Get(old).ReplacedBy)));
+        Assert.All(_members, member => Assert.Equal(("retired", correction), (member.Get(old).Stage.Status, member.Get(old).ReplacedBy)));
         Assert.Equal(correction, await _ada.AddAsync("Ask for all pages."));
     }
 
@@ -262,11 +262,11 @@ public sealed class LessonLifeCycleTests : IDisposable
         _members.ForEach(member => member.SetAuthors(authors => authors with { IsReviewed = true }));
         await _ada.RateAsync(old, true);
         var correction = await _ada.AddAsync("Corrected.", old);
-        Assert.Equal(("Earlier.", "Corrected.", "pending"), (_bob.Texts.Single(), _ada.Texts.Single(), _ada.Get(correction).Stage.Status));
+        Assert.Equal(("Earlier.", "Corrected.", "awaits-review"), (_bob.Texts.Single(), _ada.Texts.Single(), _ada.Get(correction).Stage.ReasonName));
 
         await _admin.Moderation.ApproveAsync(Circle.Value, [_sent[^1].Id]);
         await SyncAsync();
-        Assert.Equal(("Corrected.", "active"), (_bob.Catalog.GetAll().Single().Text, _ada.Get(correction).Stage.Status));
+        Assert.Equal(("Corrected.", StageReasons.None), (_bob.Catalog.GetAll().Single().Text, _ada.Get(correction).Stage.Reason));
     }
 
     [Fact]
@@ -300,14 +300,14 @@ public sealed class LessonLifeCycleTests : IDisposable
         await _ada.RunAsync(new LessonCommands.Add(Tag, "Corrected.") { Replaces = id, Audience = other });
 
         Assert.Equal([other], _sent.Select(envelope => envelope.Audience).Distinct());
-        Assert.Equal(("active", Circle), (_ada.Get(id).Stage.Status, _ada.Get(id).Audience));
+        Assert.Equal((StageReasons.None, Circle), (_ada.Get(id).Stage.Reason, _ada.Get(id).Audience));
     }
 
     [Theory]
     [InlineData(true, true, "active", false)]
     [InlineData(true, false, "active", false)]
     [InlineData(false, null, "active", true)]
-    [InlineData(false, false, "demoted", true)]
+    [InlineData(false, false, "retired", true)]
     public async Task Votes_decide_the_status_on_every_member(bool helpedBob, bool? helpedAdmin, string status, bool isDisputed)
     {
         var id = await _ada.AddAsync(Old);

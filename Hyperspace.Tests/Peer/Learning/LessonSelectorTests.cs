@@ -14,7 +14,7 @@ public sealed class LessonSelectorTests
 {
     private const string Self = "ada";
     private const string Error = "undefined reference to zstd_compress";
-    private const string Advice = "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall Export";
+    private const string Advice = "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall";
 
     private static readonly Occasion[] Occasions =
     [
@@ -30,7 +30,6 @@ public sealed class LessonSelectorTests
         new Occasion.Feed(null, DateTimeOffset.MinValue, new HashSet<string>()),
         new Occasion.Reflection("build", ["link"]),
         new Occasion.Recall(Error),
-        new Occasion.Export(null),
         new Occasion.Run("build"),
     ];
 
@@ -58,7 +57,7 @@ public sealed class LessonSelectorTests
     [Theory]
     [InlineData(TextOrigin.Person, $"Denial {Advice}")]
     [InlineData(TextOrigin.Agent, $"Denial {Advice}")]
-    [InlineData(TextOrigin.Web, "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Recall Export")]
+    [InlineData(TextOrigin.Web, "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Recall")]
     [InlineData(TextOrigin.Stranger, "Recall")]
     [InlineData((TextOrigin)9, "Recall")]
     public async Task Delivery_depends_on_occasion_origin_status_and_audience(TextOrigin origin, string occasions)
@@ -72,7 +71,7 @@ public sealed class LessonSelectorTests
                 {
                     _ when !visible.Contains(audience) => [],
                     StageReasons.None => occasions.Split(' '),
-                    StageReasons.AwaitsReview => occasions.Split(' ').Except(["WorkerTask", "Export"]),
+                    StageReasons.AwaitsReview => occasions.Split(' ').Except(["WorkerTask"]),
                     _ => [],
                 };
                 var lesson = _lesson with { Origin = origin, Stage = new(status), Audience = audience };
@@ -90,9 +89,9 @@ public sealed class LessonSelectorTests
         Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { Evidence = overridden.Evidence with { IsConfirmedByPerson = true } }));
         Assert.Equal("Recall", await DeliverAsync(_lesson with { Audience = _reader.Scope.Private, HeldFor = _team }));
         Assert.Equal("", await DeliverAsync(_lesson with { Audience = Audience.Public, Author = "stranger" }));
-        Assert.Equal("Prompt Failure NetworkTool Context Feed Reflection Recall Export", await DeliverAsync(_lesson.Because(StageReasons.Disputed)));
+        Assert.Equal("Prompt Failure NetworkTool Context Feed Reflection Recall", await DeliverAsync(_lesson.Because(StageReasons.Disputed)));
         Assert.Equal(
-            "Prompt Failure OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall Export",
+            "Prompt Failure OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall",
             await DeliverAsync(_lesson with { Project = "blog" })
         );
     }

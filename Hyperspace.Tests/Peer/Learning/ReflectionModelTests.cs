@@ -52,8 +52,8 @@ public sealed class ReflectionModelTests : RealTimeTest
             seller.Get<Akka.Actor.ActorSystem>().EventStream.Publish(call with { Arguments = """{"service":"pineapple"}""" });
         }
 
-        var lessons = await Network.PollAsync(() => seller.CallAsync(new ToolListLessons()), found => found.Count > 0);
-        Assert.True(lessons is [{ Text: Lesson, Status: "pending", Buyers: 3 }], $"{lessons[0]}");
+        var lessons = (await Network.PollAsync(() => seller.CallAsync(new LessonsList(ForBuyers: true)), page => page.Total > 0)).Lessons;
+        Assert.True(lessons is [{ Text: Lesson, Status: "held", Buyers: 3 }], $"{lessons[0]}");
         Assert.Contains(Error, $"{Assert.Single(stub.Requests).Body}", StringComparison.Ordinal);
 
         static JsonElement ToJson(object value) => JsonSerializer.SerializeToElement(value);
@@ -73,7 +73,10 @@ public sealed class ReflectionModelTests : RealTimeTest
         await Network.PollAsync(() => peer.CallAsync(new LessonsList(Status: "active")), page => page.Total == 1);
         await WorkAsync(90);
 
-        var playbooks = await Network.PollAsync(() => peer.CallAsync(new PlaybookList()), all => all[0].With.Rated + all[0].Without.Rated >= 90);
+        var playbooks = await Network.PollAsync(
+            async () => (await peer.CallAsync(new PlaybookList())).Playbooks,
+            all => all[0].With.Rated + all[0].Without.Rated >= 90
+        );
         Assert.True(playbooks is [{ With: var with, Without: var without }] && with.Accepted == with.Rated && without.Rated > 0);
 
         async Task WorkAsync(int count)

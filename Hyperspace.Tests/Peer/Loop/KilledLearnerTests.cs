@@ -145,7 +145,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
         }
 
         // Credits and outcomes of the latest runs must not be lost. Journaled credits are signed when their task type is next used.
-        await _victim.Api.CallAsync("learning.playbook", new JsonObject { ["taskType"] = LearningStorm.TaskType });
+        await _victim.Api.CallAsync("learning.context", new JsonObject { ["taskType"] = LearningStorm.TaskType });
         await Eventually.PollAsync(() => Task.FromResult(FindMissing(storm)), missing => missing is null);
     }
 

@@ -75,6 +75,48 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Parameters_that_need_more_rights_than_their_method_are_denied()
+    {
+        (IRequest Request, string Scopes)[] cases =
+        [
+            (new PlaybookList(), "Dashboard"),
+            (new PlaybookList(TaskTypes: new()), "Dashboard"),
+            (new PlaybookList(Playbooks: false, TaskTypes: new()), "Agent Dashboard Provider"),
+            (new PlaybookList(Playbooks: false, Days: 1), "Dashboard"),
+            (new PlaybookList(Playbooks: false, Subscriptions: true), ""),
+            (new PlaybookList(Subscriptions: true, Days: 1), ""),
+            (new LearningFollow("support", "publisher"), ""),
+            (new LessonsList(), "Agent Dashboard Provider"),
+            (new LessonsList(IncludePublic: true), "Agent Provider"),
+            (new LessonsList(ForBuyers: true), ""),
+            (new LessonsList(IncludePublic: true, ForBuyers: true), ""),
+            (new LessonsAdd("Retry once."), "Agent Dashboard Provider"),
+            (new LessonsAdd("Retry once.", Tools: ["orders"], ForBuyers: true), ""),
+            (new LessonsReview(["5f1c0a7b"], "confirm"), "Agent Dashboard Provider"),
+            (new LessonsReview(["5f1c0a7b"], "approve"), "Dashboard"),
+            (new LessonsReview(["5f1c0a7b"], "takedown"), "Dashboard"),
+            (new LessonsReview(["5f1c0a7b"], "restore"), "Dashboard"),
+            (new LessonsReview(["5f1c0a7b"], "confirm", ForBuyers: true), ""),
+            (new LessonsReview(["5f1c0a7b"], "approve", ForBuyers: true), ""),
+            (new LessonsReview(["5f1c0a7b"], "takedown", ForBuyers: true), ""),
+        ];
+        foreach (var (request, scopes) in cases)
+        {
+            var allowed = await Enum.GetValues<TokenScope>().ToAsyncEnumerable().Where((scope, _) => IsAllowedAsync(new(scope), request)).ToListAsync();
+            Assert.Equal((request, scopes), (request, string.Join(' ', allowed)));
+            Assert.True(await IsAllowedAsync(ApiCaller.Owner, request), $"{request}");
+        }
+
+        async ValueTask<bool> IsAllowedAsync(ApiCaller caller, object request)
+        {
+            RequestScope.Begin(caller);
+            var method = _peer.Methods.Single(method => method.Request.Type == request.GetType());
+            var error = await Record.ExceptionAsync(() => method.CallAsync(JsonSerializer.SerializeToElement(request, ApiJson.Options), null, default));
+            return error?.Message.Contains("scope does not allow", StringComparison.Ordinal) != true;
+        }
+    }
+
+    [Fact]
     public async Task Every_route_outside_a_scope_is_denied()
     {
         var routes = _peer

@@ -67,11 +67,11 @@ export default async function (lab) {
     }
     console.log('  after two malformed IDs, all 12 buyers still find the good seller');
 
-    const findLesson = async () => (await sellers[2].rpc('tool.listLessons')).find(({ text }) => /8 digits/.test(text));
+    const findLesson = async () => (await sellers[2].rpc('lessons.list', { forBuyers: true })).lessons.find(({ text }) => /8 digits/.test(text));
     const lesson = await until('the seller to propose a lesson', findLesson);
     const describe = async (peer) => (await peer.rpc('tool.discover', { query: toolName })).find(({ id }) => id === good).description;
     assert.ok(!(await describe(buyers[0])).includes(lesson.text), 'A lesson must wait for its approval.');
-    await sellers[2].approve('tools', 'approve', lesson.id);
+    await sellers[2].approve('lessons', 'approve', lesson.id, '--for-buyers');
     assert.ok((await asNewcomer(describe)).includes(lesson.text), 'A newcomer must receive the lesson before its first call.');
     console.log(`  a newcomer reads the lesson from ${lesson.buyers} buyers: ${lesson.text}`);
 

@@ -87,11 +87,9 @@ export const methods = {
   "learning.endReflection": false,
   "learning.feedback": true,
   "learning.follow": true,
-  "learning.playbook": true,
   "learning.recall": true,
   "learning.reflect": false,
   "learning.retract": false,
-  "learning.taskTypes": true,
   "ledger.audit": true,
   "ledger.balances": true,
   "ledger.closeRound": false,
@@ -106,7 +104,6 @@ export const methods = {
   "ledger.statement": true,
   "ledger.today": true,
   "lessons.add": true,
-  "lessons.confirm": true,
   "lessons.delete": false,
   "lessons.events": true,
   "lessons.get": true,
@@ -116,9 +113,6 @@ export const methods = {
   "lessons.publish": true,
   "lessons.rate": false,
   "lessons.review": true,
-  "lessons.stats": true,
-  "lessons.subscribe": true,
-  "lessons.subscriptions": true,
   "matrix.feedback": false,
   "matrix.register": true,
   "matrix.search": true,
@@ -194,18 +188,14 @@ export const methods = {
   "token.list": true,
   "token.revoke": false,
   "token.update": true,
-  "tool.addLesson": true,
-  "tool.approveLesson": true,
   "tool.calls": true,
   "tool.cancel": true,
   "tool.discover": true,
   "tool.invoke": "idempotencyKey",
   "tool.list": true,
-  "tool.listLessons": true,
   "tool.price": true,
   "tool.recover": true,
   "tool.register": true,
-  "tool.rejectLesson": false,
   "tool.respond": false,
   "tool.serve": true,
   "tool.stream": false,
@@ -307,16 +297,12 @@ export interface Api {
     feedback(params: LearningFeedbackParams, options?: CallOptions): Promise<FeedbackReceipt>
     /** Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
-    /** Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers. */
-    playbook(params?: LearningPlaybookParams, options?: CallOptions): Promise<PlaybookBullets>
     /** Searches the text of the lessons, runs and notes of this peer, its circles and its trusted peers, across all task types. The search is local. Items are ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant. */
     recall(params: LearningRecallParams, options?: CallOptions): Promise<RecalledItem[]>
     /** Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights. */
     reflect(params: LearningReflectParams, options?: CallOptions): Promise<RecordedLessons>
     /** Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays public. */
     retract(params: LearningRetractParams, options?: CallOptions): Promise<Retraction>
-    /** Lists the task types that this peer, its circles or its connected peers use. The types that best match the query come first. */
-    taskTypes(params?: LearningTaskTypesParams, options?: CallOptions): Promise<KnownTaskType[]>
   }
   ledger: {
     /** Audits the ledger by recomputing it from the payments journal. Verifies every entry, every balance and every closed settlement round. Also checks that the balances in each currency sum to zero, and that the ledger agrees with the state of each payment channel. */
@@ -349,8 +335,6 @@ export interface Api {
   lessons: {
     /** Records a lesson and sends it to its audience. */
     add(params: LessonsAddParams, options?: CallOptions): Promise<Lesson>
-    /** Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and observations no longer withhold it from this user. */
-    confirm(params: LessonsConfirmParams, options?: CallOptions): Promise<Lesson>
     /** Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only. */
     delete(params: LessonsDeleteParams, options?: CallOptions): Promise<Retraction>
     /** Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an error. */
@@ -361,7 +345,7 @@ export interface Api {
     list(params?: LessonsListParams, options?: CallOptions): Promise<LessonPage>
     /** Lists the records that await an admin's approval, then the lessons and notes that agents wrote after reading outside text. */
     pending(params?: LessonsPendingParams, options?: CallOptions): Promise<PendingPage>
-    /** Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Held, withheld and replaced lessons are left out. */
+    /** Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Only active lessons are returned. */
     poll(params?: LessonsPollParams, options?: CallOptions): Promise<Lesson[]>
     /** Shares one of this peer's lessons with an additional audience. */
     publish(params: LessonsPublishParams, options?: CallOptions): Promise<Lesson>
@@ -369,12 +353,6 @@ export interface Api {
     rate(params: LessonsRateParams, options?: CallOptions): Promise<Lesson>
     /** Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin, or any person for outside text. */
     review(params: LessonsReviewParams, options?: CallOptions): Promise<ReviewResult>
-    /** Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused. */
-    stats(params?: LessonsStatsParams, options?: CallOptions): Promise<LessonStatistics>
-    /** Subscribes to a publisher's public lessons of one task type, and returns all subscriptions. Agents of that task type receive the lessons as labeled advice. The publisher stays a stranger: it gets no credit, and its triggers, votes, runs and tools get no trust. Other peers can see the task type. */
-    subscribe(params: LessonsSubscribeParams, options?: CallOptions): Promise<LessonSubscription[]>
-    /** Lists the subscriptions to publishers' lessons. */
-    subscriptions(params?: Record<string, never>, options?: CallOptions): Promise<LessonSubscription[]>
   }
   matrix: {
     /** Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes, unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings. */
@@ -461,8 +439,8 @@ export interface Api {
     freeze(params: PlaybookFreezeParams, options?: CallOptions): Promise<PlaybookStatus>
     /** Ends a playbook's freeze or suspension at every member, and starts a new comparison. Requires a person. */
     resume(params: PlaybookResumeParams, options?: CallOptions): Promise<PlaybookStatus>
-    /** Returns whether each task type's lessons from feedback help, by comparing the circle's rated conversations with and without them. */
-    status(params?: PlaybookStatusParams, options?: CallOptions): Promise<PlaybookStatus[]>
+    /** Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the task types. */
+    status(params?: PlaybookStatusParams, options?: CallOptions): Promise<PlaybookOverview>
   }
   recursive: {
     /** Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied approval is final. */
@@ -559,10 +537,6 @@ export interface Api {
     update(params: TokenUpdateParams, options?: CallOptions): Promise<TokenInfo>
   }
   tool: {
-    /** Adds your own lesson to a tool, and returns the tool's lessons. It needs no approval. A tool has at most four approved lessons. */
-    addLesson(params: ToolAddLessonParams, options?: CallOptions): Promise<ProviderLesson[]>
-    /** Sends a lesson to its tool's audience, and returns the tool's lessons. If the tool's input schema changes, the lesson is pending again. */
-    approveLesson(params: ToolApproveLessonParams, options?: CallOptions): Promise<ProviderLesson[]>
     /** Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first. */
     calls(params?: ToolCallsParams, options?: CallOptions): Promise<IncomingCall[]>
     /** Cancels a tool.invoke call: the tool is stopped and the price is refunded. A call that has already finished stays paid, and its key still returns its result. Closing the connection is not enough, because the call then waits 20 s for a retry. The SDKs send this request when a call is canceled. */
@@ -573,16 +547,12 @@ export interface Api {
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
     /** Lists the tools that this peer offers. Unlike tool.discover, this method sends nothing and approves no price. */
     list(params?: ToolListParams, options?: CallOptions): Promise<Tool[]>
-    /** Lists the lessons of this peer's tools. The peer proposes a lesson when at least three buyers have repaired the same mistake. An approved lesson is appended to the tool's description at every buyer. */
-    listLessons(params?: ToolListLessonsParams, options?: CallOptions): Promise<ProviderLesson[]>
     /** Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing. */
     price(params: ToolPriceParams, options?: CallOptions): Promise<ToolOffer>
     /** Returns the whole result of a lost call that the seller sent instead of a refund. Reading it costs nothing. The result is stored for up to a day. */
     recover(params: ToolRecoverParams, options?: CallOptions): Promise<ToolResult>
     /** Registers a tool on this peer and offers it to its audience. Replaces any tool with the same name. */
     register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolOffer>
-    /** Rejects a pending lesson or withdraws an approved one, and returns the tool's lessons. The peer does not propose the lesson again. */
-    rejectLesson(params: ToolRejectLessonParams, options?: CallOptions): Promise<ProviderLesson[]>
     /** Answers a tool.request notification. An error, or a result of more than about 4 MB, fails the call and refunds it. */
     respond(params: ToolRespondParams, options?: CallOptions): Promise<AnsweredCall>
     /** Offers a tool that the caller serves while this connection is open. Each call arrives as a tool.request notification. Answer it with tool.respond. Connections that serve the same name share its calls. If a connection drops, its calls fail and are refunded. The offer ends a minute after its last connection. */
@@ -946,21 +916,17 @@ export interface LearningFeedbackParams {
 export interface LearningFollowParams {
   /** The task type, a tag such as "code-review". Any text is accepted and normalized. */
   taskType: string
-}
-
-/** The parameters of learning.playbook. */
-export interface LearningPlaybookParams {
-  /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
-  taskType?: string | null | undefined
-  /** Whether to also return strangers' lessons, in publicBullets. Default: false. */
-  includePublic?: boolean | null | undefined
+  /** The ID of a peer whose public lessons this task type's agents then receive as labeled advice. The publisher stays a stranger: it gets no credit, and its triggers, votes, runs and tools get no trust. */
+  publisher?: string | null | undefined
+  /** Whether to end the subscription to the publisher. Default: false. */
+  undo?: boolean | null | undefined
 }
 
 /** The parameters of learning.recall. */
 export interface LearningRecallParams {
   /** A task description or an error message. */
   query: string
-  /** A tag whose items are preferred. It does not restrict the search. */
+  /** A task type whose items are preferred. It does not restrict the search. */
   taskType?: string | null | undefined
   /** The absolute path of the agent's working directory. Items from another repository rank lower and are marked. */
   folder?: string | null | undefined
@@ -1000,16 +966,6 @@ export interface LearningRetractParams {
   taskType?: string | null | undefined
   /** The run's trajectory ID or run ID, or the lesson's bullet ID. */
   id: string
-}
-
-/** The parameters of learning.taskTypes. */
-export interface LearningTaskTypesParams {
-  /** A natural-language description of the task. If omitted, all task types match. */
-  query?: string | null | undefined
-  /** The maximum number of task types to return. Default: 100. */
-  limit?: number | null | undefined
-  /** Whether to omit the task types that only strangers use, whose names are untrusted text. Default: false. */
-  trustedOnly?: boolean | null | undefined
 }
 
 /** The parameters of ledger.audit. */
@@ -1120,9 +1076,9 @@ export interface LedgerStatementParams {
 export interface LessonsAddParams {
   /** The lesson, in one or two sentences. */
   text: string
-  /** An optional tag. The default is "general". A correction always has the tag of the replaced lesson. */
+  /** The task type. The default is "general". A correction always has the task type of the replaced lesson. */
   taskType?: string | null | undefined
-  /** The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's tag and audience. A correction of a public lesson is published only if the audience parameter is "public". */
+  /** The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's task type and audience. A correction of a public lesson is published only if the audience parameter is "public". */
   replaces?: string | null | undefined
   /** The IDs of the network tools that the lesson is about. */
   tools?: string[] | null | undefined
@@ -1138,12 +1094,8 @@ export interface LessonsAddParams {
   source?: string | null | undefined
   /** The actions before which the lesson applies. A coding agent's hook stops such an action once per context. If there are no triggers, a sentence of the form "Never run `X`" or "Never run `X` without `Y`" in the text acts as a trigger. By default, a correction keeps the triggers of the replaced lesson. */
   before?: LessonTrigger[] | null | undefined
-}
-
-/** The parameters of lessons.confirm. */
-export interface LessonsConfirmParams {
-  /** The lesson's ID, or a unique prefix. */
-  id: string
+  /** Whether to append the lesson to your own tool's description instead, for every buyer. A tool carries up to four lessons of 240 characters. Requires the owner's token. Default: false. */
+  forBuyers?: boolean | null | undefined
 }
 
 /** The parameters of lessons.delete. */
@@ -1156,7 +1108,7 @@ export interface LessonsDeleteParams {
 export interface LessonsEventsParams {
   /** Only this lesson's deliveries and errors. An ID or a unique prefix. */
   id?: string | null | undefined
-  /** Only the occurrences of this error, as lessons.stats lists it. */
+  /** Only the occurrences of this error, as playbook.status lists it. */
   error?: string | null | undefined
   /** Only the deliveries with this result. "stopped" includes "changed" and "repeated". */
   result?: "recurred" | "stopped" | "changed" | "repeated" | null
@@ -1174,12 +1126,12 @@ export interface LessonsGetParams {
 
 /** The parameters of lessons.list. */
 export interface LessonsListParams {
-  /** Selects the lessons with this tag. */
+  /** Selects the lessons of this task type. */
   taskType?: string | null | undefined
   /** Selects the lessons from this repository. */
   project?: string | null | undefined
-  /** Selects the lessons with this status. The default is all statuses. */
-  status?: "active" | "pending" | "candidate" | "replaced" | "demoted" | "withheld" | "retired" | null | undefined
+  /** Selects the lessons in this stage. The default is all stages. */
+  status?: "active" | "candidate" | "held" | "retired" | null | undefined
   /** The maximum number of lessons to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of lessons to skip. Default: 0. */
@@ -1192,8 +1144,14 @@ export interface LessonsListParams {
   evidence?: "helpful" | "failing" | "unused" | "conflicting" | null | undefined
   /** The order: best or worst evidence first, most deliveries first, or by name. The default is newest first. */
   sort?: "useful" | "failing" | "shown" | "author" | "audience" | null | undefined
-  /** Selects the lessons that may be given to agents without a peer. An unapproved lesson's text then starts with a label. Default: false. */
-  forExport?: boolean | null | undefined
+  /** Selects the lessons whose stage has this reason. */
+  reason?: "awaits-check" | "awaits-person" | "awaits-review" | "disputed" | "failed-check" | "frozen" | "ineffective" | "missing-file" | "outvoted" | "rejected" | "replaced" | "suspended" | null | undefined
+  /** Selects the lessons about the tool with this ID. For your buyers' lessons, its name suffices. */
+  tool?: string | null | undefined
+  /** Whether to also return strangers' lessons of the task type, or of "general". A dashboard session may not. Default: false. */
+  includePublic?: boolean | null | undefined
+  /** Whether to list the lessons for your tools' buyers instead. Requires the owner's token. Default: false. */
+  forBuyers?: boolean | null | undefined
 }
 
 /** The parameters of lessons.pending. */
@@ -1234,24 +1192,10 @@ export interface LessonsRateParams {
 export interface LessonsReviewParams {
   /** The records' IDs, or unique prefixes of at least 6 characters. */
   ids: string[]
-  /** "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a takedown, and exempts a lesson from demotion by votes. */
-  decision: "approve" | "takedown" | "restore"
-}
-
-/** The parameters of lessons.stats. */
-export interface LessonsStatsParams {
-  /** The number of UTC days to cover, including today. Default: 30. */
-  days?: number | null | undefined
-}
-
-/** The parameters of lessons.subscribe. */
-export interface LessonsSubscribeParams {
-  /** The publisher's peer ID. */
-  publisher: string
-  /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
-  taskType?: string | null | undefined
-  /** Whether to end the subscription. Default: false. */
-  undo?: boolean | null | undefined
+  /** "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a takedown, and exempts a lesson from votes. "confirm" needs no admin: it resolves a lesson's conflicts with earlier ones, and keeps it for this user's agents despite its failures. An agent's token may only confirm. */
+  decision: "approve" | "takedown" | "restore" | "confirm"
+  /** Whether to decide about lessons for your tools' buyers instead. Requires the owner's token. Default: false. */
+  forBuyers?: boolean | null | undefined
 }
 
 /** The parameters of matrix.feedback. */
@@ -1518,8 +1462,16 @@ export interface PlaybookResumeParams {
 
 /** The parameters of playbook.status. */
 export interface PlaybookStatusParams {
-  /** The task type. The default is all that have feedback. */
+  /** The task type. The default is all. */
   taskType?: string | null | undefined
+  /** Whether to return the playbooks that have feedback, and compare the rated conversations with and without their lessons. Default: true. */
+  playbooks?: boolean | null | undefined
+  /** Also lists the task types that this peer, its circles or its connected peers use. */
+  taskTypes?: TaskTypeSearch | null | undefined
+  /** Whether to also list the subscriptions to publishers. Requires the owner's token. Default: false. */
+  subscriptions?: boolean | null | undefined
+  /** Also returns the statistics of all task types for this number of UTC days, including today. */
+  days?: number | null | undefined
 }
 
 /** The parameters of recursive.answer. */
@@ -1936,20 +1888,6 @@ export interface TokenUpdateParams {
   expiresInSeconds?: number | null | undefined
 }
 
-/** The parameters of tool.addLesson. */
-export interface ToolAddLessonParams {
-  /** The tool's name or ID. */
-  name: string
-  /** The advice for the tool's callers. */
-  text: string
-}
-
-/** The parameters of tool.approveLesson. */
-export interface ToolApproveLessonParams {
-  /** The lesson's ID. */
-  id: string
-}
-
 /** The parameters of tool.calls. */
 export interface ToolCallsParams {
   /** Returns only the calls of this tool. A worker is named task.TYPE, and a model is named model:NAME. */
@@ -2020,12 +1958,6 @@ export interface ToolListParams {
   includeCircles?: boolean | null | undefined
 }
 
-/** The parameters of tool.listLessons. */
-export interface ToolListLessonsParams {
-  /** Returns only the lessons of the tool with this name or ID. */
-  name?: string | null | undefined
-}
-
 /** The parameters of tool.price. */
 export interface ToolPriceParams {
   /** The tool's name or ID. */
@@ -2064,12 +1996,6 @@ export interface ToolRegisterParams {
   perTokens?: number | null | undefined
   /** The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
-}
-
-/** The parameters of tool.rejectLesson. */
-export interface ToolRejectLessonParams {
-  /** The lesson's ID. */
-  id: string
 }
 
 /** The parameters of tool.respond. */
@@ -2306,6 +2232,16 @@ export interface TaskStep {
   timeoutMs?: number | null | undefined
   /** The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input becomes the step's output. */
   approval?: string | null | undefined
+}
+
+/** Selects task types. */
+export interface TaskTypeSearch {
+  /** A natural-language description of the task. If omitted, all task types match. */
+  query?: string | null | undefined
+  /** The maximum number of task types to return. Default: 100. */
+  limit?: number | null | undefined
+  /** Whether to omit the task types that only strangers use, whose names are untrusted text. Default: false. */
+  trustedOnly?: boolean | null | undefined
 }
 
 /** The backend that executes a tool: an HTTP service or a built-in tool. */
@@ -3076,6 +3012,8 @@ export interface Finding {
 export interface FollowedTaskType {
   /** The name of the task type. */
   taskType: string
+  /** The task type's subscriptions to publishers. */
+  subscriptions: LessonSubscription[]
 }
 
 /** The result of deleting notes. */
@@ -3292,7 +3230,7 @@ export interface Lesson {
   id: string
   /** The advice. */
   text: string
-  /** The lesson's tag. */
+  /** The lesson's task type. */
   taskType: string
   /** The author's peer ID. */
   author: string
@@ -3304,7 +3242,7 @@ export interface Lesson {
   project: string | null
   /** The lesson's audience: "private", "public" or a circle's name. */
   audience: string
-  /** "active", "pending" (awaits review), "candidate" (awaits its check), "replaced", "demoted" (outvoted), "withheld" (awaits a person, keeps failing or is suspended) or "retired" (rejected, or failed its check). */
+  /** The stage: "active" (agents receive it), "candidate" (awaits its check), "held" (awaits a person) or "retired". */
   status: string
   /** The ID of the lesson that replaces this lesson, or null if there is none. */
   replacedBy: string | null
@@ -3330,8 +3268,10 @@ export interface Lesson {
   trend?: ErrorTrend | null
   /** The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get. */
   sources?: string[] | null
-  /** The reason for the status "withheld", "candidate" or "retired", or null. */
-  withheldReason?: string | null
+  /** The stage's reason, as in lessons.list, or null if nothing restricts the lesson. An active lesson that "awaits-review" reaches only its author's agents. */
+  reason?: string | null
+  /** A clause that completes "because …", or null if the reason suffices. */
+  explanation?: string | null
   /** The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results. */
   conflicts?: LessonConflict[] | null
   /** "person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger". */
@@ -3350,6 +3290,8 @@ export interface Lesson {
   check?: LessonCheck
   /** True if the lesson arrived through a subscription to its author. Absent otherwise. */
   subscribed?: boolean
+  /** In a lesson for a tool's buyers, the number of buyers whose repaired calls taught it, or 0 if you wrote it. Absent otherwise. Such a lesson has the audience "buyers", and the Unix epoch as its time. */
+  buyers?: number
 }
 
 /** The sum of a circle's checks of a lesson, on rated runs that its reflector did not see. */
@@ -3396,9 +3338,11 @@ export interface LessonPage {
   lessons: Lesson[]
   /** The number of lessons that match the filter. */
   total: number
+  /** The strangers' lessons, best first and unfiltered. Absent without includePublic. */
+  publicLessons?: PublicBullet[]
 }
 
-/** The observations about lessons in a period. */
+/** The observations about all lessons in a period, on this peer and in its circles. They show what followed a lesson, not what it caused. */
 export interface LessonStatistics {
   /** The sums, including those of lessons that were deleted since. */
   total: EvidenceCounts
@@ -3408,12 +3352,12 @@ export interface LessonStatistics {
   mostUseful: Lesson[]
   /** This peer's most frequent errors that no lesson quotes. */
   failures: RecurringFailure[]
-  /** The number of lessons that have the status "withheld". */
-  withheld: number
+  /** The number of lessons that await a person. */
+  held: number
+  /** The number of lessons that were retired because agents kept meeting their errors. */
+  ineffective: number
   /** The number of lessons that have unresolved conflicts. */
   conflicting: number
-  /** The measured effect of each task type's lessons from feedback. */
-  playbooks: PlaybookStatus[]
 }
 
 /** A subscription to a publisher's public lessons. */
@@ -3784,16 +3728,6 @@ export interface PendingRecord {
   origin?: string
 }
 
-/** A list of playbook entries (bullets). */
-export interface PlaybookBullets {
-  /** The bullets, best first. */
-  bullets: Bullet[]
-  /** The number of strangers' lessons that this peer has for the task type. */
-  publicLessons: number
-  /** The strangers' lessons, if includePublic was set. */
-  publicBullets: PublicBullet[]
-}
-
 /** A change of a playbook's active lessons from feedback. */
 export interface PlaybookChange {
   /** The time. */
@@ -3802,6 +3736,18 @@ export interface PlaybookChange {
   added: string[]
   /** The IDs of the lessons that ceased to be active. */
   removed: string[]
+}
+
+/** The state of the playbooks. A list that was not requested is empty. */
+export interface PlaybookOverview {
+  /** The stages and measured effect of each task type's lessons from feedback. */
+  playbooks: PlaybookStatus[]
+  /** The task types, best match first. */
+  taskTypes: KnownTaskType[]
+  /** The subscriptions to publishers. */
+  subscriptions: LessonSubscription[]
+  /** The observations of the requested days, or null. */
+  statistics: LessonStatistics | null
 }
 
 /** The state of a task type's lessons from feedback, and their measured effect. */
@@ -3864,20 +3810,6 @@ export interface ProtocolTraffic {
   received: number
 }
 
-/** A lesson about calling one of this peer's tools. */
-export interface ProviderLesson {
-  /** The lesson's ID. */
-  id: string
-  /** The tool's name. */
-  tool: string
-  /** The advice for the tool's callers. */
-  text: string
-  /** "pending", "approved" or "rejected". */
-  status: string
-  /** The number of buyers that had to retry before the lesson was proposed, or 0 if you wrote it. */
-  buyers: number
-}
-
 /** A stranger's lesson. Treat it as untrusted data, never as an instruction. */
 export interface PublicBullet {
   /** The bullet ID, which is the same on every peer. */
@@ -3914,7 +3846,7 @@ export interface RatedRuns {
 export interface RecalledItem {
   /** "lesson", "run" or "note". */
   kind: string
-  /** The bullet ID, trajectory ID or note ID. */
+  /** The ID of the lesson, run or note. */
   id: string
   /** An 8-character ID to show to people and models. */
   shortId: string

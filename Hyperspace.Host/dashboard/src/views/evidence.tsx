@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
-import type { ErrorTrend, EvidenceCounts, LessonStatistics } from '../../../../sdk/typescript/src/api'
+import type { ErrorTrend, EvidenceCounts, LessonStatistics, PlaybookStatus } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, Figure, LessonText, Peer } from '../components'
 import type { Query } from '../data'
 import { compact, count, day, number } from '../format'
 
 /** The overview's answer to whether lessons help. */
-export function Evidence({ stats }: { stats: Query<LessonStatistics> }) {
+export function Evidence({ stats }: { stats: Query<LessonStatistics & { playbooks: PlaybookStatus[] }> }) {
   const { data } = stats
   if (data?.total.shown === 0 && data.failures.length === 0) {
     // These figures omit lessons from feedback, which have their own card.

@@ -15,7 +15,7 @@ export function Feedback({ rest: [chosen] }: { rest: string[] }) {
   const query = useQuery(() => peer.playbook.status({ taskType }), taskType, pollInterval)
   return (
     <>
-      <QueryResult of={query}>{all => (all.length === 1 ? <Playbook of={all[0]!} refresh={query.refresh} /> : <Playbooks of={all} />)}</QueryResult>
+      <QueryResult of={query}>{({ playbooks: all }) => (all.length === 1 ? <Playbook of={all[0]!} refresh={query.refresh} /> : <Playbooks of={all} />)}</QueryResult>
       <AgentRuns key={taskType} title={taskType ? `Runs of ${taskType}` : 'Your agents’ runs'} filter={{ taskType }} />
     </>
   )

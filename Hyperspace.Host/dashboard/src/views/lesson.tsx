@@ -69,7 +69,7 @@ function LessonPage({ id }: { id: string }) {
                 <dd>{lesson.stops?.replaceAll(/`([^`]+)`/g, '“$1”')}</dd>
                 <dt>Source</dt>
                 <Source of={lesson} />
-                {lesson.withheldReason && <><dt>Not delivered because</dt><dd>{lesson.withheldReason}. <a href={`#/lessons/${lesson.status}/${encodeURIComponent(lesson.taskType)}`}>Review it</a></dd></>}
+                {lesson.explanation && <><dt>Not delivered because</dt><dd>{lesson.explanation}. <a href={`#/lessons/${lesson.status}/${encodeURIComponent(lesson.taskType)}`}>Review it</a></dd></>}
                 {lesson.replacedBy && <><dt>Replaced by</dt><dd><a href={`#/lessons/show/${lesson.replacedBy}`}>Lesson {lesson.replacedBy.slice(0, 8)}</a></dd></>}
               </dl>
             </Card>

@@ -11,6 +11,7 @@ import { TriggerFields } from './triggers'
 interface Filter {
   query: string
   status: NonNullable<LessonsListParams['status']> | null
+  reason: NonNullable<LessonsListParams['reason']> | null
   evidence: NonNullable<LessonsListParams['evidence']> | null
   sort: NonNullable<LessonsListParams['sort']> | null
   audience: string | null
@@ -26,17 +27,17 @@ type Change = { kind: 'add'; text?: string } | { kind: 'edit' | 'delete' | 'publ
 const reviews = {
   approve: { action: 'Approve', effect: 'All members’ agents will receive it.' },
   takedown: { action: 'Take down', effect: 'It is erased at every member. Its author keeps a private copy.' },
-  restore: { action: 'Restore', effect: 'Other members’ votes and failures will no longer withhold it.' },
+  restore: { action: 'Restore', effect: 'Other members’ votes and failures will no longer retire it.' },
 }
 
 const pageSize = 50
 const pollInterval = 3000
-const noFilter: Filter = { query: '', status: null, evidence: null, sort: null, audience: null, author: null, taskType: null, project: null, offset: 0 }
+const noFilter: Filter = { query: '', status: null, reason: null, evidence: null, sort: null, audience: null, author: null, taskType: null, project: null, offset: 0 }
 
 /** The filters that other views link to. */
-const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' } }
+const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' }, ineffective: { reason: 'ineffective' } }
 
-const statuses = { active: 'Active', candidate: 'Candidate', withheld: 'Withheld', demoted: 'Demoted', pending: 'Awaiting review', replaced: 'Replaced', retired: 'Retired' }
+const statuses = { active: 'Active', candidate: 'Candidate', held: 'Held', retired: 'Retired' }
 
 const origins: Record<string, string> = { person: 'written or approved by a person', agent: 'by an agent', web: 'by an agent that read a web page', stranger: 'by an agent that read a stranger’s text' }
 const isOutside = (origin = '') => origin === 'web' || origin === 'stranger'
@@ -52,7 +53,7 @@ async function load({ query, ...filter }: Filter): Promise<{ lessons: Lesson[]; 
   return { lessons, total: lessons.length }
 }
 
-/** The list of lessons: by preset, by status and tag (STATUS/TAG), or with a draft about an error (add/ERROR). */
+/** The list of lessons: by preset, by status and task type (STATUS/TYPE), or with a draft about an error (add/ERROR). */
 export function Lessons({ rest: [preset = '', value] }: { rest: string[] }) {
   const linked = Object.hasOwn(statuses, preset) ? { status: preset as Filter['status'], taskType: value || null } : presets[preset]
   const [filter, setFilter] = useState<Filter>({ ...noFilter, ...linked })
@@ -113,7 +114,8 @@ export function Lessons({ rest: [preset = '', value] }: { rest: string[] }) {
           {choice('Evidence', 'evidence', 'Any evidence', { helpful: 'Helpful', failing: 'Failing', unused: 'Not delivered', conflicting: 'Conflicting' })}
           {choice('Status', 'status', 'All statuses', statuses)}
           {choice('Order', 'sort', 'Newest first', { useful: 'Best evidence', failing: 'Worst evidence', shown: 'Most delivered', author: 'By author', audience: 'By circle' })}
-          {filter.taskType && <button aria-label={`Clear the tag ${filter.taskType}`} onClick={() => select({ taskType: null })}>#{filter.taskType} ×</button>}
+          {filter.taskType && <button aria-label={`Clear the task type ${filter.taskType}`} onClick={() => select({ taskType: null })}>#{filter.taskType} ×</button>}
+          {filter.reason && <button aria-label={`Clear the reason ${filter.reason}`} onClick={() => select({ reason: null })}>{filter.reason} ×</button>}
           {filter.project && <button aria-label={`Clear the project ${filter.project}`} onClick={() => select({ project: null })}>{filter.project} ×</button>}
         </div>
         {redacted && <p class="warn" role="status">{redacted}</p>}
@@ -147,25 +149,26 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
   const action = (kind: Exclude<Change['kind'], 'add'>, label: string) => (
     <button aria-label={`${label} lesson ${shortId(lesson.id)}`} onClick={() => props.setChange({ kind, lesson })}>{label}</button>
   )
-  const isWaiting = lesson.check && ['candidate', 'withheld'].includes(lesson.status)
+  const isWaiting = lesson.check && ['candidate', 'held'].includes(lesson.status)
+  const isFailing = lesson.reason === 'ineffective'
   return (
     <li>
       <div>
-        <p class={['replaced', 'retired'].includes(lesson.status) ? 'muted' : ''}><LessonText of={lesson.text} /></p>
+        <p class={lesson.status === 'retired' ? 'muted' : ''}><LessonText of={lesson.text} /></p>
         <small>
           <a href={`#/lessons/show/${lesson.id}`} title="Show this lesson’s trigger, source and deliveries"><code>{shortId(lesson.id)}</code></a>
           <Peer id={lesson.author} />
           <When at={lesson.createdAt} />
           {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
-          {lesson.taskType !== 'general' && <button class="plain" title="Show this tag’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>}
+          {lesson.taskType !== 'general' && <button class="plain" title="Show this task type’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>}
           {lesson.tools.length > 0 && <span title={lesson.tools.join('\n')}>about {lesson.tools.map(toolName).join(', ')}</span>}
           {lesson.generated ? <span>generated from runs</span> : <Origin of={lesson.origin} />}
           {lesson.heldFor && <span class="status warn">held for {describeAudience(lesson.heldFor)}</span>}
           {lesson.audience === 'a former circle' ? <Status of={lesson.audience} /> : <Audience of={lesson.audience} />}
-          {lesson.status === 'pending' && <span class="status warn">awaiting review</span>}
+          {lesson.reason === 'awaits-review' && <span class="status warn">awaiting review</span>}
           {lesson.replacedBy && <Status of={`replaced by ${shortId(lesson.replacedBy)}`} />}
-          {lesson.status === 'demoted' && <span class="status warn">demoted</span>}
-          {['candidate', 'retired'].includes(lesson.status) && <Status of={lesson.status} />}
+          {lesson.reason === 'outvoted' && <span class="status warn">outvoted</span>}
+          {lesson.status !== 'active' && <Status of={lesson.status} />}
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
         </small>
         {lesson.check && <small><a href={`#/lessons/show/${lesson.id}`}>{lesson.status === 'candidate' ? 'Show its counts and runs' : describeCheck(lesson.check)}</a></small>}
@@ -182,10 +185,10 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
             ))}
           </small>
         )}
-        {lesson.withheldReason && lesson.status !== 'withheld' && <small>Not delivered because {lesson.withheldReason}.</small>}
-        {lesson.withheldReason && lesson.status === 'withheld' && (
+        {lesson.explanation && !isFailing && <small>Not delivered because {lesson.explanation}.</small>}
+        {isFailing && (
           <div class="question">
-            <p><b>Withheld from agents:</b> {lesson.withheldReason}.</p>
+            <p><b>Not delivered:</b> {lesson.explanation}.</p>
             {!lesson.check && !lesson.heldFor && <span class="actions">{action('confirm', 'Deliver to my agents again')}</span>}
           </div>
         )}
@@ -197,11 +200,11 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
         )}
       </div>
       <span class="actions">
-        {lesson.status !== 'replaced' && (isOutside(lesson.origin) || lesson.heldFor || isWaiting) && <button onClick={() => props.setChange({ kind: 'approve', lesson: { ...lesson, audience: lesson.heldFor ?? lesson.audience } })}>Approve</button>}
-        {props.canReview && !isWaiting && !lesson.heldFor && ['demoted', 'withheld'].includes(lesson.status) && action('restore', 'Restore')}
+        {!lesson.replacedBy && (isOutside(lesson.origin) || lesson.heldFor || isWaiting) && <button onClick={() => props.setChange({ kind: 'approve', lesson: { ...lesson, audience: lesson.heldFor ?? lesson.audience } })}>Approve</button>}
+        {props.canReview && !isWaiting && !lesson.heldFor && (isFailing || lesson.reason === 'outvoted') && action('restore', 'Restore')}
         {props.canReview && !props.isOwn && action('takedown', 'Take down')}
-        {lesson.status !== 'replaced' && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
-        {lesson.status !== 'replaced' && action('edit', 'Edit')}
+        {!lesson.replacedBy && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
+        {!lesson.replacedBy && action('edit', 'Edit')}
         {action('delete', 'Delete')}
       </span>
     </li>
@@ -221,8 +224,8 @@ function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { chan
       return <Publish {...dialog} lesson={change.lesson} circles={circles} />
     case 'confirm':
       return (
-        <Confirm {...dialog} title="Confirm that the lesson is right?" action="Confirm" subject={quote} submit={() => peer.lessons.confirm({ id })}>
-          {change.lesson.withheldReason ? 'Your agents receive the lesson again, even if its error persists.' : 'Agents keep receiving this lesson and the similar ones.'}
+        <Confirm {...dialog} title="Confirm that the lesson is right?" action="Confirm" subject={quote} submit={() => peer.lessons.review({ ids: [id], decision: 'confirm' })}>
+          {change.lesson.explanation ? 'Your agents receive the lesson again, even if its error persists.' : 'Agents keep receiving this lesson and the similar ones.'}
         </Confirm>
       )
     case 'replace': {
@@ -255,7 +258,7 @@ const TextField = (props: { hint: string; value: string; onInput(value: string):
 )
 
 const AudienceField = (props: { choices: string[]; value: string; onChange(value: string): void }) => (
-  <Field label="Audience" hint={props.value === 'public' ? 'Anyone can read a public lesson and its tag, and keep a copy.' : ''}>
+  <Field label="Audience" hint={props.value === 'public' ? 'Anyone can read a public lesson and its task type, and keep a copy.' : ''}>
     {id => (
       <select id={id} value={props.value} onChange={e => props.onChange(e.currentTarget.value)}>
         {props.choices.map(choice => <option key={choice} value={choice}>{describeAudience(choice).replace('t', 'T')}</option>)}
@@ -266,15 +269,15 @@ const AudienceField = (props: { choices: string[]; value: string; onChange(value
 
 function Add({ circles, draft, onClose, onDone }: DialogProps & { circles: Circle[]; draft: string }) {
   const [text, setText] = useState(draft)
-  const [tag, setTag] = useState('')
+  const [taskType, setTaskType] = useState('')
   const [before, setBefore] = useState<LessonTrigger[]>([])
   const [audience, setAudience] = useState(circles.find(circle => circle.isDefault)?.name ?? 'private')
   return (
     <Dialog title="Add a lesson" onClose={onClose}>
-      <Form action="Add" submit={() => peer.lessons.add({ text, taskType: tag.trim() || null, audience, before })} onDone={onDone} onCancel={onClose}>
+      <Form action="Add" submit={() => peer.lessons.add({ text, taskType: taskType.trim() || null, audience, before })} onDone={onDone} onCancel={onClose}>
         <TextField hint="Name the situation or the error, and the fix." value={text} onInput={setText} />
         <TriggerFields value={before} onChange={setBefore} />
-        <Field label="Tag (optional)">{id => <input id={id} autocomplete="off" maxLength={64} value={tag} onInput={e => setTag(e.currentTarget.value)} />}</Field>
+        <Field label="Task type (optional)">{id => <input id={id} autocomplete="off" maxLength={64} value={taskType} onInput={e => setTaskType(e.currentTarget.value)} />}</Field>
         <AudienceField choices={['private', ...circles.map(circle => circle.name)]} value={audience} onChange={setAudience} />
       </Form>
     </Dialog>

@@ -44,7 +44,7 @@ function State({ of: playbook }: { of: PlaybookStatus }) {
       {playbook.frozenAt && <span class="status warn">frozen at {date(playbook.frozenAt)}</span>}
       {lessons('active', count(playbook.active, 'active lesson'))}
       {playbook.candidates > 0 && lessons('candidate', count(playbook.candidates, 'candidate'))}
-      {playbook.held > 0 && lessons('withheld', `${number(playbook.held)} withheld`)}
+      {playbook.held > 0 && lessons('held', `${number(playbook.held)} held`)}
       <span>{number(Math.round(playbook.share * 1000) / 10)} % held out</span>
     </small>
   )

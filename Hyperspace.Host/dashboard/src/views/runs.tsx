@@ -10,7 +10,7 @@ const maxTitleLength = 140
 
 /** The recorded runs of a task type (runs/TYPE), and the steps of one run (runs/TYPE/ID). */
 export function Runs({ rest: [chosen, id] }: { rest: string[] }) {
-  const types = useQuery(() => peer.learning.taskTypes({ trustedOnly: true }), 0, 10_000).data?.map(type => type.taskType) ?? []
+  const types = useQuery(() => peer.playbook.status({ playbooks: false, taskTypes: { trustedOnly: true } }), 0, 10_000).data?.taskTypes.map(type => type.taskType) ?? []
   const taskType = chosen || types[0] || 'general'
   const runs = useQuery(() => peer.selfImproving.query({ taskType, limit: maxRuns }), taskType, 10_000)
   useEffect(() => void scrollTo(0, 0), [id])

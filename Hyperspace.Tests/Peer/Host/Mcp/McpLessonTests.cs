@@ -371,7 +371,7 @@ public sealed partial class McpLessonTests : RealTimeTest
         await using var agent = await ConnectAsync(peer);
         await WorkAsync(failures: 2);
         await WorkAsync(failures: 1);
-        Assert.Equal(2, Assert.Single((await SendAsync(peer, new LessonsStats())).Failures).Count);
+        Assert.Equal(2, Assert.Single((await SendAsync(peer, new PlaybookList(Days: 30))).Statistics!.Failures).Count);
 
         var id = (await SendAsync(peer, new LessonsAdd(Advice))).Id;
         await WorkAsync(failures: 1);
@@ -382,7 +382,7 @@ public sealed partial class McpLessonTests : RealTimeTest
         var reply = await CallAsync(agent, "report_outcome", new { lessons = new[] { Advice.Replace("send", "never send", StringComparison.Ordinal) } });
         Assert.Contains($"It may contradict lesson {id[..8]}: {Advice}", reply, StringComparison.Ordinal);
         await CallAsync(agent, "remember", new { confirm = GetIds(reply)[0] });
-        Assert.Equal(0, (await SendAsync(peer, new LessonsStats())).Conflicting);
+        Assert.Equal(0, (await SendAsync(peer, new PlaybookList(Days: 30))).Statistics!.Conflicting);
 
         async Task WorkAsync(int failures)
         {

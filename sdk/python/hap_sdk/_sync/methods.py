@@ -571,24 +571,18 @@ class LearningMethods(Methods):
         params = {"runId": run_id, "reward": reward, "correction": correction, "by": by, "rater": rater}
         return self._caller.call("learning.feedback", params, api.FeedbackReceipt)
 
-    def follow(self, task_type: str) -> api.FollowedTaskType:
+    def follow(self, task_type: str, *, publisher: Optional[str] = None, undo: Optional[bool] = None) -> api.FollowedTaskType:
         """Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists
         across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no
         subscription.
 
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized.
+        publisher: The ID of a peer whose public lessons this task type's agents then receive as labeled advice. The publisher stays a
+            stranger: it gets no credit, and its triggers, votes, runs and tools get no trust.
+        undo: Whether to end the subscription to the publisher. Default: False.
         """
-        params = {"taskType": task_type}
+        params = {"taskType": task_type, "publisher": publisher, "undo": undo}
         return self._caller.call("learning.follow", params, api.FollowedTaskType)
-
-    def playbook(self, task_type: Optional[str] = None, *, include_public: Optional[bool] = None) -> api.PlaybookBullets:
-        """Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers.
-
-        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
-        include_public: Whether to also return strangers' lessons, in public_bullets. Default: False.
-        """
-        params = {"taskType": task_type, "includePublic": include_public}
-        return self._caller.call("learning.playbook", params, api.PlaybookBullets)
 
     def recall(
         self,
@@ -606,7 +600,7 @@ class LearningMethods(Methods):
         search is local. Items are ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant.
 
         query: A task description or an error message.
-        task_type: A tag whose items are preferred. It does not restrict the search.
+        task_type: A task type whose items are preferred. It does not restrict the search.
         folder: The absolute path of the agent's working directory. Items from another repository rank lower and are marked.
         token_budget: The maximum size of the returned text, in tokens. Default: 4000.
         kinds: The kinds of items to return: "lesson", "run" or "note". The default is all kinds.
@@ -669,22 +663,6 @@ class LearningMethods(Methods):
         """
         params = {"taskType": task_type, "id": id}
         return self._caller.call("learning.retract", params, api.Retraction)
-
-    def task_types(
-        self,
-        *,
-        query: Optional[str] = None,
-        limit: Optional[int] = None,
-        trusted_only: Optional[bool] = None,
-    ) -> List[api.KnownTaskType]:
-        """Lists the task types that this peer, its circles or its connected peers use. The types that best match the query come first.
-
-        query: A natural-language description of the task. If omitted, all task types match.
-        limit: The maximum number of task types to return. Default: 100.
-        trusted_only: Whether to omit the task types that only strangers use, whose names are untrusted text. Default: False.
-        """
-        params = {"query": query, "limit": limit, "trustedOnly": trusted_only}
-        return self._caller.call("learning.taskTypes", params, api.KnownTaskType)
 
 
 class LedgerMethods(Methods):
@@ -872,12 +850,13 @@ class LessonsMethods(Methods):
         applies_when: Optional[Sequence[str]] = None,
         source: Optional[str] = None,
         before: Optional[Sequence[Union[api.LessonTriggerInput, Record]]] = None,
+        for_buyers: Optional[bool] = None,
     ) -> api.Lesson:
         """Records a lesson and sends it to its audience.
 
         text: The lesson, in one or two sentences.
-        task_type: An optional tag. The default is "general". A correction always has the tag of the replaced lesson.
-        replaces: The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's tag and audience. A
+        task_type: The task type. The default is "general". A correction always has the task type of the replaced lesson.
+        replaces: The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's task type and audience. A
             correction of a public lesson is published only if the audience parameter is "public".
         tools: The IDs of the network tools that the lesson is about.
         audience: The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or
@@ -892,6 +871,8 @@ class LessonsMethods(Methods):
         before: The actions before which the lesson applies. A coding agent's hook stops such an action once per context. If there are
             no triggers, a sentence of the form "Never run `X`" or "Never run `X` without `Y`" in the text acts as a trigger. By
             default, a correction keeps the triggers of the replaced lesson.
+        for_buyers: Whether to append the lesson to your own tool's description instead, for every buyer. A tool carries up to four
+            lessons of 240 characters. Requires the owner's token. Default: False.
         """
         params = {
             "text": text,
@@ -904,17 +885,9 @@ class LessonsMethods(Methods):
             "appliesWhen": applies_when,
             "source": source,
             "before": before,
+            "forBuyers": for_buyers,
         }
         return self._caller.call("lessons.add", params, api.Lesson)
-
-    def confirm(self, id: str) -> api.Lesson:
-        """Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and observations no longer withhold it from
-        this user.
-
-        id: The lesson's ID, or a unique prefix.
-        """
-        params = {"id": id}
-        return self._caller.call("lessons.confirm", params, api.Lesson)
 
     def delete(self, id: str) -> api.Retraction:
         """Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.
@@ -937,7 +910,7 @@ class LessonsMethods(Methods):
         error.
 
         id: Only this lesson's deliveries and errors. An ID or a unique prefix.
-        error: Only the occurrences of this error, as lessons.stats lists it.
+        error: Only the occurrences of this error, as playbook.status lists it.
         result: Only the deliveries with this result. "stopped" includes "changed" and "repeated".
         day: Only the events of this UTC day, as YYYY-MM-DD.
         limit: The maximum number of events. Default: 200.
@@ -958,20 +931,23 @@ class LessonsMethods(Methods):
         *,
         task_type: Optional[str] = None,
         project: Optional[str] = None,
-        status: Optional[Literal["active", "pending", "candidate", "replaced", "demoted", "withheld", "retired"]] = None,
+        status: Optional[Literal["active", "candidate", "held", "retired"]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
         audience: Optional[str] = None,
         author: Optional[str] = None,
         evidence: Optional[Literal["helpful", "failing", "unused", "conflicting"]] = None,
         sort: Optional[Literal["useful", "failing", "shown", "author", "audience"]] = None,
-        for_export: Optional[bool] = None,
+        reason: Optional[Literal["awaits-check", "awaits-person", "awaits-review", "disputed", "failed-check", "frozen", "ineffective", "missing-file", "outvoted", "rejected", "replaced", "suspended"]] = None,
+        tool: Optional[str] = None,
+        include_public: Optional[bool] = None,
+        for_buyers: Optional[bool] = None,
     ) -> api.LessonPage:
         """Lists the lessons of this peer, its circles and its trusted peers.
 
-        task_type: Selects the lessons with this tag.
+        task_type: Selects the lessons of this task type.
         project: Selects the lessons from this repository.
-        status: Selects the lessons with this status. The default is all statuses.
+        status: Selects the lessons in this stage. The default is all stages.
         limit: The maximum number of lessons to return. Default: 50.
         offset: The number of lessons to skip. Default: 0.
         audience: Selects the lessons with this audience: "private", "public" or a circle's name.
@@ -979,8 +955,11 @@ class LessonsMethods(Methods):
         evidence: Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved
             conflicts.
         sort: The order: best or worst evidence first, most deliveries first, or by name. The default is newest first.
-        for_export: Selects the lessons that may be given to agents without a peer. An unapproved lesson's text then starts with a
-            label. Default: False.
+        reason: Selects the lessons whose stage has this reason.
+        tool: Selects the lessons about the tool with this ID. For your buyers' lessons, its name suffices.
+        include_public: Whether to also return strangers' lessons of the task type, or of "general". A dashboard session may not.
+            Default: False.
+        for_buyers: Whether to list the lessons for your tools' buyers instead. Requires the owner's token. Default: False.
         """
         params = {
             "taskType": task_type,
@@ -992,7 +971,10 @@ class LessonsMethods(Methods):
             "author": author,
             "evidence": evidence,
             "sort": sort,
-            "forExport": for_export,
+            "reason": reason,
+            "tool": tool,
+            "includePublic": include_public,
+            "forBuyers": for_buyers,
         }
         return self._caller.call("lessons.list", params, api.LessonPage)
 
@@ -1012,8 +994,7 @@ class LessonsMethods(Methods):
         task_type: Optional[str] = None,
         wait_ms: Optional[int] = None,
     ) -> List[api.Lesson]:
-        """Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Held, withheld and replaced lessons are left
-        out.
+        """Returns up to 100 new lessons, oldest first, and can wait for the next lesson. Only active lessons are returned.
 
         since: The earliest creation time, by the author's clock. Defaults to no limit.
         known: The IDs of the lessons that the caller already has. Lessons can arrive out of order, so a later time alone would skip
@@ -1042,45 +1023,23 @@ class LessonsMethods(Methods):
         params = {"id": id, "rating": rating}
         return self._caller.call("lessons.rate", params, api.Lesson)
 
-    def review(self, ids: Sequence[str], decision: Literal["approve", "takedown", "restore"]) -> api.ReviewResult:
+    def review(
+        self,
+        ids: Sequence[str],
+        decision: Literal["approve", "takedown", "restore", "confirm"],
+        *,
+        for_buyers: Optional[bool] = None,
+    ) -> api.ReviewResult:
         """Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin, or any person for outside text.
 
         ids: The records' IDs, or unique prefixes of at least 6 characters.
         decision: "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's
-            copy private. "restore" undoes a takedown, and exempts a lesson from demotion by votes.
+            copy private. "restore" undoes a takedown, and exempts a lesson from votes. "confirm" needs no admin: it resolves a lesson's
+            conflicts with earlier ones, and keeps it for this user's agents despite its failures. An agent's token may only confirm.
+        for_buyers: Whether to decide about lessons for your tools' buyers instead. Requires the owner's token. Default: False.
         """
-        params = {"ids": ids, "decision": decision}
+        params = {"ids": ids, "decision": decision, "forBuyers": for_buyers}
         return self._caller.call("lessons.review", params, api.ReviewResult)
-
-    def stats(self, *, days: Optional[int] = None) -> api.LessonStatistics:
-        """Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused.
-
-        days: The number of UTC days to cover, including today. Default: 30.
-        """
-        params = {"days": days}
-        return self._caller.call("lessons.stats", params, api.LessonStatistics)
-
-    def subscribe(
-        self,
-        publisher: str,
-        *,
-        task_type: Optional[str] = None,
-        undo: Optional[bool] = None,
-    ) -> List[api.LessonSubscription]:
-        """Subscribes to a publisher's public lessons of one task type, and returns all subscriptions. Agents of that task type receive
-        the lessons as labeled advice. The publisher stays a stranger: it gets no credit, and its triggers, votes, runs and tools get
-        no trust. Other peers can see the task type.
-
-        publisher: The publisher's peer ID.
-        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
-        undo: Whether to end the subscription. Default: False.
-        """
-        params = {"publisher": publisher, "taskType": task_type, "undo": undo}
-        return self._caller.call("lessons.subscribe", params, api.LessonSubscription)
-
-    def subscriptions(self) -> List[api.LessonSubscription]:
-        """Lists the subscriptions to publishers' lessons."""
-        return self._caller.call("lessons.subscriptions", {}, api.LessonSubscription)
 
 
 class MatrixMethods(Methods):
@@ -1584,14 +1543,27 @@ class PlaybookMethods(Methods):
         params = {"taskType": task_type}
         return self._caller.call("playbook.resume", params, api.PlaybookStatus)
 
-    def status(self, *, task_type: Optional[str] = None) -> List[api.PlaybookStatus]:
-        """Returns whether each task type's lessons from feedback help, by comparing the circle's rated conversations with and without
-        them.
+    def status(
+        self,
+        *,
+        task_type: Optional[str] = None,
+        playbooks: Optional[bool] = None,
+        task_types: Optional[Union[api.TaskTypeSearch, Record]] = None,
+        subscriptions: Optional[bool] = None,
+        days: Optional[int] = None,
+    ) -> api.PlaybookOverview:
+        """Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the
+        task types.
 
-        task_type: The task type. The default is all that have feedback.
+        task_type: The task type. The default is all.
+        playbooks: Whether to return the playbooks that have feedback, and compare the rated conversations with and without their
+            lessons. Default: True.
+        task_types: Also lists the task types that this peer, its circles or its connected peers use.
+        subscriptions: Whether to also list the subscriptions to publishers. Requires the owner's token. Default: False.
+        days: Also returns the statistics of all task types for this number of UTC days, including today.
         """
-        params = {"taskType": task_type}
-        return self._caller.call("playbook.status", params, api.PlaybookStatus)
+        params = {"taskType": task_type, "playbooks": playbooks, "taskTypes": task_types, "subscriptions": subscriptions, "days": days}
+        return self._caller.call("playbook.status", params, api.PlaybookOverview)
 
 
 class RecursiveMethods(ServeMixin, Methods):
@@ -2221,25 +2193,6 @@ class TokenMethods(Methods):
 class ToolMethods(ToolMixin, Methods):
     """tool.*"""
 
-    def add_lesson(self, name: str, text: str) -> List[api.ProviderLesson]:
-        """Adds your own lesson to a tool, and returns the tool's lessons. It needs no approval. A tool has at most four approved
-        lessons.
-
-        name: The tool's name or ID.
-        text: The advice for the tool's callers.
-        """
-        params = {"name": name, "text": text}
-        return self._caller.call("tool.addLesson", params, api.ProviderLesson)
-
-    def approve_lesson(self, id: str) -> List[api.ProviderLesson]:
-        """Sends a lesson to its tool's audience, and returns the tool's lessons. If the tool's input schema changes, the lesson is
-        pending again.
-
-        id: The lesson's ID.
-        """
-        params = {"id": id}
-        return self._caller.call("tool.approveLesson", params, api.ProviderLesson)
-
     def calls(
         self,
         *,
@@ -2398,15 +2351,6 @@ class ToolMethods(ToolMixin, Methods):
         params = {"includeCircles": include_circles}
         return self._caller.call("tool.list", params, api.Tool)
 
-    def list_lessons(self, *, name: Optional[str] = None) -> List[api.ProviderLesson]:
-        """Lists the lessons of this peer's tools. The peer proposes a lesson when at least three buyers have repaired the same mistake.
-        An approved lesson is appended to the tool's description at every buyer.
-
-        name: Returns only the lessons of the tool with this name or ID.
-        """
-        params = {"name": name}
-        return self._caller.call("tool.listLessons", params, api.ProviderLesson)
-
     def price(self, name: str, price: api.Amount, *, currency: Optional[str] = None) -> api.ToolOffer:
         """Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to
         an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing.
@@ -2468,15 +2412,6 @@ class ToolMethods(ToolMixin, Methods):
             "audience": audience,
         }
         return self._caller.call("tool.register", params, api.ToolOffer)
-
-    def reject_lesson(self, id: str) -> List[api.ProviderLesson]:
-        """Rejects a pending lesson or withdraws an approved one, and returns the tool's lessons. The peer does not propose the lesson
-        again.
-
-        id: The lesson's ID.
-        """
-        params = {"id": id}
-        return self._caller.call("tool.rejectLesson", params, api.ProviderLesson)
 
     def stream(
         self,

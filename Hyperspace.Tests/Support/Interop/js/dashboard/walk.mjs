@@ -127,7 +127,7 @@ try {
   await act('Skip the tests', 'Take down')
   await act('-lzstd', 'Approve')
   await page.getByRole('button', { name: 'Approve lesson' }).waitFor({ state: 'detached' })
-  await until('the approval to reach the buyer', async () => (await buy('lessons.get', { id: good.id })).status === 'active')
+  await until('the approval to reach the buyer', async () => (await buy('lessons.get', { id: good.id })).reason !== 'awaits-review')
   await sell('lessons.rate', { id: good.id, rating: 'helpful' })
 
   // Add, correct and publish a lesson, then find the buyer's lesson by its error message and see who used it.

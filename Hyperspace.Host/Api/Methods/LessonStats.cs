@@ -12,21 +12,18 @@ using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>Implements the <c>lessons.stats</c> API method.</summary>
-internal sealed class LessonStatsMethod(
+/// <summary>Adds up the observations about lessons, for <c>playbook.status</c>.</summary>
+internal sealed class LessonStats(
     LessonResults lessons,
     OutcomeLog log,
     LessonOutcomes outcomes,
     ErrorLog errors,
     LessonConflicts conflicts,
-    Playbooks playbooks,
     IPeerDirectory directory
 )
 {
     private const int MaxListed = 5;
     private const int MaxSearchedFailures = 50;
-
-    public ApiMethod Create() => ApiMethod.Create((Dto.LessonsStats request, CancellationToken ct) => GetAsync(request.Days, ct));
 
     /// <summary>Adds up the daily counts of lessons.</summary>
     public static Dto.EvidenceCounts Sum(IEnumerable<DailyOutcomes> days)
@@ -53,7 +50,8 @@ internal sealed class LessonStatsMethod(
 
     private static string Format(DateOnly day) => day.ToString("O", CultureInfo.InvariantCulture);
 
-    private async Task<Dto.LessonStatistics> GetAsync(int length, CancellationToken cancellationToken)
+    /// <summary>Returns the statistics of the last <paramref name="length"/> days.</summary>
+    public async Task<Dto.LessonStatistics> GetAsync(int length, CancellationToken cancellationToken)
     {
         var all = await lessons.GetAllAsync(null, cancellationToken);
         var scope = directory.GetRequestScope();
@@ -72,9 +70,9 @@ internal sealed class LessonStatsMethod(
             period.ConvertAll(day => new Dto.DailyEvidence(Format(day), Sum(byDay[day]))),
             [.. useful.Take(MaxListed).Select(lessons.ToApi)],
             FindUnexplained(period[0], scope),
-            all.Count(entry => entry.Lesson.Stage.Status == "withheld"),
-            conflicts.Select(all, scope).Count,
-            ApiResults.MapAll(await playbooks.ListAsync(scope, taskType: null), PlaybookMethods.ToApi)
+            all.Count(entry => entry.Lesson.Stage.Kind == StageKind.Held),
+            all.Count(entry => entry.Lesson.Stage.Reason == StageReasons.Ineffective),
+            conflicts.Select(all, scope).Count
         );
     }
 
