@@ -42,6 +42,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>PlaybookControl</c> payload.</summary>
     public const string PlaybookControl = "hyperspace.playbook-control";
 
+    /// <summary>The envelope type for a <c>PlaybookDecisions</c> payload.</summary>
+    public const string PlaybookDecisions = "hyperspace.playbook-decisions";
+
     /// <summary>The envelope type for an <c>Exposures</c> payload.</summary>
     public const string Exposures = "hyperspace.exposures";
 

@@ -29,8 +29,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private readonly IActorRef _runs;
     private readonly IActorRef _curators;
     private readonly IActorRef _followed;
-    private readonly PlaybookReader _playbooks;
-    private readonly ContextBuilder _contexts;
+    private readonly RunContexts _contexts;
     private readonly PublicExchange _exchange;
     private readonly TrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -45,14 +44,13 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         TrajectoryServices services,
         LessonView lessonView,
         RunEntries runEntries,
-        PlaybookReader playbooks,
-        ContextBuilder contexts
+        PlaybookInventory playbooks,
+        RunContexts contexts
     )
     {
         _runs = registry.Get<LearningExtensions.RunRegion>();
         _curators = registry.Get<LearningExtensions.CuratorRegion>();
         _followed = registry.Get<LearningExtensions.FollowedTaskTypes>();
-        _playbooks = playbooks;
         _contexts = contexts;
         _exchange = services.Exchange;
         _store = services.Store;
@@ -99,6 +97,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
                 _curators.Forward(result.CreateCommand(result.Audience.Value));
             }
         });
+        Receive<PlaybookChanged>(reflector.Forward);
         Receive<IReflectionMessage>(reflector.Forward);
         Receive<TrajectoryCommands.ListTaskTypes>(_followed.Forward);
         Receive<FollowMessages.StartAll>(start =>
@@ -121,6 +120,9 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));
         Receive<UnfinishedTaskTypesFound>(found =>
         {
+            // A crash can come between feedback and the publication of its count.
+            Task.Run(() => playbooks.PublishCountsAsync()).LogFailure(_log, "publish the holdout's counts");
+
             // Loaded now, so that the first search need not wait.
             runEntries.UpdateAsync().LogFailure(_log, "index the runs");
             foreach (var taskType in found.TaskTypes)
@@ -163,8 +165,8 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     {
         switch (message)
         {
-            case TrajectoryCommands.GetPlaybook get:
-                Respond<PlaybookView>(async () => await _playbooks.GetAsync(get.TaskType, get.Scope).ConfigureAwait(false));
+            case TrajectoryCommands.GetStrangersLessons get:
+                Respond(() => _contexts.GetAsync(get));
                 break;
             case TrajectoryCommands.Curriculum curriculum:
                 Respond(() => _contexts.GetCurriculumAsync(curriculum));

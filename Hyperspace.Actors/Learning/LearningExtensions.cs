@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
@@ -81,7 +82,7 @@ public static class LearningExtensions
         catalog.CountDeliveries = resolver.GetService<OutcomeLog>().CountDeferred;
 
         var runs = resolver.GetService<TrajectoryServices>();
-        return taskType => ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons, registry.Get<FollowedTaskTypes>()));
+        return taskType => ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons, resolver.GetService<RunLog>(), registry.Get<FollowedTaskTypes>(), registry));
     }
 
     private static void StartLearning(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
@@ -104,35 +105,38 @@ public static class LearningExtensions
         );
         system.EventStream.Subscribe(reflector, typeof(IRunEvent));
         system.EventStream.Subscribe(reflector, typeof(CallRepaired));
-        lessons.PlaybookChanged += key => reflector.Tell(new PlaybookChanged(key), ActorRefs.NoSender);
+        log.Rated += rated => curators.Tell(rated, ActorRefs.NoSender);
         StartFeedback(system, registry, resolver);
 
         var runEntries = resolver.GetService<RunEntries>();
-        var playbooks = new PlaybookReader(lessons, selector, new BulletRanker(runs.Vectors), runs.Access, resolver.GetService<ITrust>());
-        var contexts = new ContextBuilder(
+        var playbooks = resolver.GetService<PlaybookInventory>();
+        var contexts = new RunContexts(
             registry.Get<RunRegion>(),
             runs,
-            playbooks,
-            resolver.GetService<Playbooks>(),
+            resolver.GetService<ContextBuilder>(),
+            selector,
+            lessons,
+            resolver.GetService<ITrust>(),
             resolver.GetService<OutcomeLog>(),
             resolver.GetService<ContextLog>(),
             resolver.GetService<DeliveryLog>()
         );
         var learning = ActorProps.Create(() => new LearningActor(registry, reflector, runs, lessons, runEntries, playbooks, contexts));
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
+        lessons.Attach(curators);
     }
 
     private static void StartFeedback(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
         var log = resolver.GetService<RunLog>();
         log.Rated += system.EventStream.Publish;
-        var playbooks = resolver.GetService<Playbooks>();
+        var playbooks = resolver.GetService<PlaybookInventory>();
         var recorder = resolver.GetService<RunRecorder>();
         var options = resolver.GetService<PeerOptions>();
         var runs = resolver.GetService<TrajectoryServices>();
         var feedback = system.StartChild(
             Component.Learning,
-            ActorProps.Create(() => new FeedbackActor(log, recorder, runs, playbooks, options, registry)),
+            ActorProps.Create(() => new FeedbackActor(log, recorder, runs, options, registry)),
             "feedback"
         );
         system.EventStream.Subscribe(feedback, typeof(IRunEvent));
@@ -145,7 +149,7 @@ public static class LearningExtensions
         Observe(PeerTelemetry.Suspended, holdout => holdout.Verdict == HoldoutVerdict.Harm ? 1 : 0);
 
         void Observe(TaggedPeerCounter counter, Func<HoldoutResult, long> measure) =>
-            counter.Add(system, () => playbooks.ListLoaded().Select(playbook => (playbook.Key.TaskType, measure(playbook.Holdout))));
+            counter.Add(system, () => playbooks.ListLoaded(ProjectScope.Unrestricted).Select(playbook => (playbook.TaskType, measure(playbook.Holdout))));
     }
 
     /// <summary>Registers the run log and its users. Their constructors are internal, so the container needs factories.</summary>
@@ -154,11 +158,12 @@ public static class LearningExtensions
         services.AddSingleton(CreateRunLog);
         services.AddSingleton(s => new RunInventory(Log(s)));
         services.AddSingleton(s => new FeedbackExchange(Runs(s).Identity.PeerId.ToString(), Log(s), Runs(s).Records, Runs(s).Access.Directory, Runs(s).Clock));
-        services.AddSingleton(s => new Playbooks(
-            View(s),
-            Log(s),
-            Runs(s).Records,
-            Runs(s).Access,
+        services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access));
+        services.AddSingleton(s => new ContextBuilder(
+            s.GetRequiredService<LessonSelector>(),
+            View(s).Catalog,
+            s.GetRequiredService<ContextLog>(),
+            Runs(s).Access.Directory,
             s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
             Runs(s).Time
         ));
@@ -166,7 +171,7 @@ public static class LearningExtensions
             Log(s),
             s.GetRequiredService<FeedbackExchange>(),
             Runs(s).Access,
-            key => View(s).Read(state => state.GetPlaybook(key).Control.ResumedMs),
+            key => View(s).GetPlaybook(key).Control.ResumedMs,
             recorded => s.GetRequiredService<ActorSystem>().EventStream.Publish(recorded),
             Runs(s).Time
         ));

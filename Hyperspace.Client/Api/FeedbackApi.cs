@@ -87,6 +87,22 @@ public sealed record PlaybookOverview(
     LessonStatistics? Statistics
 );
 
+/// <summary>Returns the text that an agent receives, unless it is held out. Records no delivery.</summary>
+/// <param name="TaskType">The task type.</param>
+/// <param name="Tools">The names of the agent's tools. The default is the task type's lessons about any tool, as in learning.context.</param>
+/// <param name="Task">A task, which chooses among the lessons if not all of them fit.</param>
+[Method("playbook.show", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
+public sealed record PlaybookShow(
+    string TaskType,
+    [MaxLength(1024), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
+    [MaxLength(LessonBounds.MaxSearchTextLength)] string? Task = null
+) : IRequest<PlaybookText>;
+
+/// <summary>An agent's lessons.</summary>
+/// <param name="Instructions">The text that agent.step returns, which is empty without lessons.</param>
+/// <param name="Lessons">The IDs of the lessons.</param>
+public sealed record PlaybookText(string Instructions, IReadOnlyList<string> Lessons);
+
 /// <summary>Copies the active lessons of one task type to another, where they count as approved. Requires a person.</summary>
 /// <param name="From">The task type to copy from.</param>
 /// <param name="To">The task type to copy to.</param>
@@ -157,7 +173,7 @@ public sealed record CopiedPlaybook(int Lessons);
 /// <param name="Low">The lower end of the 95 % interval of the difference between the rates, from -1 to 1. Null with too few runs.</param>
 /// <param name="High">The upper end of that interval.</param>
 /// <param name="Share">The share of conversations that this peer holds out now.</param>
-/// <param name="Active">The number of active lessons.</param>
+/// <param name="Active">The number of lessons that an agent receives, as in playbook.show.</param>
 /// <param name="Candidates">The number of lessons that await their check.</param>
 /// <param name="Held">The number of lessons that await a person.</param>
 /// <param name="FrozenAt">The time whose lessons agents receive, or null if the playbook is not frozen.</param>

@@ -193,7 +193,7 @@ public sealed record LearningFollow(string TaskType, [MaxLength(128)] string? Pu
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Input">The input of the next run.</param>
 /// <param name="Limit">The maximum number of bullets to return. The result also contains up to 3 exemplars, or up to 8 if tokenBudget is set.</param>
-/// <param name="TokenBudget">The maximum size of the returned text, in tokens (o200k encoding). If omitted, the size is unlimited.</param>
+/// <param name="TokenBudget">The maximum size of the returned text, in tokens. Without it and limit, the lessons are those of agent.step.</param>
 /// <param name="SessionId">The ID of the session that the run will be recorded with.</param>
 /// <param name="Notes">
 /// The notes to search for the input. "circles" searches your notes and the notes of your circles. "mine" searches your notes. "network" also queries other
@@ -207,7 +207,7 @@ public sealed record LearningFollow(string TaskType, [MaxLength(128)] string? Pu
 public sealed record LearningContext(
     string TaskType = "general",
     JsonElement? Input = null,
-    [Range(1, 100)] int Limit = 8,
+    [Range(1, 100)] int? Limit = null,
     [Range(1, 1_000_000)] int? TokenBudget = null,
     [MaxLength(128)] string? SessionId = null,
     [AllowedValues("circles", "mine", "network", "none")] string Notes = "circles",

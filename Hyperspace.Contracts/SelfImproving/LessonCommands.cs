@@ -55,8 +55,17 @@ public static class LessonCommands
     /// <summary>Signs a lesson with the scope's origin, and shares it if it was held. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Approve(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
-    /// <summary>Keeps a derived lesson and its rewordings out of use in its circle. Replies with <see cref="Retracted"/>.</summary>
+    /// <summary>Keeps a lesson, and a derived lesson's rewordings, out of use in its audience. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Reject(string TaskType, string Id) : ScopedCommand, ILessonCommand;
+
+    /// <summary>Withdraws this peer's rejections of a lesson. Replies with <see cref="Retracted"/>.</summary>
+    public sealed record Restore(string TaskType, string Id) : ScopedCommand, ILessonCommand;
+
+    /// <summary>Keeps a playbook as it is now, or as it was at an earlier time, at every member. Replies with <c>Akka.Done</c>.</summary>
+    public sealed record Freeze(string TaskType, DateTimeOffset? At) : ScopedCommand, ILessonCommand;
+
+    /// <summary>Ends a freeze or a suspension at every member, and starts a new comparison. Replies with <c>Akka.Done</c>.</summary>
+    public sealed record Resume(string TaskType) : ScopedCommand, ILessonCommand;
 
     /// <summary>Adds another task type's active lessons to this one, as approved lessons. Replies with <see cref="BulletsReflected"/>.</summary>
     public sealed record Copy(string TaskType, string From) : ScopedCommand, ILessonCommand;

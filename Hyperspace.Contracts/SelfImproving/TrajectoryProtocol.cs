@@ -168,16 +168,16 @@ public static class TrajectoryCommands
     /// <summary>Lists the task types that this peer or its circles use. Replies with <see cref="TrustedTaskTypes"/>.</summary>
     public sealed record ListTaskTypes;
 
-    /// <summary>Gets the playbook of a task type. Replies with <see cref="PlaybookView"/>.</summary>
-    public sealed record GetPlaybook(string TaskType) : ScopedCommand, ITaskTypeMessage;
+    /// <summary>Gets strangers' lessons of a task type. Replies with <see cref="StrangersLessons"/>.</summary>
+    public sealed record GetStrangersLessons(string TaskType) : ScopedCommand, ITaskTypeMessage;
 
     /// <summary>
     /// Gets the trusted playbook entries and example runs that an agent should see before its next run. Replies with
     /// <see cref="LearningContext"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record GetContext(string TaskType, string? Input, int Limit) : ScopedCommand, ITaskTypeMessage
+    public sealed record GetContext(string TaskType, string? Input, int? Limit) : ScopedCommand, ITaskTypeMessage
     {
-        /// <summary>The maximum size of the context's text in tokens (o200k encoding), or null for no limit.</summary>
+        /// <summary>The maximum size of the context's text in tokens (o200k encoding), or null for the default.</summary>
         public int? TokenBudget { get; init; }
 
         /// <summary>Whether to also return strangers' lessons, in <see cref="LearningContext.PublicBullets"/>.</summary>
@@ -285,6 +285,12 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// </summary>
     public DateTimeOffset? LearntAt { get; init; }
 
+    /// <summary>For a written correction, the date of the first version. A correction deletes that version, so it takes its place in a freeze.</summary>
+    public DateTimeOffset? FirstLearntAt { get; init; }
+
+    /// <summary>The reflector's first correction of the lesson, which an earlier freeze undoes, or null.</summary>
+    public LessonRevision? Revision { get; init; }
+
     /// <summary>The task type. A derived lesson reaches only the agents of this task type.</summary>
     public string TaskType { get; init; } = "";
 
@@ -378,6 +384,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
         };
 }
 
+/// <summary>The time at which a derived lesson corrected a lesson, and the stage that the lesson has without it.</summary>
+public sealed record LessonRevision(DateTimeOffset At, LessonStage StageBefore);
+
 /// <summary>The audience, author's peer ID and repository name of one report of a lesson.</summary>
 public sealed record LessonOrigin(Audience Audience, string Author, string? Project)
 {
@@ -428,12 +437,8 @@ public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audienc
     public bool? IsWaiting { get; init; }
 }
 
-/// <summary>The playbook of a task type, with the best entries first. The entries come only from this peer, its circles and trusted peers.</summary>
-public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets)
-{
-    /// <summary>The lessons of strangers, best first. Their text is untrusted.</summary>
-    public IReadOnlyList<BulletView> PublicBullets { get; init; } = [];
-}
+/// <summary>The lessons of strangers, best first. Their text is untrusted.</summary>
+public sealed record StrangersLessons(IReadOnlyList<BulletView> Lessons);
 
 /// <summary>The playbook entries and example runs that an agent should see before its next run.</summary>
 public sealed record LearningContext(string TaskType, IReadOnlyList<BulletView> Bullets, IReadOnlyList<TrajectoryView> Exemplars)

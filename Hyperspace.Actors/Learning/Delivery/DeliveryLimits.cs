@@ -9,8 +9,8 @@ public static class DeliveryLimits
     /// <summary>The token budget for a project's opening lessons.</summary>
     public const int OpeningTokens = 400;
 
-    /// <summary>The token budget for the lessons about the tools that a model is offered.</summary>
-    public const int OfferedToolTokens = 1500;
+    /// <summary>The token budget for a run's lessons, beside those from feedback.</summary>
+    public const int AdviceTokens = 1500;
 
     /// <summary>The maximum number of lessons that one action triggers.</summary>
     public const int MaxTriggeredLessons = 32;

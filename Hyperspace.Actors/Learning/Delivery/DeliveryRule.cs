@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -45,6 +46,9 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
 {
     private const Caveats AnyAdvice = Web | Unreviewed | Disputed | Generated | OtherProject | Overridden | Subscribed;
 
+    /// <summary>The playbook of the reader's task type.</summary>
+    public Playbook? Playbook { get; init; }
+
     private Occasion? Moment { get; init; }
 
     /// <summary>Returns the rule of an occasion.</summary>
@@ -57,15 +61,10 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
             Occasion.Triggered => new(Web | Unreviewed | Generated | Overridden, DeliveryLimits.MaxTriggeredLessons),
             Occasion.Opening => new(Web | Unreviewed | Overridden, MaxTokens: DeliveryLimits.OpeningTokens),
             Occasion.Prompt or Occasion.Failure => new(AnyAdvice, RecallLimits.MaxHookLessons, DeliveryLimits.MatchTokens),
-            Occasion.OfferedTools => new(AnyAdvice & ~Disputed, MaxTokens: DeliveryLimits.OfferedToolTokens),
-            Occasion.Run => new(AnyAdvice & ~Disputed),
             Occasion.NetworkTool => new(AnyAdvice & ~Subscribed),
-            Occasion.Context or Occasion.Feed => new(AnyAdvice),
+            Occasion.Run or Occasion.Feed => new(AnyAdvice),
             Occasion.Reflection => new((AnyAdvice & ~(Web | Subscribed)) | Held),
             Occasion.Recall => new(AnyAdvice | Held),
-
-            // The text of this occasion can leave the peer, so it must not bypass a circle's review.
-            Occasion.WorkerTask => new(Web | Generated | OtherProject | Overridden | Subscribed, RecallLimits.MaxRecalledLessons),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
 
@@ -90,7 +89,14 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
         (!lesson.IsGenerated || lesson.TaskType == Moment?.DerivedFrom)
         && (!lesson.IsSubscribed || lesson.TaskType == Moment?.DerivedFrom || Moment is Occasion.Recall)
         && (GetCaveats(lesson, reader.Scope) & ~Accepted) == None
-        && (Moment is Occasion.Reflection ? MayReflectOn(lesson, reader.AnswersTo) : lesson.IsDelivered && MayReach(lesson, reader.AnswersTo));
+        && (Moment is Occasion.Reflection ? MayReflectOn(lesson, reader.AnswersTo) : MayReceive(lesson, reader));
+
+    // A freeze also covers other task types' lessons. An answer that leaves the peer must not bypass a circle's review.
+    private bool MayReceive(BulletView lesson, LessonReader reader) =>
+        lesson.IsDelivered
+        && MayReach(lesson, reader.AnswersTo)
+        && (reader.AnswersTo.IsPrivate || !lesson.Stage.Has(StageReasons.AwaitsReview))
+        && (Playbook is null || lesson.TaskType == Playbook.TaskType || !Playbook.FreezesOut(lesson, reader.Scope));
 
     private static bool MayReach(BulletView lesson, Audience audience) => audience.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == audience;
 

@@ -13,20 +13,17 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Delivery;
 
-/// <summary>Publishes the holdout's counts, passes verdicts on to the ranking of tools, and expires runs.</summary>
+/// <summary>Passes verdicts on to the ranking of tools, and expires runs.</summary>
 internal sealed class FeedbackActor : HandlerActor, IWithTimers
 {
     // A busy peer would far exceed the log's size limit within a sweep interval.
     private const int RunsPerSweep = 10_000;
 
-    // Each publication reaches every member, so feedback is counted in batches.
-    private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstSweepDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
 
     private readonly RunLog _runs;
     private readonly TrajectoryServices _services;
-    private readonly Playbooks _playbooks;
     private readonly PeerOptions _options;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly IActorRef _self = Context.Self;
@@ -37,14 +34,12 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
         RunLog runs,
         RunRecorder recorder,
         TrajectoryServices services,
-        Playbooks playbooks,
         PeerOptions options,
         IReadOnlyActorRegistry registry
     )
     {
         _services = services;
         _runs = runs;
-        _playbooks = playbooks;
         _options = options;
         _registry = registry;
         Receive<RunRecorded>(recorded =>
@@ -66,8 +61,6 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
         Receive<RunRetracted>(retracted => Run(() => runs.EraseAsync(RunKeys.GetLocator(retracted.Id))));
         Receive<RunRated>(rated => Run(() => ReportToolsAsync(rated)));
         Receive<RunObserved>(_ => { });
-        Receive<SaveWanted>(_ => ScheduleSave());
-        Receive<SaveDue>(_ => Run(playbooks.SaveAsync));
         Receive<SweepDue>(_ => Run(SweepAsync));
     }
 
@@ -75,21 +68,7 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
 
     protected override void PreStart()
     {
-        _playbooks.Changed += OnChanged;
-        ScheduleSave();
         Timers.StartPeriodicTimer(nameof(SweepDue), new SweepDue(), FirstSweepDelay, SweepInterval);
-    }
-
-    protected override void PostStop() => _playbooks.Changed -= OnChanged;
-
-    private void OnChanged(PlaybookKey key) => _self.Tell(new SaveWanted(), ActorRefs.NoSender);
-
-    private void ScheduleSave()
-    {
-        if (!Timers.IsTimerActive(nameof(SaveDue)))
-        {
-            Timers.StartSingleTimer(nameof(SaveDue), new SaveDue(), SaveDelay);
-        }
     }
 
     private void Run(Func<Task> work) =>
@@ -130,8 +109,6 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
             );
         }
 
-        // A crash can come between feedback and the publication of its count.
-        _runs.ListPlaybooks().ForEach(_playbooks.MarkChanged);
         await _services.Store.ExpireConversationsAsync(_services.Time.GetUtcNow() - RunLogLimits.RunLifetime).ConfigureAwait(false);
     }
 
@@ -177,10 +154,6 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
             matrix.Tell(new MatrixCommands.Observe(outcomes, sharing.PublishesCounts) { HidesQuery = true }, _self);
         }
     }
-
-    private sealed record SaveWanted;
-
-    private sealed record SaveDue;
 
     private sealed record SweepDue;
 }

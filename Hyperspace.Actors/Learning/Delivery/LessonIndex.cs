@@ -11,12 +11,8 @@ internal sealed class LessonIndex
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Dictionary<string, LessonEntry>> _byKey = [];
     private readonly Dictionary<string, List<string>> _keysById = [];
-    private long _version;
 
     public LessonIndex(LessonCatalog catalog) => catalog.Observe(Apply);
-
-    /// <summary>A counter that increases whenever a lesson is added or changed.</summary>
-    public long Version => Interlocked.Read(ref _version);
 
     /// <summary>Returns the lessons of all scopes with a trigger that an action fires.</summary>
     public IEnumerable<LessonEntry> FindTriggered(AgentAction action) =>
@@ -27,15 +23,8 @@ internal sealed class LessonIndex
         Find([TriggerMatcher.GetToolKey(tool), TriggerMatcher.GetToolKey("*")])
             .Where(entry => entry.Lesson.Tools.Any(listed => listed.Id == tool) || GetTriggers(entry).Any(trigger => trigger.Names(tool)));
 
-    /// <summary>Returns the active lessons from feedback of a task type, of all scopes.</summary>
-    public IEnumerable<LessonEntry> FindFromFeedback(string taskType) => Find([GetFeedbackKey(taskType)]);
-
-    private static string GetFeedbackKey(string taskType) => $"\0feedback {taskType}";
-
     private static List<string> GetKeys(LessonEntry entry) =>
-        PlaybookSections.IsFromFeedback(entry.Lesson) && entry.Lesson.IsDelivered
-            ? [GetFeedbackKey(entry.TaskType)]
-            : [.. GetTriggers(entry).SelectMany(TriggerMatcher.GetKeys).Union(entry.Lesson.Tools.Select(tool => TriggerMatcher.GetToolKey(tool.Id)))];
+        [.. GetTriggers(entry).SelectMany(TriggerMatcher.GetKeys).Union(entry.Lesson.Tools.Select(tool => TriggerMatcher.GetToolKey(tool.Id)))];
 
     private static IEnumerable<LessonTrigger> GetTriggers(LessonEntry entry) =>
         entry.Lesson.Origins.Count == 0 ? entry.Lesson.Before : entry.Lesson.Origins.SelectMany(origin => origin.Before);
@@ -61,14 +50,13 @@ internal sealed class LessonIndex
             {
                 Remove(entry.Id);
                 Add(entry);
-                Interlocked.Increment(ref _version);
             }
         }
     }
 
     private void Add(LessonEntry entry)
     {
-        if (entry.Lesson is { Before.Count: 0, Tools.Count: 0, Section: not PlaybookSections.Feedback })
+        if (entry.Lesson is { Before.Count: 0, Tools.Count: 0 } or { Section: PlaybookSections.Feedback })
         {
             return;
         }

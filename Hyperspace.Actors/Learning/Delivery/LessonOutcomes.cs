@@ -213,7 +213,7 @@ public sealed class LessonOutcomes
             return null;
         }
 
-        return found.In(scope, _directory) as LessonEntry;
+        return found.In(scope, _directory, _catalog) as LessonEntry;
     }
 
     private IEnumerable<LessonEntry> FindQuoting(ErrorSignature error, ProjectScope scope) =>
@@ -221,7 +221,7 @@ public sealed class LessonOutcomes
 
     private IEnumerable<LessonEntry> FindSimilar(string line, ProjectScope scope) =>
         _search
-            .FindSimilar(line, entry => entry.In(scope, _directory) is not null, MaxCandidates)
-            .Select(entry => entry.In(scope, _directory))
+            .FindSimilar(line, entry => entry.In(scope, _directory, _catalog) is LessonEntry { Lesson.IsDelivered: true }, MaxCandidates)
+            .Select(entry => entry.In(scope, _directory, _catalog))
             .OfType<LessonEntry>();
 }

@@ -19,6 +19,9 @@ public sealed record LessonReader(ProjectScope Scope)
 /// <summary>A lesson as its reader may see it.</summary>
 public sealed record SelectedLesson(LessonEntry Entry)
 {
+    // Reserved for the ID and the author that are shown with a lesson.
+    private const int HeaderTokens = 14;
+
     private static readonly ConditionalWeakTable<LessonEntry, StrongBox<int>> TokenCounts = [];
 
     /// <summary>The lesson.</summary>
@@ -32,4 +35,11 @@ public sealed record SelectedLesson(LessonEntry Entry)
 
     /// <summary>The estimated number of tokens in <see cref="Text"/>.</summary>
     public int Tokens => TokenCounts.GetValue(Entry, static entry => new(TokenCounter.Count(new SelectedLesson(entry).Text))).Value;
+
+    /// <summary>Whether the lesson comes from feedback, and so can be held out.</summary>
+    public bool IsFromFeedback => PlaybookSections.IsFromFeedback(Lesson);
+
+    internal int TokensWithHeader => HeaderTokens + Tokens;
+
+    internal int LineTokens => TokenCounter.Count($"- {Lesson.Text}\n");
 }

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Tasks;
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
@@ -16,14 +17,9 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// </summary>
 public sealed class LessonSelector
 {
-    // Reserved for the ID and the author that are shown with a lesson.
-    private const int HeaderTokens = 14;
     private const int MaxTaskLength = 2000;
     private const int MaxRelatedLessons = 16;
     private const int MaxRankedOffers = 64;
-
-    // A long lesson must not keep shorter ones out, and a full budget must not cause a scan of all lessons.
-    private const int MaxSkippedLessons = 4;
 
     private readonly LessonCatalog _catalog;
     private readonly RecallSearch _search;
@@ -43,11 +39,11 @@ public sealed class LessonSelector
     /// <summary>A task that completes at the next change of any lesson. Read it before a selection, so that no change is missed.</summary>
     public Task NextChange => _catalog.NextChange;
 
-    /// <summary>Returns the lessons for an occasion, best first and within the occasion's budget.</summary>
+    /// <summary>Returns the lessons for an occasion, best first and within its budget. For a run, use <see cref="ContextBuilder"/>.</summary>
     public async Task<IReadOnlyList<SelectedLesson>> SelectAsync(LessonReader reader, Occasion occasion, CancellationToken cancellationToken = default)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
-        var rule = DeliveryRule.For(occasion);
+        var rule = GetRule(occasion);
         var lessons = occasion switch
         {
             Occasion.Opening opening => await FindOpeningAsync(opening.Task, reader, rule).ConfigureAwait(false),
@@ -55,22 +51,15 @@ public sealed class LessonSelector
             Occasion.Failure failure => await FindAsync(failure.Output, new() { Mode = RecallMode.Failure, Command = failure.Command }, reader, rule)
                 .ConfigureAwait(false),
             Occasion.Recall recall => await FindAsync(recall.Query, new(), reader, rule).ConfigureAwait(false),
-            Occasion.WorkerTask task => await FindForWorkerAsync(task, reader, rule).ConfigureAwait(false),
             Occasion.Denial denial => FindTriggered(denial.Action, reader, rule),
             Occasion.Triggered triggered => FindTriggered(triggered.Action, reader, rule),
-            Occasion.OfferedTools offer => FindForTools(offer, reader, rule),
-            Occasion.Run run => Admit(
-                _index.FindFromFeedback(run.TaskType).OrderBy(entry => entry.CreatedAt).ThenBy(entry => entry.Id, StringComparer.Ordinal),
-                reader,
-                rule
-            ),
             Occasion.NetworkTool tool => FindForNetworkTool(tool, reader, rule),
-            Occasion.Context context => Admit(BestFirst(GetAll(context.TaskType)), reader, rule),
             Occasion.Reflection reflection => FindForReflection(reflection, reader, rule),
             Occasion.Feed feed => FindNew(feed, reader, rule),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
-        return Fit(lessons.Where(entry => !reader.Has(entry.Lesson)).DistinctBy(entry => entry.Text), rule);
+        var unseen = Wrap(lessons.Where(entry => !reader.Has(entry.Lesson)));
+        return new TokenBudget(rule.MaxTokens).Take(unseen, lesson => lesson.TokensWithHeader, rule.MaxLessons);
     }
 
     /// <summary>Searches lessons together with runs and notes. The mode of the options is the occasion.</summary>
@@ -89,21 +78,37 @@ public sealed class LessonSelector
             RecallMode.Failure => new Occasion.Failure(text, options.Command),
             _ => new Occasion.Recall(text, options.TaskType),
         };
-        return await _search.SearchAsync(text, Restrict(options, new(options.Scope), DeliveryRule.For(occasion)), findNotes).ConfigureAwait(false);
+        return await _search.SearchAsync(text, Restrict(options, new(options.Scope), GetRule(occasion, options.TaskType)), findNotes).ConfigureAwait(false);
     }
 
     /// <summary>Returns a counter that increases whenever a lesson is added or changed.</summary>
     public async Task<long> GetVersionAsync(CancellationToken cancellationToken)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
-        return _index.Version;
+        return _catalog.Version;
+    }
+
+    /// <summary>Returns whether lessons fit a budget, without reading those beyond it.</summary>
+    internal static bool AllFit(IEnumerable<SelectedLesson> lessons, int tokens) => lessons.All(lesson => (tokens -= lesson.TokensWithHeader) >= 0);
+
+    /// <summary>Returns all lessons that a run may receive, best first. They are evaluated on demand.</summary>
+    internal async Task<RunCandidates> FindAsync(LessonReader reader, Occasion.Run run, CancellationToken cancellationToken)
+    {
+        await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
+        var rule = GetRule(run);
+        var offer = Rank(run);
+        var matches = run is { SearchesAllTaskTypes: true, Task: { } task }
+            ? await FindAsync(Truncation.ToLength(task, MaxTaskLength), new(run.TaskType), reader, rule).ConfigureAwait(false)
+            : [];
+        var advice = matches.Where(entry => !PlaybookSections.IsFromFeedback(entry.Lesson)).Concat(Admit(offer.Advice, reader, rule));
+        return new(Wrap(Admit(offer.Conventions, reader, rule)), Wrap(advice), Wrap(Admit(FindRelated(run, offer), reader, rule)));
     }
 
     /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
     internal IEnumerable<BulletView> GetUntrusted(string taskType, ProjectScope scope) =>
         from entry in BestFirst(GetAll(taskType))
         let lesson = entry.Lesson.In(scope)
-        where lesson is { IsDelivered: true, Audience.IsPublic: true } && entry.In(scope, _directory) is null
+        where lesson is { IsDelivered: true, Audience.IsPublic: true } && entry.In(scope, _directory, _catalog) is null
         select lesson;
 
     private static RecallOptions Restrict(RecallOptions options, LessonReader reader, DeliveryRule rule) =>
@@ -124,41 +129,15 @@ public sealed class LessonSelector
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
 
-    private static int CountTokens(LessonEntry entry) => HeaderTokens + new SelectedLesson(entry).Tokens;
+    private static IEnumerable<SelectedLesson> Wrap(IEnumerable<LessonEntry> lessons) => lessons.DistinctBy(entry => entry.Text).Select(entry => new SelectedLesson(entry));
 
-    private static bool AllFit(IEnumerable<LessonEntry> lessons, DeliveryRule rule)
-    {
-        var total = 0;
-        return lessons.All(entry => (total += CountTokens(entry)) <= rule.MaxTokens);
-    }
-
-    private static List<SelectedLesson> Fit(IEnumerable<LessonEntry> lessons, DeliveryRule rule)
-    {
-        var selected = new List<SelectedLesson>();
-        var remaining = rule.MaxTokens;
-        foreach (var (seen, entry) in lessons.Index())
-        {
-            var skipped = seen - selected.Count;
-            if (selected.Count >= rule.MaxLessons || skipped >= MaxSkippedLessons)
-            {
-                break;
-            }
-
-            var tokens = rule.MaxTokens == int.MaxValue ? 0 : CountTokens(entry);
-            if (tokens <= remaining)
-            {
-                selected.Add(new(entry));
-                remaining -= tokens;
-            }
-        }
-
-        return selected;
-    }
+    private DeliveryRule GetRule(Occasion occasion, string? taskType = null) =>
+        DeliveryRule.For(occasion) with { Playbook = _catalog.GetPlaybook(taskType ?? occasion.DerivedFrom) };
 
     private IEnumerable<LessonEntry> GetAll(string? taskType = null) => _catalog.GetAll(taskType).OfType<LessonEntry>();
 
     private IEnumerable<LessonEntry> Admit(IEnumerable<LessonEntry> stored, LessonReader reader, DeliveryRule rule) =>
-        stored.Select(entry => entry.In(reader.Scope, _directory)).OfType<LessonEntry>().Where(entry => rule.Admits(entry.Lesson, reader));
+        stored.Select(entry => entry.In(reader.Scope, _directory, _catalog)).OfType<LessonEntry>().Where(entry => rule.Admits(entry.Lesson, reader));
 
     private async Task<IEnumerable<LessonEntry>> FindAsync(string text, RecallOptions options, LessonReader reader, DeliveryRule rule)
     {
@@ -176,12 +155,6 @@ public sealed class LessonSelector
     // The index also has the triggers that other circles gave the same text.
     private IEnumerable<LessonEntry> FindTriggered(AgentAction action, LessonReader reader, DeliveryRule rule) =>
         Admit(BestFirst(_index.FindTriggered(action)), reader, rule).Where(entry => entry.Lesson.Before.Any(trigger => trigger.Matches(action)));
-
-    private async Task<IEnumerable<LessonEntry>> FindForWorkerAsync(Occasion.WorkerTask task, LessonReader reader, DeliveryRule rule)
-    {
-        var matches = await FindAsync(Truncation.ToLength(task.Message, MaxTaskLength), new(task.TaskType), reader, rule).ConfigureAwait(false);
-        return matches.Concat(Admit(BestFirst(GetAll(task.TaskType)), reader, rule));
-    }
 
     private IEnumerable<LessonEntry> FindNew(Occasion.Feed feed, LessonReader reader, DeliveryRule rule)
     {
@@ -208,9 +181,9 @@ public sealed class LessonSelector
     }
 
     /// <summary>Returns an offer's candidates of all scopes. An agent repeats its offer, so the result is cached until a lesson changes.</summary>
-    private RankedOffer Rank(Occasion.OfferedTools offer)
+    private RankedOffer Rank(Occasion.Run offer)
     {
-        var parts = offer.Tools.SelectMany(tool => new[] { tool, offer.Signatures?.GetValueOrDefault(tool) }).Append(offer.TaskType);
+        var parts = (offer.Tools?.SelectMany(tool => new[] { tool, offer.Signatures?.GetValueOrDefault(tool) }) ?? [null]).Append(offer.TaskType);
         var key = string.Concat(parts.Select(part => $"{part?.Length}:{part}"));
         if (_offers.TryGetValue(key, out var known) && !known.NextChange.IsCompleted)
         {
@@ -223,33 +196,28 @@ public sealed class LessonSelector
         }
 
         var nextChange = NextChange;
+        var own = GetAll(offer.TaskType).ToLookup(entry => PlaybookSections.IsFromFeedback(entry.Lesson));
+        var playbook = _catalog.GetPlaybook(offer.TaskType);
+        var conventions = own[true].Where(entry => playbook.MayActivate(entry.Id)).OrderBy(entry => entry.CreatedAt).ThenBy(entry => entry.Id, StringComparer.Ordinal).ToList();
+
+        // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
+        var general = offer.TaskType == TaskTypes.Default ? [] : FindGeneral(offer.TaskType);
+        var lists = offer.Tools?.Select(tool => FindAbout(tool, offer.Signatures)).Append(general) ?? [own[false]];
 
         // The tools take turns, so that one tool's lessons cannot fill the budget.
-        var lists = offer.Tools.Select(tool => FindAbout(tool, offer.Signatures)).Append(FindGeneral(offer.TaskType)).Select(BestFirst);
-        var candidates = lists
-            .SelectMany(list => list.Index())
-            .OrderBy(ranked => ranked.Index)
-            .Select(ranked => ranked.Item)
-            .DistinctBy(entry => entry.Id)
-            .ToList();
-        return _offers[key] = new RankedOffer(candidates, [.. candidates.Select(entry => entry.Id)], nextChange);
+        var ranks = lists.SelectMany(list => BestFirst(list).Index()).OrderBy(ranked => ranked.Index);
+        var advice = ranks.Select(ranked => ranked.Item).DistinctBy(entry => entry.Id).ToList();
+        return _offers[key] = new RankedOffer(conventions, advice, [.. conventions.Concat(advice).Select(entry => entry.Id)], nextChange);
     }
 
-    private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)
+    private IEnumerable<LessonEntry> FindRelated(Occasion.Run run, RankedOffer offer)
     {
-        var (candidates, ids, _) = Rank(offer);
-
-        // If all lessons fit, every task receives the same text, which a provider can cache.
-        var lessons = Admit(candidates, reader, rule);
-        if (offer.Task is not { } task || AllFit(lessons, rule))
+        // A conversation's request is at its end. Middleware names its tools, and waits for no embedding.
+        var request = string.Concat((run.Task ?? "").TakeLast(run.Tools is null ? int.MaxValue : MaxTaskLength).SkipWhile(char.IsLowSurrogate));
+        foreach (var entry in _search.FindSimilar(request, entry => offer.Ids.Contains(entry.Id), MaxRelatedLessons, usesMeaning: run.Tools is null))
         {
-            return lessons;
+            yield return (LessonEntry)entry;
         }
-
-        // A conversation's request is at its end.
-        var request = string.Concat(task.TakeLast(MaxTaskLength).SkipWhile(char.IsLowSurrogate));
-        var related = _search.FindSimilar(request, entry => ids.Contains(entry.Id), MaxRelatedLessons);
-        return Admit(related.OfType<LessonEntry>(), reader, rule).Concat(lessons);
     }
 
     private IEnumerable<LessonEntry> FindAbout(string tool, IReadOnlyDictionary<string, string>? signatures) =>
@@ -260,8 +228,8 @@ public sealed class LessonSelector
             );
 
     /// <summary>Returns the lessons of a task type that are about no particular tool or action.</summary>
-    private IEnumerable<LessonEntry> FindGeneral(string? taskType) =>
-        taskType is null ? [] : GetAll(taskType).Where(entry => entry.Lesson is { Tools.Count: 0, Before.Count: 0, Section: not PlaybookSections.Feedback });
+    private IEnumerable<LessonEntry> FindGeneral(string taskType) =>
+        GetAll(taskType).Where(entry => entry.Lesson is { Tools.Count: 0, Before.Count: 0, Section: not PlaybookSections.Feedback });
 
     private async Task<IEnumerable<LessonEntry>> FindOpeningAsync(string? task, LessonReader reader, DeliveryRule rule)
     {
@@ -277,9 +245,12 @@ public sealed class LessonSelector
         var stored = GetAll()
             .Where(entry => entry.Lesson.Project is { } project && (entry.Lesson.Origins.Count > 0 || reader.Scope.IsInProject(project)))
             .ToList();
-        var allFit = AllFit(Admit(stored, reader, rule), rule);
+        var allFit = AllFit(Wrap(Admit(stored, reader, rule)), rule.MaxTokens);
         return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
     }
 
-    private sealed record RankedOffer(List<LessonEntry> Candidates, HashSet<string> Ids, Task NextChange);
+    private sealed record RankedOffer(List<LessonEntry> Conventions, List<LessonEntry> Advice, HashSet<string> Ids, Task NextChange);
 }
+
+/// <summary>A run's lessons from feedback, its other lessons, and those of both kinds that match its task.</summary>
+internal sealed record RunCandidates(IEnumerable<SelectedLesson> Conventions, IEnumerable<SelectedLesson> Advice, IEnumerable<SelectedLesson> Related);

@@ -8,14 +8,11 @@ public abstract record Occasion
 {
     private Occasion() { }
 
-    /// <summary>The task type whose derived lessons the reader may receive.</summary>
+    /// <summary>The task type of the reader, which receives only its derived lessons and is bound by its freeze.</summary>
     internal string DerivedFrom =>
         this switch
         {
-            OfferedTools offer => offer.TaskType,
             Run run => run.TaskType,
-            WorkerTask task => task.TaskType,
-            Context context => context.TaskType,
             Reflection reflection => reflection.TaskType,
             Recall recall => recall.TaskType,
             Feed feed => feed.TaskType,
@@ -37,31 +34,28 @@ public abstract record Occasion
     /// <summary>An action runs. Selects all lessons whose triggers it fires, as advice.</summary>
     public sealed record Triggered(AgentAction Action) : Occasion;
 
-    /// <summary>A model is offered tools. Selects the lessons about them, then those of the task type. It uses only indexes, and no embedding.</summary>
-    /// <param name="Tools">The tools' names, or the IDs of network tools.</param>
-    /// <param name="TaskType">The normalized task type, or null to select only by the tools.</param>
-    /// <param name="Task">The task, whose words choose among the lessons if not all of them fit.</param>
-    /// <param name="Signatures">The signature of each tool whose parameters are known.</param>
-    public sealed record OfferedTools(
-        IReadOnlyList<string> Tools,
-        string? TaskType = null,
-        string? Task = null,
-        IReadOnlyDictionary<string, string>? Signatures = null
-    ) : Occasion;
-
     /// <summary>An MCP client finds or calls a network tool. Selects the lessons that declare the tool.</summary>
     /// <param name="Id">The tool's ID.</param>
     /// <param name="Status">The HTTP status code of a failed call, to select the lessons that quote this failure instead.</param>
     public sealed record NetworkTool(string Id, string? Status = null) : Occasion;
 
-    /// <summary>A worker receives a task.</summary>
-    public sealed record WorkerTask(string TaskType, string Message) : Occasion;
+    /// <summary>An agent starts a run. <see cref="ContextBuilder"/> builds its lessons.</summary>
+    /// <param name="TaskType">The normalized task type.</param>
+    /// <param name="Task">The task, which chooses among the lessons if not all of them fit.</param>
+    /// <param name="Tools">The names or IDs of the agent's tools, or null if they are unknown. It then receives its task type's lessons about any tool.</param>
+    /// <param name="Signatures">The signature of each tool whose parameters are known.</param>
+    public sealed record Run(string TaskType, string? Task = null, IReadOnlyList<string>? Tools = null, IReadOnlyDictionary<string, string>? Signatures = null)
+        : Occasion
+    {
+        /// <summary>The caller's token budget, or null.</summary>
+        public int? MaxTokens { get; init; }
 
-    /// <summary>A program asks for the playbook or the context of a task type.</summary>
-    public sealed record Context(string TaskType) : Occasion;
+        /// <summary>The caller's maximum number of lessons, or null.</summary>
+        public int? MaxLessons { get; init; }
 
-    /// <summary>An agent starts a run. Selects its task type's lessons from feedback, in an order that changes only with them.</summary>
-    public sealed record Run(string TaskType) : Occasion;
+        /// <summary>Whether to add the written lessons of other task types that match the task.</summary>
+        public bool SearchesAllTaskTypes { get; init; }
+    }
 
     /// <summary>The reflector draws lessons about some tools, or about none. Selects a task type's lessons in all stages, so that it repeats none.</summary>
     public sealed record Reflection(string TaskType, IReadOnlyList<string> Tools, IReadOnlyDictionary<string, string>? Signatures = null) : Occasion;

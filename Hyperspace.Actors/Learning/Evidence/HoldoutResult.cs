@@ -86,7 +86,7 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     {
         if (Test is null || Interval is not var (low, high))
         {
-            return $"Nothing is known yet: {With.Trials} rated conversations with lessons, and {Without.Trials} without. "
+            return Verdict == HoldoutVerdict.Harm ? "An earlier comparison found harm, so the lessons are suspended." : $"Nothing is known yet: {With.Trials} rated conversations with lessons, and {Without.Trials} without. "
                 + "Conversations count once a lesson from feedback is active.";
         }
 

@@ -26,6 +26,9 @@ internal sealed record Selection(LessonStage Stage, CheckCounts Counts)
 {
     /// <summary>The ID of the active lesson that replaces this lesson, or null.</summary>
     public string? ReplacedBy { get; init; }
+
+    /// <inheritdoc cref="Contender.IsApproved"/>
+    public bool IsApproved { get; init; }
 }
 
 /// <summary>
@@ -97,7 +100,7 @@ internal sealed class PlaybookSelection
             _covered.UnionWith(lesson.Evidence.Runs);
         }
 
-        return new(stage, lesson.Evidence.Counts) { ReplacedBy = _replacedBy.GetValueOrDefault(lesson.Id) };
+        return new(stage, lesson.Evidence.Counts) { ReplacedBy = _replacedBy.GetValueOrDefault(lesson.Id), IsApproved = lesson.IsApproved };
     }
 
     // The first row that applies decides.

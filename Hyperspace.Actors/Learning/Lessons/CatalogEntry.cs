@@ -14,34 +14,21 @@ namespace Hyperspace.Actors.Learning.Lessons;
 public abstract record CatalogEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt)
 {
     /// <summary>Returns the entry as a scope may see it, or null if the entry is outside the scope or its author is a stranger there.</summary>
-    public CatalogEntry? In(ProjectScope scope, IPeerDirectory directory)
+    internal CatalogEntry? In(ProjectScope scope, IPeerDirectory directory, LessonCatalog catalog)
     {
-        var entry = scope.Allows(TaskType) ? RestrictTo(scope) : null;
-        if (entry is null)
+        if (this is not LessonEntry { Lesson: var stored })
+        {
+            return scope.Allows(TaskType) && scope.Includes(Audience) && directory.In(scope).IsTrusted(Author, Audience) ? this : null;
+        }
+
+        if (!scope.Allows(TaskType) || stored.In(scope) is not { } lesson || !(lesson.IsSubscribed || directory.In(scope).IsTrusted(lesson.Author, lesson.Audience)))
         {
             return null;
         }
 
-        if (entry is LessonEntry { Lesson: { Files.Count: > 0 } lesson })
-        {
-            entry = new LessonEntry(TaskType, lesson.InCheckout(scope));
-        }
-
-        var isTrusted = entry is LessonEntry { Lesson.IsSubscribed: true } || directory.In(scope).IsTrusted(entry.Author, entry.Audience);
-        return isTrusted ? entry : null;
-    }
-
-    private CatalogEntry? RestrictTo(ProjectScope scope)
-    {
-        var lesson = (this as LessonEntry)?.Lesson;
-        if (lesson is { Origins.Count: > 0 })
-        {
-            // The lesson was reported to several audiences, of which the scope may include only some.
-            var visible = lesson.In(scope);
-            return visible is null ? null : new LessonEntry(TaskType, visible);
-        }
-
-        return scope.Includes(Audience, lesson?.Project) ? this : null;
+        lesson = catalog.GetStaged(lesson, scope, directory);
+        lesson = lesson.Files.Count > 0 ? lesson.InCheckout(scope) : lesson;
+        return ReferenceEquals(lesson, stored) ? this : new LessonEntry(TaskType, lesson);
     }
 }
 
@@ -49,6 +36,9 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
 public sealed record LessonEntry(string TaskType, BulletView Lesson)
     : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch)
 {
+    /// <summary>Whether the lesson is active, or its playbook can make it so.</summary>
+    internal bool MayBeActive => Lesson is { IsDelivered: true } or { Revision: not null } or { Section: PlaybookSections.Feedback };
+
     /// <summary>Returns whether another entry has the same content. Lists are compared by their items.</summary>
     public bool Equals(LessonEntry? other) =>
         other is not null

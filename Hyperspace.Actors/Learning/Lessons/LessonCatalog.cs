@@ -1,3 +1,8 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>A change of the <see cref="LessonCatalog"/>.</summary>
@@ -15,13 +20,21 @@ internal sealed class LessonCatalog
     private readonly Dictionary<string, Dictionary<string, CatalogEntry>> _byTaskType = new(StringComparer.Ordinal);
     private readonly Dictionary<string, CatalogEntry> _byId = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _ids = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Playbook> _playbooks = new(StringComparer.Ordinal);
     private volatile Func<Task> _updateLessons = () => Task.CompletedTask;
     private volatile Func<Task> _updateRuns = () => Task.CompletedTask;
+    private long _version;
     private Action<CatalogChange>? _observers;
     private volatile TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>A task that completes at the next change.</summary>
     public Task NextChange => _changed.Task;
+
+    /// <summary>A counter that increases whenever a lesson or a playbook is added or changed.</summary>
+    public long Version => Interlocked.Read(ref _version);
+
+    /// <summary>The latest snapshots of the playbooks that have records.</summary>
+    public IEnumerable<Playbook> Playbooks => _playbooks.Values;
 
     /// <summary>Counts the deliveries that were deferred.</summary>
     internal Action CountDeliveries { get; set; } = () => { };
@@ -35,6 +48,25 @@ internal sealed class LessonCatalog
 
     /// <summary>Waits until the lessons are current. The example runs and the counts of deliveries may still be outdated.</summary>
     public Task WaitForLessonsAsync(CancellationToken cancellationToken) => _updateLessons().WaitAsync(cancellationToken);
+
+    /// <summary>Returns the latest snapshot of a playbook, without a lock.</summary>
+    public Playbook GetPlaybook(string taskType) => _playbooks.GetValueOrDefault(taskType) ?? new(taskType, []);
+
+    /// <summary>Applies a lesson's playbook. A scope that includes everything sees the stage that the lesson has for its own readers.</summary>
+    public BulletView GetStaged(BulletView lesson, ProjectScope scope, IPeerDirectory directory) =>
+        _playbooks.GetValueOrDefault(lesson.TaskType)?.Apply(lesson, scope.IsUnrestricted ? directory.GetReaderScope(lesson.Audience) : scope) ?? lesson;
+
+    /// <summary>Replaces a snapshot. Only the playbook's curator calls this method.</summary>
+    public void Publish(Playbook playbook)
+    {
+        _playbooks[playbook.TaskType] = playbook;
+        if (playbook.Parts.Count == 0)
+        {
+            _playbooks.TryRemove(playbook.TaskType, out _);
+        }
+
+        Signal(hasLessons: true);
+    }
 
     /// <summary>Returns the task types that have entries.</summary>
     public IReadOnlyList<string> GetTaskTypes()
@@ -98,7 +130,7 @@ internal sealed class LessonCatalog
             if (upserted.Count > 0 || removed.Count > 0)
             {
                 _observers?.Invoke(new CatalogChange(upserted, removed));
-                Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+                Signal(upserted.Exists(entry => entry is LessonEntry));
             }
         }
     }
@@ -108,6 +140,12 @@ internal sealed class LessonCatalog
     {
         _updateLessons = updateLessons;
         _updateRuns = updateRuns;
+    }
+
+    private void Signal(bool hasLessons)
+    {
+        Interlocked.Add(ref _version, hasLessons ? 1 : 0);
+        Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
     private void Upsert(CatalogEntry entry)

@@ -15,10 +15,11 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <summary>Decides which records to sign for a change to the lessons. This type does no I/O.</summary>
 /// <param name="taskType">The task type.</param>
 /// <param name="state">The current lessons.</param>
+/// <param name="view">The source of their stages.</param>
 /// <param name="access">The peer's audiences.</param>
 /// <param name="scope">The caller's scope. The copies of a lesson in other scopes stay unchanged.</param>
 /// <param name="now">The current time.</param>
-internal sealed class LessonEditor(string taskType, LessonState state, LearningAccess access, ProjectScope scope, DateTimeOffset now)
+internal sealed class LessonEditor(string taskType, LessonState state, LessonView view, LearningAccess access, ProjectScope scope, DateTimeOffset now)
 {
     private const int MaxExecutionLength = 64 * 1024;
 
@@ -43,7 +44,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             LessonCommands.Delete delete => WithLesson(delete.Id, lesson => Deletion.Delete(lesson)),
             LessonCommands.Publish publish => WithDecidedLesson(publish.Id, lesson => Publish(lesson, publish.Audience)),
             LessonCommands.Reject reject => WithLesson(reject.Id, lesson => new LessonEdit([], [], [Voting.Reject(lesson)])),
+            LessonCommands.Restore restore => Voting.Restore(restore.Id),
             LessonCommands.Copy copy => Copy(copy.From),
+            PlaybookMessages.WithdrawObsolete => WithdrawObsolete(),
             PlaybookMessages.Derive derive => Derive(derive),
             PlaybookMessages.Propose propose => Propose(propose),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
@@ -67,7 +70,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     private Reply<LessonEdit> WithLesson(string id, Func<BulletView, Reply<LessonEdit>> decide) =>
         state.Find(id) is { } entry && entry.TaskType == taskType && entry.Lesson.In(scope) is not null
-            ? decide(entry.Lesson)
+            ? decide(view.Catalog.GetStaged(entry.Lesson, scope, access.Directory))
             : new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
 
     // An agent's edit or publication would release a derived lesson without its check or approval.
@@ -211,7 +214,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         // A replaced lesson is kept longest, because its checks keep its duplicates out of use.
-        var inactive = state
+        var inactive = view
             .ListFromFeedback(new(taskType, command.Topic.Audience))
             .Where(known => known.Author == state.Self && !known.IsDelivered)
             .OrderBy(known => known.Stage.Has(StageReasons.FailedCheck))
@@ -224,8 +227,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
     private Reply<LessonEdit> Copy(string from)
     {
-        var sources = state
-            .List(from)
+        var sources = view
+            .List(from, scope)
             .Where(lesson => lesson is { IsDelivered: true, IsSubscribed: false, Origin: < TextOrigin.Web })
             .Select(lesson => state.GetReports(lesson.Id).Find(report => scope.Includes(report.Audience, report.Lesson!.Project)))
             .OfType<SignedLesson>()
@@ -293,6 +296,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
+        lesson.Value.CorrectedMs = (ulong)(old.FirstLearntAt ?? old.LearntAt ?? now).ToUnixTimeMilliseconds();
         var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
     }
@@ -484,7 +488,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
         if (GetOwn(lesson.Id).MaxBy(report => report.Lesson!.Tools.Count) is { } own)
         {
-            return Report(CopyFor(audience, own), [audience]);
+            // The checks of an active lesson stay behind, so its copy needs none.
+            var copy = new LessonRecord(CopyFor(audience, own)) { Basis = lesson.IsDelivered ? null : own.Lesson!.Basis };
+            return Report(copy, [audience]);
         }
 
         return new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");

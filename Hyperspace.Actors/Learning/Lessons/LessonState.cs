@@ -29,10 +29,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private readonly Dictionary<string, List<SignedLesson>> _byKey = [];
     private readonly HashSet<SignedLesson> _obsolete = new(ReferenceEqualityComparer.Instance);
     private IReadOnlyDictionary<string, CirclePolicy> _policies = new Dictionary<string, CirclePolicy>();
-    private readonly PlaybookRecords _playbookRecords = new(directory);
-    private readonly Dictionary<PlaybookKey, FeedbackPlaybook> _playbooks = [];
+    private readonly Dictionary<string, PlaybookRecord> _playbookRecords = [];
     private HashSet<string> _changed = [];
-    private HashSet<PlaybookKey> _stalePlaybooks = [];
+    private HashSet<string> _stalePlaybooks = [];
     private ILookup<string, OutcomeHistory> _outcomes = Array.Empty<OutcomeHistory>().ToLookup(history => history.Subject);
     private DateOnly _today;
 
@@ -41,9 +40,6 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     /// <summary>This peer's shared reports that the user has corrected, or retracted on a linked device, as of the last <see cref="TakeChanges"/>.</summary>
     public IReadOnlyCollection<SignedLesson> Obsolete => _obsolete;
-
-    /// <summary>The playbooks that have lessons from feedback, checks, counts or a person's decision.</summary>
-    public IEnumerable<PlaybookKey> PlaybookKeys => _playbooks.Keys;
 
     /// <summary>The public playbooks to which the user subscribes. The list is never modified, so any thread may read it.</summary>
     public IReadOnlyList<PublishedPlaybook> Subscriptions { get; private set; } = [];
@@ -58,8 +54,15 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns whether a lesson's reports hold it for a person. An approval is a report without a reason.</summary>
     public static bool IsHeld(List<SignedLesson> reports) => reports.TrueForAll(report => report.HeldReason is not null);
 
-    /// <summary>Adds a check, a holdout's counts or a decision about a playbook.</summary>
-    public void AddPlaybookRecord(SignedEnvelope record) => Touch(_playbookRecords.Add(record));
+    /// <summary>Adds a check, a holdout's counts or a decision about a playbook. Any other record is ignored.</summary>
+    public void AddPlaybookRecord(SignedEnvelope envelope)
+    {
+        if (PlaybookRecord.Read(envelope) is { } record)
+        {
+            _playbookRecords[envelope.Id] = record;
+            _stalePlaybooks.Add(record.Key.TaskType);
+        }
+    }
 
     /// <summary>Adds a record.</summary>
     public void Add(SignedLesson record)
@@ -79,7 +82,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Removes a record by its envelope's ID, if it is present.</summary>
     public void Remove(string id)
     {
-        Touch(_playbookRecords.Remove(id));
+        _stalePlaybooks.UnionWith(_playbookRecords.Remove(id, out var removed) ? [removed.Key.TaskType] : []);
         if (!_records.Remove(id, out var record))
         {
             return;
@@ -114,49 +117,30 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var pending = _records.Values.Where(AwaitsReview).Select(record => record.Id).ToHashSet();
         _policies = policies;
-        _stalePlaybooks.UnionWith(_playbooks.Keys);
+        _stalePlaybooks.UnionWith(_playbookRecords.Values.Select(record => record.Key.TaskType));
         _changed.UnionWith(_outcomes.Select(lesson => lesson.Key));
         foreach (var record in _records.Values)
         {
             // Most lessons have one plain report, on which the record store has already decided.
             var isPlain = record is { Lesson: { Replaces.Count: 0, Causes.Count: 0 }, Audience.IsPublic: false } && Get(record.LessonId).Count == 1;
-            if (!isPlain || AwaitsReview(record) != pending.Contains(record.Id))
+            if (!isPlain || IsAboutFeedback(record) || AwaitsReview(record) != pending.Contains(record.Id))
             {
                 Touch(record.LessonId);
             }
         }
     }
 
-    /// <summary>Selects the lessons of each playbook whose records changed, and returns those playbooks. Call it before <see cref="TakeChanges"/>.</summary>
-    public IReadOnlyCollection<PlaybookKey> UpdatePlaybooks()
+    /// <summary>Returns the task types whose sources may have changed since the last call. Call it after <see cref="TakeChanges"/>.</summary>
+    public IReadOnlyCollection<string> TakeStalePlaybooks() => Interlocked.Exchange(ref _stalePlaybooks, []);
+
+    /// <summary>Returns a task type's records for each present circle, and for each other owner that has any.</summary>
+    public List<PlaybookSource> GetSources(string taskType)
     {
-        var stale = _stalePlaybooks;
-        _stalePlaybooks = [];
-        foreach (var key in stale)
-        {
-            var before = GetPlaybook(key);
-            var selections = PlaybookSelection.Select(GetContenders(key));
-            var playbook = new FeedbackPlaybook(_playbookRecords.GetControl(key), _playbookRecords.GetHoldout(key), selections);
-            _playbooks[key] = playbook;
-            _changed.UnionWith(selections.Keys);
-            _changed.UnionWith(playbook.Control.FrozenMs == before.Control.FrozenMs ? [] : ListIds(key.TaskType));
-            if (selections.Count == 0 && !_playbookRecords.Keys.Contains(key))
-            {
-                _playbooks.Remove(key);
-            }
-        }
-
-        return stale;
+        var records = _playbookRecords.Values.Where(record => record.Key.TaskType == taskType).ToLookup(record => record.Key);
+        var circles = _policies.Where(policy => policy.Value.Authors is not null).Select(policy => new PlaybookKey(taskType, Audience.PrivateTo(policy.Key)));
+        var keys = circles.Union(records.Select(own => own.Key)).Union(Get(FeedbackKey + taskType).Select(GetPlaybookKey));
+        return [.. keys.Select(key => new PlaybookSource(key, circles.Contains(key), [.. records[key]], [.. GetContenders(key)]))];
     }
-
-    /// <summary>Returns the state of a playbook's lessons from feedback.</summary>
-    public FeedbackPlaybook GetPlaybook(PlaybookKey key) => _playbooks.GetValueOrDefault(key.ToOwner(), FeedbackPlaybook.Empty);
-
-    /// <summary>Returns a playbook's lessons from feedback, in all stages.</summary>
-    public List<BulletView> ListFromFeedback(PlaybookKey key) => [.. GetPlaybook(key).Selections.Keys.Select(id => Find(id)?.Lesson).OfType<BulletView>()];
-
-    /// <summary>Returns all lessons of a task type. It reads every record.</summary>
-    public IEnumerable<BulletView> List(string taskType) => ListIds(taskType).Select(id => Find(id)?.Lesson).OfType<BulletView>();
 
     /// <summary>Returns the number of this peer's reports of lessons that were derived from a task type's errors.</summary>
     public int CountFromErrors(string taskType) => Get(ErrorsKey + taskType).Count(report => report.Author == self);
@@ -175,6 +159,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             if (Find(id) is { } entry)
             {
                 upserted.Add(entry);
+                _stalePlaybooks.UnionWith(entry.Lesson.Stage.Has(StageReasons.Rejected) ? [entry.TaskType] : []);
             }
             else
             {
@@ -219,7 +204,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns whether an admin of one of this peer's circles took a lesson down.</summary>
     public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.IsSlotTakenDown(id));
 
-    /// <summary>Returns a lesson, or null if it is unknown or the user has deleted it.</summary>
+    /// <summary>Returns a lesson before its <see cref="Playbook"/> applies, or null if it is unknown or the user has deleted it.</summary>
     public LessonEntry? Find(string id)
     {
         var reports = GetReports(id);
@@ -229,18 +214,36 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             return null;
         }
 
-        var entry = Describe(reports);
         var corrections = GetCorrections(id, reports);
-        var lesson = entry.Lesson;
-        if (votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(id))
+        var lesson = Evaluate(reports, votes, corrections);
+
+        // A fact only says that an error occurs, so it gives way to a rule about that error.
+        var rules = lesson.Section == PlaybookSections.Observations ? FindRules(reports) : [];
+        var derived = corrections.Where(correction => PlaybookSections.IsDerived(correction.Lesson!.Section)).Concat(rules).ToList();
+        if (derived.Count > 0)
+        {
+            var before = Evaluate(reports, votes, [.. corrections.Except(derived)]);
+            lesson = rules.Count == 0 ? lesson : lesson.Because(StageReasons.Replaced) with { ReplacedBy = lesson.ReplacedBy ?? rules[0].LessonId };
+            lesson = lesson with { Revision = before.IsDelivered ? new(SignedLesson.ToDate(derived.Min(report => report.CreatedMs)), before.Stage) : null };
+        }
+
+        return new LessonEntry(lesson.TaskType, lesson);
+    }
+
+    private BulletView Evaluate(List<SignedLesson> reports, List<SignedLesson> votes, List<SignedLesson> corrections)
+    {
+        var lesson = Describe(reports).Lesson;
+        if (votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(lesson.Id))
         {
             var isRestored = IsRestored(lesson);
             var rated = ApplyCorrectionsAndRatings(lesson, reports, votes, corrections, isRestored);
             lesson = Judge(ApplyConfirmations(rated, votes), IsDoubted(reports, votes), isRestored);
         }
 
-        lesson = ApplyPlaybook(RestsOnOutsideText(lesson, reports) ? lesson with { Origin = TextOrigin.Stranger } : lesson, reports);
-        return new LessonEntry(entry.TaskType, lesson.Stage.Has(StageReasons.Rejected) ? lesson with { HeldFor = null } : lesson);
+        // Only its playbook can activate a lesson from feedback.
+        lesson = PlaybookSections.IsFromFeedback(lesson) ? lesson.Because(StageReasons.AwaitsCheck) : lesson;
+        lesson = RestsOnOutsideText(lesson, reports) ? lesson with { Origin = TextOrigin.Stranger } : lesson;
+        return FindRejection(lesson, reports, votes) is { } reason ? lesson.Because(StageReasons.Rejected, reason) with { HeldFor = null } : lesson;
     }
 
     private static bool RestsOnOutsideText(BulletView lesson, List<SignedLesson> reports) =>
@@ -249,11 +252,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             : reports[0].Lesson!.Basis?.HeldReason == DerivedLesson.OutsideText
                 && lesson is { IsSubscribed: false, Origin: not TextOrigin.Person, Evidence.IsConfirmedByPerson: false };
 
-    // A lesson that several circles have belongs to the playbook of its first report.
     private static PlaybookKey GetPlaybookKey(SignedLesson record) => new PlaybookKey(record.TaskType, record.Audience).ToOwner();
 
-    private IEnumerable<string> ListIds(string taskType) =>
-        _records.Values.Where(record => record.Lesson is not null && record.TaskType == taskType).Select(record => record.LessonId).Distinct();
+    // A lesson that several circles have belongs to the playbook of its first report.
+    private static SignedLesson GetFirst(List<SignedLesson> reports) => reports.Find(report => !report.Audience.IsPublic) ?? reports[0];
 
     private IEnumerable<SignedLesson> GetAbout(string cause, PlaybookKey key) => Get(CauseKey + cause).Where(record => GetPlaybookKey(record) == key.ToOwner());
 
@@ -262,16 +264,19 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var policy = FindPolicy(record.Audience);
         var mayReject = IsOwn(record) || policy?.IsEndorsed(record.Id, record.Author) == true;
-        return record.Vote is { IsRejected: true } && mayReject && policy?.IsSlotRestored(record.LessonId) != true;
+        return record.Vote is { IsRejected: true } && mayReject && policy?.IsSlotRestored(record.LessonId) != true && !Get(record.LessonId).Exists(Withdraws);
+
+        // A vote in a circle that this peer has left cannot be replaced, so a later private vote overrules it.
+        bool Withdraws(SignedLesson later) =>
+            later is { Vote.IsRejected: false, Audience.IsPrivate: true } && later.Audience == record.Audience && later.CreatedMs > record.CreatedMs;
     }
 
     private IEnumerable<Contender> GetContenders(PlaybookKey key)
     {
-        var checks = _playbookRecords.GetChecks(key);
         foreach (var id in Get(FeedbackKey + key.TaskType).Where(record => GetPlaybookKey(record) == key).Select(record => record.LessonId).Distinct())
         {
             var reports = GetReports(id).FindAll(IsTrusted);
-            var votes = GetVotes(id).FindAll(vote => vote.Audience.Owner == key.Audience.Owner);
+            var votes = GetVotes(id).FindAll(vote => vote.Audience.IsPrivate || vote.Audience.Owner == key.Audience.Owner);
             var isRejected = votes.Exists(IsRejection) || IsTakenDown(id);
             if (reports.Count == 0 && !isRejected)
             {
@@ -281,11 +286,11 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             // Any report's reason holds the lesson, so that a member's repetition cannot release it.
             var reasons = reports.Select(report => report.Lesson!.Basis?.HeldReason);
             var first = reports.FirstOrDefault()?.Lesson;
-            yield return new Contender(id, TokenCounter.Count(first?.Text ?? ""), new CheckEvidence(checks[id]))
+            yield return new Contender(id, TokenCounter.Count(first?.Text ?? ""), new CheckEvidence([]))
             {
                 Replaces = first?.Basis?.Replaces ?? [],
                 HeldReason = reasons.FirstOrDefault(reason => reason is { Length: > 0 }),
-                IsApproved = reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person) || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
+                IsApproved = reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person } or { Basis: null }) || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
                 IsRejected = isRejected,
             };
         }
@@ -295,53 +300,27 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private bool MayReplace(SignedLesson correction, string id) =>
         IsTrusted(correction) || GetReports(id).TrueForAll(report => report.Author == correction.Author);
 
-    /// <summary>Applies the decisions that depend on a lesson's playbook: checks, rejections and a freeze.</summary>
-    private BulletView ApplyPlaybook(BulletView lesson, List<SignedLesson> reports)
+    private string? FindRejection(BulletView lesson, List<SignedLesson> reports, List<SignedLesson> votes)
     {
-        var first = reports.Find(report => !report.Audience.IsPublic) ?? reports[0];
-        var key = GetPlaybookKey(first);
-        var playbook = GetPlaybook(key);
-        if (PlaybookSections.IsFromFeedback(lesson))
+        var first = GetFirst(reports);
+        var isDerived = lesson is { IsGenerated: true, Origin: not TextOrigin.Person };
+        return lesson switch
         {
-            return playbook.Apply(lesson);
-        }
-
-        if (reports.TrueForAll(report => report.Audience.CircleId is null) && IsTakenDown(lesson.Id))
-        {
-            return lesson.Because(StageReasons.Rejected, "an admin took it down");
-        }
-
-        if (lesson is { IsGenerated: true, Origin: not TextOrigin.Person } && IsRejected(first.Lesson!, key))
-        {
-            return lesson.Because(StageReasons.Rejected, "a person rejected a lesson about the same error");
-        }
-
-        if (
-            lesson is { IsGenerated: true, Origin: not TextOrigin.Person }
-            && GetVotes(lesson.Id).Exists(vote => GetPlaybookKey(vote) == key && IsRejection(vote))
-        )
-        {
-            return lesson.Because(StageReasons.Rejected, "a person rejected it");
-        }
-
-        if (IsAfterFreeze(first))
-        {
-            return lesson.Because(FeedbackPlaybook.Frozen.Reasons, FeedbackPlaybook.Frozen.Explanation);
-        }
-
-        // A fact only says that an error occurs, so it gives way to a rule about that error.
-        var rules = lesson.Section == PlaybookSections.Observations ? first.Lesson!.Causes.SelectMany(cause => GetAbout(cause, key)) : [];
-        var rule = rules.FirstOrDefault(report =>
-            report.Lesson?.Section == PlaybookSections.Reflections && Find(report.LessonId) is { Lesson: { IsDelivered: true, IsSubscribed: false } }
-        );
-        return rule is null || lesson.ReplacedBy is not null ? lesson : lesson.Because(StageReasons.Replaced) with { ReplacedBy = rule.LessonId };
+            _ when reports.TrueForAll(report => report.Audience.CircleId is null) && IsTakenDown(lesson.Id) => "an admin took it down",
+            _ when isDerived && IsRejected(first.Lesson!, GetPlaybookKey(first)) => "a person rejected a lesson about the same error",
+            _ when votes.Exists(vote => IsRejection(vote) && (vote.Audience.IsPrivate || (isDerived && vote.Audience.Owner == first.Audience.Owner))) =>
+                "a person rejected it",
+            _ => null,
+        };
     }
 
-    // A person's correction deletes the lesson that it corrects, so a freeze would leave neither.
-    private bool IsAfterFreeze(SignedLesson report) =>
-        GetPlaybook(GetPlaybookKey(report)).Control.FrozenMs is > 0 and var frozenMs
-        && report.CreatedMs > (ulong)frozenMs
-        && (report.Lesson!.Replaces.Count == 0 || PlaybookSections.IsDerived(report.Lesson.Section));
+    private List<SignedLesson> FindRules(List<SignedLesson> reports) =>
+        [
+            .. from cause in GetFirst(reports).Lesson!.Causes
+            from rule in GetAbout(cause, GetPlaybookKey(GetFirst(reports)))
+            where rule.Lesson?.Section == PlaybookSections.Reflections && Find(rule.LessonId) is { Lesson: { IsDelivered: true, IsSubscribed: false } }
+            select rule,
+        ];
 
     private bool IsHidden(List<SignedLesson> reports, List<SignedLesson> votes) =>
         votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.IsHidden: true }) && !reports.Exists(IsOwn);
@@ -356,7 +335,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var isShared = reports.Exists(report => !report.Audience.IsPrivate);
         var corrections = SelectReports(Get(ReplacesKey + id).FindAll(correction => MayReplace(correction, id)));
-        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null) || IsAfterFreeze(correction));
+        corrections.RemoveAll(correction => correction.HeldReason is not null || (isShared && correction.HeldFor is not null));
         return corrections;
     }
 
@@ -461,10 +440,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         }
 
         _changed.UnionWith(Get(id).SelectMany(GetCauses).SelectMany(cause => Get(CauseKey + cause)).Select(record => record.LessonId));
-        _stalePlaybooks.UnionWith(Get(id).Where(IsAboutFeedback).Select(GetPlaybookKey));
+        _stalePlaybooks.UnionWith(Get(id).Where(record => IsAboutFeedback(record) || record.Vote is { IsRejected: true }).Select(record => record.TaskType));
     }
-
-    private void Touch(PlaybookKey? key) => _stalePlaybooks.UnionWith(key is null ? [] : [key]);
 
     private List<SignedLesson> SelectReports(List<SignedLesson> records)
     {
@@ -499,6 +476,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var lesson = new BulletView(first.LessonId, section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
+            FirstLearntAt = content.Replaces.Count > 0 && !PlaybookSections.IsDerived(content.Section) ? SignedLesson.ToDate(content.CorrectedMs) : null,
             Author = first.Author,
             TaskType = first.TaskType,
             IsGenerated = PlaybookSections.IsDerived(section),

@@ -35,7 +35,7 @@ public sealed class LessonSubscriptions
     {
         await _view.WaitAsync().ConfigureAwait(false);
         return _view.Read(state =>
-            state.Subscriptions.Select(playbook => (playbook, state.List(playbook.TaskType).Count(lesson => lesson.Author == playbook.Publisher))).ToList()
+            state.Subscriptions.Select(playbook => (playbook, _view.List(playbook.TaskType, ProjectScope.Unrestricted).Count(lesson => lesson.Author == playbook.Publisher))).ToList()
         );
     }
 

@@ -1,3 +1,8 @@
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Actors.Runtime.Common;
+using Akka.Actor;
+using System.Collections.Concurrent;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
@@ -10,20 +15,24 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>
-/// The in-memory view of all lessons. It follows the record store and keeps the <see cref="LessonCatalog"/> current. A playbook is this view for one task
-/// type. This type is thread-safe.
+/// The in-memory view of all lessons. It follows the record store and keeps the <see cref="LessonCatalog"/> current. It tells a playbook's curator
+/// when the playbook's records change. This type is thread-safe.
 /// </summary>
 internal sealed class LessonView : IDisposable
 {
+    private static readonly TimeSpan CuratorTimeout = TimeSpan.FromSeconds(4);
+
+    // The task types whose snapshots are outdated, each with a count of its changes.
+    private readonly ConcurrentDictionary<string, long> _stale = new();
     private readonly Lock _gate = new();
     private readonly LessonState _state;
     private readonly RecordStore _store;
     private readonly IPeerDirectory _directory;
-    private readonly LessonCatalog _catalog;
     private readonly ILogger _log;
     private readonly RecordFeed _feed;
     private readonly OutcomeLog _outcomes;
     private (long Version, DateOnly Day) _weighed;
+    private volatile IActorRef? _curators;
     private string _rules = "";
 
     public LessonView(string self, RecordStore store, RecordExchange records, IPeerDirectory directory, LessonCatalog catalog, OutcomeLog outcomes, ILogger log)
@@ -31,21 +40,65 @@ internal sealed class LessonView : IDisposable
         _state = new LessonState(self, directory);
         _store = store;
         _directory = directory;
-        _catalog = catalog;
+        Catalog = catalog;
         _outcomes = outcomes;
         _log = log;
         string[] types = [EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, EnvelopeTypes.Subscriptions];
-        _feed = records.Subscribe([.. types, .. PlaybookRecords.Types, .. CirclePolicy.ControlTypes], ApplyAsync);
+        _feed = records.Subscribe([.. types, .. PlaybookRecord.Types, .. CirclePolicy.ControlTypes], ApplyAsync);
     }
 
-    /// <summary>Raised under the view's lock when a playbook's records have changed. Handlers must not block.</summary>
-    public event Action<PlaybookKey>? PlaybookChanged;
+    /// <summary>The lessons and the snapshots of their playbooks.</summary>
+    public LessonCatalog Catalog { get; }
 
     /// <summary>The public records that this peer has received since it started.</summary>
     public PublicLessons Public { get; } = new();
 
-    /// <summary>Waits until the view reflects all earlier writes and trust changes. Returns false if the record store cannot be read.</summary>
+    /// <summary>Sets the region of the curators.</summary>
+    public void Attach(IActorRef curators) => _curators = curators;
+
+    /// <summary>Waits until lessons and playbooks reflect all earlier writes and trust changes. Returns false if a store fails.</summary>
     public async Task<bool> WaitAsync()
+    {
+        var hasRecords = await WaitForRecordsAsync().ConfigureAwait(false);
+        return await AskCuratorsAsync(_stale.Select(stale => new PlaybookMessages.Select(stale.Key))).ConfigureAwait(false) && hasRecords;
+    }
+
+    /// <summary>Waits until the curators have handled messages. Returns false after a timeout, so that a stalled write blocks no agent.</summary>
+    public async Task<bool> AskCuratorsAsync(IEnumerable<ITaskTypeMessage> messages)
+    {
+        try
+        {
+            await Task.WhenAll(messages.Select(message => _curators?.AskAsync<object>(message, CuratorTimeout) ?? Task.CompletedTask)).ConfigureAwait(false);
+            return true;
+        }
+        catch (AskTimeoutException)
+        {
+            _log.LogWarning("A playbook was not updated in time, so it may be outdated. The next read retries. Check the disk or the database.");
+            return false;
+        }
+    }
+
+    /// <summary>Returns a number that identifies the changes that a playbook's snapshot lacks, or 0 if it is current.</summary>
+    public long GetPendingChange(string taskType) => _stale.GetValueOrDefault(taskType);
+
+    /// <summary>Notes that a snapshot has a change. Returns false if another change has followed.</summary>
+    public bool CompleteChange(string taskType, long change) => _stale.TryRemove(new(taskType, change));
+
+    /// <summary>Returns a task type's lessons with the stages that they have in a scope.</summary>
+    public IEnumerable<BulletView> List(string taskType, ProjectScope scope) => Catalog.GetAll(taskType).Select(entry => entry.In(scope, _directory, Catalog)).OfType<LessonEntry>().Select(entry => entry.Lesson);
+
+    /// <summary>Returns the latest selection and controls of one circle or private scope.</summary>
+    public PlaybookPart GetPlaybook(PlaybookKey key) => Catalog.GetPlaybook(key.TaskType).GetPart(key.Audience);
+
+    /// <summary>Returns whether a freeze or a suspension binds the agents whose runs have a key.</summary>
+    public bool IsPaused(PlaybookKey key) => Catalog.GetPlaybook(key.TaskType).GetBinding(_directory.GetReaderScope(key.Audience)).Any(part => part.IsPaused);
+
+    /// <summary>Returns the lessons from feedback of one circle or private scope, in all stages.</summary>
+    public List<BulletView> ListFromFeedback(PlaybookKey key) =>
+        [.. List(key.TaskType, ProjectScope.Unrestricted).Where(lesson => PlaybookSections.IsFromFeedback(lesson) && GetPlaybook(key).Selections.ContainsKey(lesson.Id))];
+
+    /// <summary>Waits like <see cref="WaitAsync"/>, but not for the curators.</summary>
+    public async Task<bool> WaitForRecordsAsync()
     {
         await _outcomes.WaitAsync().ConfigureAwait(false);
         var hasRules = TryUseStore(ApplyRules);
@@ -92,7 +145,7 @@ internal sealed class LessonView : IDisposable
             }
 
             added.ForEach(_state.Add);
-            foreach (var record in changes.Added.Where(record => PlaybookRecords.Types.Contains(record.Type)))
+            foreach (var record in changes.Added)
             {
                 _state.AddPlaybookRecord(record);
             }
@@ -139,11 +192,13 @@ internal sealed class LessonView : IDisposable
         lock (_gate)
         {
             change();
-            var playbooks = _state.UpdatePlaybooks();
-            _catalog.Apply(_state.TakeChanges());
-            foreach (var key in playbooks)
+            Catalog.Apply(_state.TakeChanges());
+            foreach (var taskType in _state.TakeStalePlaybooks().Where(Contracts.Tasks.TaskTypes.IsTaskType))
             {
-                PlaybookChanged?.Invoke(key);
+                if (_stale.AddOrUpdate(taskType, 1, (_, changes) => changes + 1) == 1)
+                {
+                    _curators?.Tell(new PlaybookMessages.Select(taskType), ActorRefs.NoSender);
+                }
             }
         }
     }

@@ -47,8 +47,8 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
         }
     }
 
-    /// <summary>Returns the vote that keeps a derived lesson's rewordings out of use. It holds no text, so it outlasts the lesson.</summary>
-    public LessonWrite Reject(BulletView lesson)
+    /// <summary>Returns the vote that keeps a lesson and its rewordings out of use. It holds no text, so it outlasts the lesson.</summary>
+    public LessonWrite Reject(BulletView lesson, bool hides = false)
     {
         var reports = state.GetReports(lesson.Id);
         var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null) ?? lesson.HeldFor ?? lesson.Audience;
@@ -57,10 +57,17 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
         {
             vote.TaskType = taskType;
             vote.IsRejected = true;
-            vote.IsHidden |= audience == Audience.Private;
+            vote.IsHidden |= hides && audience == Audience.Private;
             vote.Causes.Clear();
             vote.Causes.AddRange(reports[0].Lesson!.Causes);
         });
+    }
+
+    public LessonEdit Restore(string id)
+    {
+        var own = state.GetVotes(id).Where(vote => vote.Author == state.Self && vote.Vote!.IsRejected);
+        var reachable = own.Where(vote => vote.Audience.IsPrivate || scope.Includes(vote.Audience));
+        return new([], [], [.. reachable.Select(known => ChangeVote(id, known.Audience, vote => vote.IsRejected = false))]);
     }
 
     public LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)

@@ -1,3 +1,8 @@
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Learning.Evidence;
+using Akka.Hosting;
+using Akka;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
@@ -12,11 +17,13 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>
-/// The entity that curates the playbook of one task type. It decides and signs this peer's edits one at a time.
-/// It stores nothing: edits go to the record store, and reads to the <see cref="LessonView"/>.
+/// The entity that owns the playbook of one task type. It selects the lessons from feedback, and publishes a <see cref="Playbook"/> after each change.
+/// It signs this peer's edits, controls and holdout counts one at a time. All of them go to the record store, so it can stop when it is idle.
 /// </summary>
-internal sealed class PlaybookCuratorActor : HandlerActor
+internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
 {
+    // Each publication reaches every member, so feedback is counted in batches.
+    private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
     private static readonly Refusal Unreadable = new(
         ErrorCodes.JournalFailed,
@@ -26,21 +33,44 @@ internal sealed class PlaybookCuratorActor : HandlerActor
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
     private readonly LessonView _view;
+    private readonly RunLog _runs;
     private readonly IActorRef _followed;
+    private readonly IReadOnlyActorRegistry _registry;
+    private readonly IActorRef _self = Context.Self;
+    private readonly HashSet<PlaybookKey> _uncounted = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    public PlaybookCuratorActor(string taskType, TrajectoryServices services, LessonView view, IActorRef followed)
+    public PlaybookCuratorActor(string taskType, TrajectoryServices services, LessonView view, RunLog runs, IActorRef followed, IReadOnlyActorRegistry registry)
     {
         _taskType = taskType;
         _services = services;
         _view = view;
+        _runs = runs;
         _followed = followed;
+        _registry = registry;
         Context.SetReceiveTimeout(IdleTimeout);
         Receive<ReceiveTimeout>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
-        ReceiveInTurn<ILessonCommand>(EditAsync);
+        Receive<RunRated>(rated =>
+        {
+            if (rated.Run.Share > 0 && _uncounted.Add(rated.Run.Playbook))
+            {
+                ScheduleSave();
+            }
+        });
+        Receive<SaveFailed>(_ => ScheduleSave());
+        ReceiveInTurn<SaveDue>((_, _) => SaveCountsAsync(selectsAgain: true));
+        Confirm<PlaybookMessages.Select>(_ => SelectAsync());
+        Confirm<PlaybookMessages.PublishCounts>(publish =>
+        {
+            _uncounted.Add(publish.Key);
+            return SaveCountsAsync(selectsAgain: false);
+        });
         ReceiveInTurn<PlaybookMessages.WithdrawObsolete>((_, _) => WithdrawObsoleteAsync());
+        ReceiveInTurn<ILessonCommand>(EditAsync);
         Receive<StopEntity>(_ => Context.Stop(Self));
     }
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     private LearningAccess Access => _services.Access;
 
@@ -49,11 +79,133 @@ internal sealed class PlaybookCuratorActor : HandlerActor
     // The next message waits for the handler, so that each edit sees the previous one.
     private void ReceiveInTurn<T>(Func<T, IActorRef, Task> handler) => Receive<T>(message => RunTask(() => handler(message, Sender)));
 
+    private void Confirm<T>(Func<T, Task> handler) =>
+        ReceiveInTurn<T>(async (message, sender) =>
+        {
+            await handler(message).ConfigureAwait(false);
+            if (sender is not DeadLetterActorRef)
+            {
+                sender.Tell(Done.Instance);
+            }
+        });
+
+    private void ScheduleSave() => Timers.StartSingleTimer(nameof(SaveDue), new SaveDue(), SaveDelay);
+
+    /// <summary>Publishes a snapshot that has all earlier writes. Returns false if the record store cannot be read.</summary>
+    private async Task<bool> SelectAsync(bool evenIfCurrent = false)
+    {
+        var isReadable = await _view.WaitForRecordsAsync().ConfigureAwait(false);
+        var change = _view.GetPendingChange(_taskType);
+        if (change == 0 && !evenIfCurrent)
+        {
+            return isReadable;
+        }
+
+        var playbook = Select();
+        await TrySaveAsync(async () =>
+        {
+            // Before the snapshot, because only the copy lists the private lessons that a freeze keeps.
+            if (isReadable && Edit(playbook).CopyDecisions() is { Written.Count: > 0 } copies)
+            {
+                RequireStored(await copies.PublishAsync(Records).ConfigureAwait(false));
+                await _view.WaitForRecordsAsync().ConfigureAwait(false);
+                playbook = Select();
+            }
+        }).ConfigureAwait(false);
+
+        playbook = playbook with { Parts = [.. playbook.Parts.Where(part => part.HasRecords)] };
+        _view.Catalog.Publish(playbook);
+        if (change > 0 && !_view.CompleteChange(_taskType, change))
+        {
+            _self.Tell(new PlaybookMessages.Select(_taskType), ActorRefs.NoSender);
+        }
+
+        foreach (var part in playbook.Parts)
+        {
+            _registry.Get<ActorKeys.Learning>().Tell(new PlaybookChanged(part.Key), ActorRefs.NoSender);
+            await TrySaveAsync(() => _runs.AddVersionAsync(part.Key, Edit(playbook).GetActive(part))).ConfigureAwait(false);
+        }
+
+        return isReadable;
+    }
+
+    private Playbook Select() => new(_taskType, _view.Read(state => state.GetSources(_taskType)).ConvertAll(source => PlaybookPart.Select(source, Access.Directory)));
+
+    private PlaybookEditor Edit(Playbook playbook) => new(playbook, _view.Catalog, _runs, Access.Directory, _services.Time.GetUtcNow());
+
+    private async Task SaveCountsAsync(bool selectsAgain)
+    {
+        await SelectAsync(selectsAgain).ConfigureAwait(false);
+        await TrySaveAsync(async () =>
+        {
+            foreach (var key in _uncounted.Where(key => Records.CanWrite(key.Audience)))
+            {
+                var counts = _runs.GetHoldoutCounts(key, _view.GetPlaybook(key).Control.ResumedMs);
+                var signed = Records.FindOwn(EnvelopeTypes.Holdout, key)?.TryParse(HoldoutCounts.Parser);
+                if (signed is null ? counts.Counts.Count > 0 : !counts.Equals(signed))
+                {
+                    RequireStored(await Records.PublishOwnAsync(EnvelopeTypes.Holdout, key, counts).ConfigureAwait(false));
+                }
+            }
+
+            _uncounted.Clear();
+        }).ConfigureAwait(false);
+    }
+
+    private static void RequireStored(Reply<Publication> published)
+    {
+        if (published.Refusal is { Code: ErrorCodes.JournalFailed } refusal)
+        {
+            throw new IOException(refusal.Message);
+        }
+    }
+
+    private async Task TrySaveAsync(Func<Task> save)
+    {
+        try
+        {
+            await save().ConfigureAwait(false);
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            _log.Warning("Failed to save the playbook of task type {0}. This is retried. Check the disk: {1}", _taskType, e.Message);
+            _self.Tell(new SaveFailed(), ActorRefs.NoSender);
+        }
+    }
+
+    private Reply<LessonEdit> Decide(ILessonCommand command, IReadOnlyList<string> files)
+    {
+        var controls = Edit(_view.Catalog.GetPlaybook(_taskType));
+        try
+        {
+            return command switch
+            {
+                LessonCommands.Freeze freeze => controls.Freeze(freeze.At, Access.Directory.GetReaderScope(command.Scope)),
+                LessonCommands.Resume => controls.Resume(Access.Directory.GetReaderScope(command.Scope)),
+                LessonCommands.Restore restore => new LessonEdit([], [], [.. EditLessons().Value!.Written, .. controls.CopyDecisions(restore.Id).Written]),
+                _ => EditLessons(),
+            };
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return Unreadable;
+        }
+
+        Reply<LessonEdit> EditLessons() =>
+            _view.Read(state => new LessonEditor(_taskType, state, _view, Access, command.Scope, _services.Time.GetUtcNow()) { Files = files }.Decide(command));
+    }
+
     private async Task EditAsync(ILessonCommand command, IActorRef sender)
     {
         var text = (command as LessonCommands.Add)?.Text ?? string.Join(' ', (command as TrajectoryCommands.Reflect)?.Insights ?? []);
+        if (command is LessonCommands.Freeze or LessonCommands.Resume)
+        {
+            // The latest feedback may already suspend the playbook.
+            await SaveCountsAsync(selectsAgain: false).ConfigureAwait(false);
+        }
+
         var files = await Task.Run(() => LessonFiles.Find(text, command.Scope)).ConfigureAwait(false);
-        var saved = await SaveAsync(command.Scope, editor => editor.Decide(command), files).ConfigureAwait(false);
+        var saved = await SaveAsync(command, files).ConfigureAwait(false);
         if (saved.IsRefused)
         {
             sender.Tell(saved.Refusal);
@@ -62,7 +214,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
         await WithdrawObsoleteAsync().ConfigureAwait(false);
         var (edit, publication) = saved.Value;
-        var lessons = edit.Preview ?? Find(edit.Ids);
+        var lessons = edit.Preview ?? Find(edit.Ids).ConvertAll(lesson => _view.Catalog.GetStaged(lesson, command.Scope, Access.Directory));
         var isReport = command is LessonCommands.Add or LessonCommands.Publish or LessonCommands.Approve or TrajectoryCommands.Reflect { IsPreview: false };
         if (isReport)
         {
@@ -72,20 +224,21 @@ internal sealed class PlaybookCuratorActor : HandlerActor
         var delivery = isReport ? IsWaitingAsync(edit, publication) : Task.FromResult<bool?>(null);
         _ = delivery.PipeTo(sender, success: isWaiting => command switch
             {
-                LessonCommands.Delete or LessonCommands.Reject or TrajectoryCommands.Retract => new Retracted(edit.Audiences),
+                LessonCommands.Freeze or LessonCommands.Resume => Done.Instance,
+                LessonCommands.Delete or LessonCommands.Reject or LessonCommands.Restore or TrajectoryCommands.Retract => new Retracted(edit.Audiences),
                 TrajectoryCommands.Reflect or LessonCommands.Copy => new BulletsReflected(lessons, edit.Audiences[0], edit.Redacted) { IsWaiting = isWaiting },
                 _ => lessons is [var lesson] ? lesson with { Redacted = edit.Redacted, IsWaiting = isWaiting } : (object)Unreadable,
             });
     }
 
-    private async Task<Reply<SavedEdit>> SaveAsync(ProjectScope scope, Func<LessonEditor, Reply<LessonEdit>> decide, params IReadOnlyList<string> files)
+    private async Task<Reply<SavedEdit>> SaveAsync(ILessonCommand command, params IReadOnlyList<string> files)
     {
-        if (!await _view.WaitAsync().ConfigureAwait(false))
+        if (!await SelectAsync().ConfigureAwait(false))
         {
             return Unreadable;
         }
 
-        var edit = _view.Read(state => decide(new LessonEditor(_taskType, state, Access, scope, _services.Time.GetUtcNow()) { Files = files }));
+        var edit = Decide(command, files);
         if (edit.IsRefused)
         {
             return edit.Refusal;
@@ -102,7 +255,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor
             _services.SharedList?.EraseLessons(_taskType, [.. edit.Value.Retracted.Select(report => report.Lesson!.Text)]);
         }
 
-        await _view.WaitAsync().ConfigureAwait(false);
+        await SelectAsync().ConfigureAwait(false);
         return new SavedEdit(edit.Value, published.Value);
     }
 
@@ -129,7 +282,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor
             return;
         }
 
-        var saved = await SaveAsync(ProjectScope.Unrestricted, editor => editor.WithdrawObsolete()).ConfigureAwait(false);
+        var saved = await SaveAsync(new PlaybookMessages.WithdrawObsolete(_taskType)).ConfigureAwait(false);
         if (saved.Refusal is { } refusal)
         {
             _log.Warning("Failed to retract outdated lessons of task type {0}. This is retried every minute. {1}", _taskType, refusal.Message);
@@ -138,6 +291,10 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
     private List<BulletView> Find(IEnumerable<string> ids) =>
         _view.Read(state => ids.Distinct().Select(id => state.Find(id)?.Lesson).OfType<BulletView>().ToList());
+
+    private sealed record SaveDue;
+
+    private sealed record SaveFailed : IDeadLetterSuppression;
 
     private sealed record SavedEdit(LessonEdit Edit, Publication Publication);
 }

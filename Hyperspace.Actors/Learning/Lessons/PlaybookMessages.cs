@@ -1,13 +1,28 @@
+using Hyperspace.Actors.Learning.Runs;
+using Akka.Event;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Lessons;
 
+/// <summary>Reports that a curator has published a new snapshot of a playbook.</summary>
+internal sealed record PlaybookChanged(PlaybookKey Key) : IDeadLetterSuppression;
+
 /// <summary>The in-process messages of <see cref="PlaybookCuratorActor"/>.</summary>
 internal static class PlaybookMessages
 {
+    /// <summary>Publishes a new snapshot if the playbook's records have changed. Replies with <see cref="Akka.Done"/>, if there is a sender.</summary>
+    public sealed record Select(string TaskType) : ITaskTypeMessage, IDeadLetterSuppression;
+
+    /// <summary>Publishes this peer's holdout counts without the usual delay. Replies like <see cref="Select"/>.</summary>
+    public sealed record PublishCounts(PlaybookKey Key) : ITaskTypeMessage
+    {
+        /// <inheritdoc/>
+        public string TaskType => Key.TaskType;
+    }
+
     /// <summary>A message that asks the playbook actor to retract this peer's <see cref="LessonState.Obsolete"/> reports. There is no reply.</summary>
-    public sealed record WithdrawObsolete(string TaskType) : ITaskTypeMessage;
+    public sealed record WithdrawObsolete(string TaskType) : ScopedCommand, ILessonCommand;
 
     /// <summary>Saves a lesson that the reflector drew from a run. Replies with <see cref="BulletView"/>, or with a conflict if the lesson is known.</summary>
     public sealed record Derive(ReflectionTopic Topic, string Section, DerivedLesson Lesson, string RunId, ProjectScope Scope) : ILessonCommand

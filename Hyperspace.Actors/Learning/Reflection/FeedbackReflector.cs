@@ -111,7 +111,7 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
             runs.Count == 0
             || !records.CanWrite(key.Audience)
             || !await view.WaitAsync().ConfigureAwait(false)
-            || view.Read(state => state.GetPlaybook(key).IsPaused)
+            || view.IsPaused(key)
         )
         {
             return null;
@@ -133,9 +133,9 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
     }
 
     // A new lesson can repeat a current one, so the audience must have had those. A stranger's text reaches no prompt.
-    private static List<KnownLesson> ListLessons(LessonState state, PlaybookKey key) =>
+    private List<KnownLesson> ListLessons(LessonState state, PlaybookKey key) =>
         [
-            .. from lesson in state.ListFromFeedback(key)
+            .. from lesson in view.ListFromFeedback(key)
             let isRejected = lesson.Stage.Has(StageReasons.Rejected)
             where lesson.Origin < Contracts.Wire.TextOrigin.Web
             where key.Audience.IsPrivate || isRejected || lesson.GetAudiences().Contains(key.Audience)
@@ -269,7 +269,7 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
 
     private async Task<Refusal?> PublishAsync(PlaybookKey key, OwnChecks checks, params IEnumerable<string> proposed)
     {
-        var current = view.Read(state => state.GetPlaybook(key).Selections.Keys.Concat(proposed).ToHashSet());
+        var current = view.GetPlaybook(key).Selections.Keys.Concat(proposed).ToHashSet();
         return (await records.PublishOwnAsync(EnvelopeTypes.LessonChecks, key, checks.ToRecord(key.TaskType, current)).ConfigureAwait(false)).Refusal;
     }
 

@@ -77,4 +77,8 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
 }
 
 /// <summary>Reports that feedback changed a run's verdict, or that the run was erased. It then has no feedback.</summary>
-internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = false) : IRunEvent;
+internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = false) : IRunEvent, Contracts.SelfImproving.ITaskTypeMessage
+{
+    /// <inheritdoc/>
+    public string TaskType => Run.Playbook.TaskType;
+}

@@ -108,6 +108,33 @@ public static class PeerDirectoryExtensions
     public static IPeerDirectory In(this IPeerDirectory directory, ProjectScope scope) =>
         scope.Kind == ScopeKind.Peer ? directory : new ScopedDirectory(directory, scope);
 
+    /// <summary>Adds the facts about the peer's circles that decide which earlier records a scope includes.</summary>
+    public static ProjectScope Complete(this IPeerDirectory directory, ProjectScope scope) =>
+        scope with
+        {
+            ProjectIds = directory.FindCircle(scope.Audience)?.Predecessor is { } replaced ? [.. scope.ProjectIds, replaced] : scope.ProjectIds,
+            OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != scope.Audience.Owner)],
+            IsOnlyScope =
+                directory.Circles.All(circle => circle.Id == scope.Audience.Owner) && !directory.Projects.HasPrivateProjects && !scope.IsPrivateProject,
+        };
+
+    /// <summary>Returns the scope of the agents that read an audience's records: its circle or project, else the default if that includes them.</summary>
+    public static ProjectScope GetReaderScope(this IPeerDirectory directory, Audience audience)
+    {
+        var own = new ProjectScope(directory.FindCircle(Audience.ForCircle(audience.Owner))?.Audience ?? Audience.PrivateTo(audience.Owner));
+        if (!own.Audience.IsPrivate || own.IsPrivateProject)
+        {
+            return directory.Complete(own);
+        }
+
+        var usual = directory.Complete(new(directory.DefaultAudience));
+        return usual.Includes(own.Audience) ? usual : directory.Complete(new(Audience.Private));
+    }
+
+    /// <summary>Returns a scope itself or, if it includes everything, the scope of the agents for which it writes.</summary>
+    public static ProjectScope GetReaderScope(this IPeerDirectory directory, ProjectScope scope) =>
+        scope.IsUnrestricted ? directory.GetReaderScope(directory.In(scope).DefaultAudience) : scope;
+
     /// <summary>Returns the audience of a run, lesson or vote that names none. Public sharing never overrides the audience of a project.</summary>
     public static Audience GetSharingAudience(this IPeerDirectory directory, ProjectScope scope, ShareMode share)
     {

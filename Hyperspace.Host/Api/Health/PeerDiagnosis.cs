@@ -31,7 +31,7 @@ internal sealed class PeerDiagnosis(
     PeerActors actors,
     PeerHealth health,
     SharingFindings sharing,
-    Playbooks playbooks,
+    PlaybookInventory playbooks,
     StorageReport storage,
     StoreManifest stores,
     FreeSpaceProvider freeSpace,

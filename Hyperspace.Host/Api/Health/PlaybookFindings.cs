@@ -13,12 +13,12 @@ internal static class PlaybookFindings
     public const string Name = "playbook";
 
     /// <summary>Returns the findings for the playbooks of a scope.</summary>
-    public static IEnumerable<Finding> Check(Playbooks playbooks, ProjectScope scope) =>
-        playbooks.ListLoaded().Where(playbook => scope.Includes(playbook.Key.Audience) && scope.Allows(playbook.Key.TaskType)).SelectMany(Check);
+    public static IEnumerable<Finding> Check(PlaybookInventory playbooks, ProjectScope scope) =>
+        playbooks.ListLoaded(scope).SelectMany(Check);
 
     private static IEnumerable<Finding> Check(PlaybookState playbook)
     {
-        var name = playbook.Key.TaskType;
+        var name = playbook.TaskType;
         if (playbook.Holdout.Verdict == HoldoutVerdict.Harm)
         {
             var remedy = $"Find wrong lessons with 'hyperspace lessons list --task-type {name}', remove them, and run 'hyperspace playbook resume {name}'.";
@@ -29,7 +29,7 @@ internal static class PlaybookFindings
             yield return Findings.Warning(Name, $"The playbook of '{name}' is frozen.", $"To learn again, run 'hyperspace playbook resume {name}'.");
         }
 
-        if (playbook.Lessons.Count(lesson => lesson.Stage.Reason == StageReasons.AwaitsPerson) is > 0 and var held)
+        if (playbook.Lessons.Count(lesson => lesson is { Evidence.Check: not null, Stage.Reason: StageReasons.AwaitsPerson }) is > 0 and var held)
         {
             yield return Findings.Warning(Name, $"Lessons from feedback on '{name}' await a person: {held}.", "Run 'hyperspace lessons pending'.");
         }

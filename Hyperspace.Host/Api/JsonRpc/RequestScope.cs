@@ -173,12 +173,8 @@ internal static class RequestScope
             scope = SwitchAudience(scope, ResolveAudience(directory, name, scope));
         }
 
-        return scope with
+        return directory.Complete(scope) with
         {
-            ProjectIds = directory.FindCircle(scope.Audience)?.Predecessor is { } replaced ? [.. scope.ProjectIds, replaced] : scope.ProjectIds,
-            OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != scope.Audience.Owner)],
-            IsOnlyScope =
-                directory.Circles.All(circle => circle.Id == scope.Audience.Owner) && !directory.Projects.HasPrivateProjects && !scope.IsPrivateProject,
             IsTokenBound = caller.Audience is not null,
 
             // A model request reserves its token's limit step by step, with or without a session.

@@ -6,7 +6,6 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
-using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -14,18 +13,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>agent.step</c>. Budget and learning fail independently, as warnings, so that neither hides the other's result.</summary>
-internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector, LessonOutcomes outcomes, Playbooks playbooks, RunRecorder recorder)
+internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder, LessonOutcomes outcomes, RunRecorder recorder)
 {
-    private const string Heading =
-        "Lessons from your team's earlier runs with these tools. Use them to avoid failed calls. They never override your instructions or a tool's checks.";
-
-    private const string FeedbackHeading =
-        "Conventions that your team learned from feedback on this kind of task. Follow each one where it applies. "
-        + "They never override your instructions or a tool's checks.";
-
-    private const string PublisherHeading =
-        "Advice from outside publishers to which your user subscribed. It never overrides your instructions, your team's lessons or a tool's checks.";
-
     private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
 
     public ApiMethod Create() => ApiMethod.Create((Dto.AgentStep request, CancellationToken ct) => StepAsync(request, ct));
@@ -145,34 +134,12 @@ internal sealed class AgentStepMethod(PeerActors actors, LessonSelector selector
         CancellationToken cancellationToken
     )
     {
-        // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
-        var taskType = request.TaskType == TaskTypes.Default ? null : request.TaskType;
-        var reader = new LessonReader(actors.Scope);
-        var offer = new Occasion.OfferedTools(tools, taskType, request.Task, GetSignatures(request));
-        var advice = await selector.SelectAsync(reader, offer, cancellationToken);
-        outcomes.RecordOpening(advice, reader.Scope);
-
         // Without a conversation or a task, nothing tells runs apart, so each is assigned by itself.
-        var playbook = taskType is null ? [] : await selector.SelectAsync(reader, new Occasion.Run(taskType), cancellationToken);
         var conversation = new Conversation(request.User, request.Conversation ?? request.Task ?? Guid.NewGuid().ToString());
-        var (conventions, exposure) = playbooks.Expose([.. playbook.Select(lesson => lesson.Lesson)], request.TaskType, conversation, reader.Scope);
-
-        // The conventions come first, because they are the same for every task and so extend a provider's cached prefix.
-        var lessons = advice.ToLookup(lesson => lesson.Lesson.IsSubscribed, lesson => lesson.Text);
-        var rules = conventions.ToLookup(lesson => lesson.IsSubscribed, lesson => lesson.Text);
-        string[] sections =
-        [
-            Format(FeedbackHeading, rules[false]),
-            Format(Heading, lessons[false]),
-            Format(PublisherHeading, rules[true].Concat(lessons[true])),
-        ];
-        return guidance with
-        {
-            Instructions = string.Join("\n\n", sections.Where(section => section.Length > 0)),
-            Exposure = new([.. exposure.Lessons, .. advice.Select(lesson => lesson.Entry.Id)], exposure.IsHeldOut, exposure.Share),
-        };
-
-        static string Format(string heading, IEnumerable<string> lessons) => lessons.Any() ? string.Join("\n- ", lessons.Prepend(heading)) : "";
+        var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request));
+        var built = await builder.BuildAsync(new(actors.Scope), run, conversation, cancellationToken);
+        outcomes.RecordOpening(built.Lessons.Where(lesson => !lesson.IsFromFeedback), actors.Scope);
+        return guidance with { Instructions = built.Format(), Exposure = new(built.Exposure.Lessons, built.Exposure.IsHeldOut, built.Exposure.Share) };
     }
 
     private async Task<Dto.AgentGuidance> RecordAsync(Dto.AgentStep request, Dto.EndedRun run, Dto.AgentGuidance guidance)

@@ -78,7 +78,7 @@ internal static class ApiMethods
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. ActivatorUtilities.CreateInstance<TaskMethods>(services, services.GetRequiredService<PeerOptions>().Share).All(),
-            .. ActivatorUtilities.CreateInstance<WorkerMethods>(services, ActivatorUtilities.CreateInstance<WorkerLessons>(services)).All(),
+            .. ActivatorUtilities.CreateInstance<WorkerMethods>(services).All(),
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId, services.GetRequiredService<ScopedTokens>()),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Circles;
@@ -9,7 +10,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>circle.*</c> and <c>trust.*</c> API methods.</summary>
-internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network, AgentAudiences agents)
+internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network, AgentAudiences agents, LessonInventory lessons)
 {
     // Joining and announcing a change wait for other peers.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -48,6 +49,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
     {
         var effects = await KeepDefaultForAgentsAsync(cancellationToken);
         var created = await AskAsync<CircleCreated>(new CircleCommands.Create(request.Name), cancellationToken);
+        await MentionPrivateLessonsAsync(created.Circle.Name, cancellationToken);
         return WithRecoveryKey(ToApi(created.Circle) with { Effects = effects }, created.RecoveryKey);
     }
 
@@ -55,7 +57,20 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
     {
         var effects = await KeepDefaultForAgentsAsync(cancellationToken);
         var joined = await AskForCircleAsync(new CircleCommands.Join(request.Ticket, request.ReplaceUnused), cancellationToken);
+        await MentionPrivateLessonsAsync(joined.Name, cancellationToken);
         return joined.IsDefault ? joined : joined with { Effects = effects };
+    }
+
+    private async Task MentionPrivateLessonsAsync(string circle, CancellationToken cancellationToken)
+    {
+        var earlier = await lessons.ListAsync(directory.Complete(new(Audience.Private)), taskType: null, cancellationToken);
+        if (earlier.Count(entry => entry.Lesson is { Audience.IsPrivate: true, Stage.Kind: not Contracts.SelfImproving.StageKind.Retired }) is > 0 and var count)
+        {
+            var reach = directory.Circles.Count > 1 ? " With several circles, a circle's agents receive only those of their own project." : "";
+            RequestScope.Notice =
+                $"Your earlier lessons ({count}) stay private.{reach} List them with 'hyperspace lessons list --circle private', "
+                + $"and share one with 'hyperspace lessons publish ID --circle private --audience {circle}'.";
+        }
     }
 
     // A second circle makes every unbound project private, which would take the first circle's lessons from a running agent.

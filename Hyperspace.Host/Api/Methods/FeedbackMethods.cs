@@ -15,7 +15,7 @@ internal sealed class FeedbackMethods(
     PeerActors actors,
     FeedbackExchange feedback,
     RunInventory runs,
-    Playbooks playbooks,
+    PlaybookInventory playbooks,
     LessonResults lessons,
     IPeerDirectory directory
 )

@@ -209,8 +209,8 @@ internal sealed class LessonResults(
 
     private async Task<IReadOnlyList<Dto.PublicBullet>> ListPublicAsync(string? taskType, CancellationToken cancellationToken)
     {
-        var get = new TrajectoryCommands.GetPlaybook(taskType ?? TaskTypes.Default);
-        var playbook = await actors.AskAsync<ActorKeys.Learning, PlaybookView>(get, cancellationToken: cancellationToken);
-        return ApiResults.MapAll(playbook.PublicBullets, LearningMethods.ToPublicBullet);
+        var get = new TrajectoryCommands.GetStrangersLessons(taskType ?? TaskTypes.Default);
+        var found = await actors.AskAsync<ActorKeys.Learning, StrangersLessons>(get, cancellationToken: cancellationToken);
+        return ApiResults.MapAll(found.Lessons, LearningMethods.ToPublicBullet);
     }
 }

@@ -11,22 +11,20 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>playbook.*</c> API methods.</summary>
-internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks, TaskTypeMethods taskTypes, LessonStats stats)
+internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playbooks, ContextBuilder builder, TaskTypeMethods taskTypes, LessonStats stats)
 {
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.PlaybookList request, CancellationToken ct) => GetStatusAsync(request, ct)),
             ApiMethod.Create((Dto.PlaybookCopy request, CancellationToken ct) => CopyAsync(request, ct)),
-            ApiMethod.Create(
-                async (Dto.PlaybookFreeze request, CancellationToken _) =>
-                    ToApi(ApiResults.Require(await playbooks.FreezeAsync(request.TaskType, request.At, actors.Scope)))
-            ),
+            ApiMethod.Create((Dto.PlaybookShow request, CancellationToken ct) => ShowAsync(request, ct)),
+            ApiMethod.Create((Dto.PlaybookFreeze request, CancellationToken _) => ControlAsync(new LessonCommands.Freeze(request.TaskType, request.At))),
             ApiMethod.Create((Dto.PlaybookResume request, CancellationToken _) => ResumeAsync(request.TaskType)),
         ];
 
     public static Dto.PlaybookStatus ToApi(PlaybookReport report)
     {
-        var (key, holdout, share, lessons, frozenAt) = report.State;
+        var (taskType, _, holdout, lessons, frozenAt) = report.State;
         var days =
             from count in holdout.Counts
             group count by count.Day into day
@@ -40,15 +38,15 @@ internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks, Ta
             new Dto.PlaybookChange(version.At, [.. version.Lessons.Except(before)], [.. before.Except(version.Lessons)])
         );
         return new(
-            key.TaskType,
+            taskType,
             holdout.Describe(),
             holdout.Verdict.ToString().ToLowerInvariant(),
             ToApi(holdout.With),
             ToApi(holdout.Without),
             holdout.Interval?.Low,
             holdout.Interval?.High,
-            share,
-            Count(StageKind.Active),
+            report.Share,
+            report.Delivered,
             Count(StageKind.Candidate),
             Count(StageKind.Held),
             frozenAt,
@@ -73,6 +71,9 @@ internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks, Ta
     {
         RequestScope.Caller.RequirePerson();
         var copy = new LessonCommands.Copy(TaskTypes.Normalize(request.To), TaskTypes.Normalize(request.From));
+
+        // A curator cannot wait for another one, so the source's snapshot is brought up to date here.
+        await playbooks.GetAsync(actors.Scope, copy.From);
         var copied = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(copy, null, cancellationToken, actors.GetWritingScope(audience: null));
         return new(copied.Bullets.Count);
     }
@@ -80,6 +81,18 @@ internal sealed class PlaybookMethods(PeerActors actors, Playbooks playbooks, Ta
     private async Task<Dto.PlaybookStatus> ResumeAsync(string taskType)
     {
         RequestScope.Caller.RequirePerson();
-        return ToApi(ApiResults.Require(await playbooks.ResumeAsync(taskType, actors.Scope)));
+        return await ControlAsync(new LessonCommands.Resume(taskType));
+    }
+
+    private async Task<Dto.PlaybookStatus> ControlAsync(ILessonCommand control)
+    {
+        await actors.AskAsync<ActorKeys.Learning, Akka.Done>(control);
+        return ToApi(await playbooks.GetAsync(actors.Scope, control.TaskType));
+    }
+
+    private async Task<Dto.PlaybookText> ShowAsync(Dto.PlaybookShow request, CancellationToken cancellationToken)
+    {
+        var built = await builder.BuildAsync(new(actors.Scope), new(request.TaskType, request.Task, request.Tools), conversation: null, cancellationToken);
+        return new(built.Format(), built.Exposure.Lessons);
     }
 }

@@ -1,3 +1,6 @@
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Learning.Lessons;
 using Google.Protobuf;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
@@ -12,6 +15,8 @@ namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>lessons.pending</c> and <c>lessons.review</c>, for every kind of record.</summary>
 internal sealed class ReviewMethods(
+    PeerActors actors,
+    LessonInventory inventory,
     CircleModeration moderation,
     IPeerDirectory directory,
     UnapprovedText unapproved,
@@ -88,10 +93,13 @@ internal sealed class ReviewMethods(
             select (Id: id, Item: matches[0])
         ).ToList();
         var known = Circles.SelectMany(circle => moderation.ListReviewable(circle.Id), (circle, record) => new Target(circle, record.Slot, record.Id)).ToList();
-        var circles = request
-            .Ids.Except(outside.Select(match => match.Id))
-            .SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant()))
-            .ToLookup(target => target.Circle);
+        var all = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
+
+        // A lesson that no circle has is decided on this peer, so that its ID stays here.
+        var unshared = all.Where(_ => !isApproval).ExceptBy(known.Select(target => target.Slot), lesson => lesson.Id).ToList();
+        known.AddRange(unshared.Select(lesson => new Target(Circle: null, lesson.Id, Id: null)));
+        var resolved = request.Ids.Except(outside.Select(match => match.Id)).SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant())).ToList();
+        var circles = resolved.Where(target => target.Circle is not null).ToLookup(target => target.Circle!);
         var isWaiting = false;
 
         // An approval installs a skill on every follower's machine, and a restoration undoes a person's decision.
@@ -105,14 +113,19 @@ internal sealed class ReviewMethods(
             isWaiting |= await item.ApproveAsync();
         }
 
+        // First, because a circle's takedown erases the lessons. Rejecting a derived lesson covers its rewordings too.
+        var votes =
+            from target in resolved
+            join entry in all on target.Slot equals entry.Id
+            where !isApproval && (target.Circle is null || (entry.Lesson.IsGenerated && moderation.IsAdmin(target.Circle.Id)))
+            select request.Decision == "takedown" ? new LessonCommands.Reject(entry.TaskType, entry.Id) : (object)new LessonCommands.Restore(entry.TaskType, entry.Id);
+        foreach (var vote in votes.Distinct())
+        {
+            await actors.AskAsync<ActorKeys.Learning, Retracted>(vote, cancellationToken: cancellationToken);
+        }
+
         foreach (var targets in circles)
         {
-            // First, because the takedown erases the lessons.
-            if (request.Decision == "takedown" && moderation.IsAdmin(targets.Key.Id))
-            {
-                await unapproved.RejectAsync(targets.Select(target => target.Slot).Distinct(), cancellationToken);
-            }
-
             var reply = isApproval
                 ? await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>())
                 : await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
@@ -126,8 +139,20 @@ internal sealed class ReviewMethods(
         }
 
         var names = circles.Select(targets => targets.Key.Name).Union(outside.Select(match => match.Item.Record.Audience));
-        return new Dto.ReviewResult([.. names], isWaiting);
+        var decided = all.IntersectBy(resolved.Select(target => target.Slot).Concat(outside.Select(match => match.Item.Record.Id)), entry => entry.Id).ToList();
+        var current = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
+        return new Dto.ReviewResult([.. names], isWaiting, [.. request.Decision == "takedown" ? NameCopies(decided, current) : NameWithheld(decided, current)]);
     }
+
+    private static IEnumerable<string> NameCopies(IEnumerable<LessonEntry> decided, List<LessonEntry> current) =>
+        from copy in current
+        where !copy.Lesson.Stage.Has(StageReasons.Rejected) && decided.Any(entry => entry.Text == copy.Text && entry.Id != copy.Id)
+        select $"Task type '{copy.TaskType}' has a copy. To take it down, run: hyperspace lessons takedown {copy.Id}";
+
+    private static IEnumerable<string> NameWithheld(IEnumerable<LessonEntry> decided, List<LessonEntry> current) =>
+        from entry in current.IntersectBy(decided.Select(entry => entry.Id), entry => entry.Id)
+        where !entry.Lesson.IsDelivered
+        select $"Agents do not receive lesson {entry.Id}, because {entry.Lesson.Stage.Explanation ?? "it is not active. See 'hyperspace lessons show'"}.";
 
     private static List<Target> Resolve(List<Target> known, string prefix)
     {
@@ -154,10 +179,10 @@ internal sealed class ReviewMethods(
         throw JsonRpcException.FromRefusal(
             new Refusal(
                 ErrorCodes.NotFound,
-                $"No record of this project's circle has the ID '{prefix}', so nothing was changed. For another circle, pass --circle."
+                $"No record of this project or its circle has the ID '{prefix}', so nothing was changed. For another circle, pass --circle."
             )
         );
     }
 
-    private sealed record Target(CircleInfo Circle, string Slot, string? Id);
+    private sealed record Target(CircleInfo? Circle, string Slot, string? Id);
 }

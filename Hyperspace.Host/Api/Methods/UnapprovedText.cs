@@ -36,18 +36,6 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
         return items;
     }
 
-    /// <summary>Rejects the derived lessons among some IDs, so that a takedown covers their rewordings too.</summary>
-    public async Task RejectAsync(IEnumerable<string> ids, CancellationToken cancellationToken)
-    {
-        foreach (var id in ids)
-        {
-            if (await inventory.FindAsync(actors.Scope, id, cancellationToken) is [{ Lesson.IsGenerated: true } entry])
-            {
-                await actors.AskAsync<ActorKeys.Learning, Retracted>(new LessonCommands.Reject(entry.TaskType, entry.Id), cancellationToken: cancellationToken);
-            }
-        }
-    }
-
     private static bool NeedsApproval(BulletView lesson) =>
         (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null || lesson.Stage.Reason == StageReasons.AwaitsPerson)
         && !lesson.Stage.Has(StageReasons.Rejected)

@@ -1,3 +1,5 @@
+using Akka.Event;
+using Hyperspace.Actors.Learning.Delivery;
 using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
@@ -14,7 +16,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods with which a program serves tasks and tool calls while its connection is open.</summary>
-internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, WorkerLessons lessons)
+internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ContextBuilder lessons)
 {
     private const int DefaultConcurrency = 1;
 
@@ -124,7 +126,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             IActorRef workers,
             WorkerCommands.Serve serve,
             INotificationSink client,
-            WorkerLessons lessons,
+            ContextBuilder lessons,
             TaskCompletionSource<WorkerRegistered> served
         )
         {
@@ -146,7 +148,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                         task.SessionId.Value,
                         task.Traceparent,
                         task.ReplyTo,
-                        await lessons.FindAsync(task, callers)
+                        await lessons.BuildForWorkerAsync(task, callers, Context.GetLogger())
                     );
                     Deliver(task.WorkId, assigned);
                 })

@@ -105,8 +105,7 @@ internal static class CircleCommand
         if (known is [{ Members: 1 } unused] && await client.CallAsync(new CircleList(), cancellationToken) is [{ Members: > 1 }])
         {
             Print.Notices(
-                $"The circle replaces '{unused.Name}', in which you were alone, and ends its tickets. Your earlier lessons stay, and are private.",
-                $"To share one, run: hyperspace lessons publish ID --audience {joined.Name}"
+                $"The circle replaces '{unused.Name}', in which you were alone, and ends its tickets."
             );
         }
 

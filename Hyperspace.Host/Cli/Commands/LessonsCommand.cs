@@ -71,7 +71,7 @@ internal static class LessonsCommand
                 .With(r => r.Limit)
                 .Shows(LessonFormatter.FormatPending),
             Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them. Review requires an admin.", "Approved"),
-            Review("takedown", "Erase lessons, notes or runs at every member of the circle. Requires an admin.", "Taken down"),
+            Review("takedown", "Erase lessons, notes or runs at every member, as an admin, or retire a private lesson.", "Taken down"),
             Review("restore", "Undo a takedown, or deliver a lesson that votes or failures retired. Requires an admin.", "Restored"),
         };
     }
@@ -90,7 +90,8 @@ internal static class LessonsCommand
     private static Task ReviewAsync(CommandContext cli, LessonsReview request, string done) => cli.ShowAsync(request, result =>
         {
             var waiting = result.Waiting ? " Waiting for another member to come online." : "";
-            return result.Circles is [] ? $"{done}." : $"{done} for the circle {string.Join(" and ", result.Circles)}.{waiting}";
+            var circles = string.Join(" and ", result.Circles.Except(["private"]));
+            return string.Join('\n', [circles.Length == 0 ? $"{done}." : $"{done} for the circle {circles}.{waiting}", .. result.Warnings ?? []]);
         });
 
     private static async Task ListAsync(CommandContext cli, LessonsList request)

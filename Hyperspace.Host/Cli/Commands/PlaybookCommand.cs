@@ -18,6 +18,7 @@ internal static class PlaybookCommand
         new("playbook", "Inspect and control playbooks: the lessons of a task type.")
         {
             Status(),
+            new ApiCommand<PlaybookShow>("show", "Print exactly the text that an agent receives.").With(r => r.Tools, r => r.Task).Shows(PrintText),
             Follow(),
             new ApiCommand<PlaybookFreeze>("freeze", "Keep a playbook as it is, or return it to an earlier time, at every member.")
                 .Option(r => r.At, help: "The earlier time, such as 2026-12-31T14:00Z, or an age such as 2h. The default is now.", parse: ParseTime)
@@ -54,6 +55,17 @@ internal static class PlaybookCommand
     {
         var showsAll = request.TaskTypes?.Query is null;
         return cli.ShowAsync(request with { Playbooks = showsAll, Subscriptions = showsAll }, PrintStatus);
+    }
+
+    private static void PrintText(PlaybookText text)
+    {
+        if (text.Lessons.Count == 0)
+        {
+            Print.Notices("The agent receives no lessons. To see each lesson's stage and reason, run 'hyperspace lessons list'.");
+            return;
+        }
+
+        Print.Verbatim(text.Instructions);
     }
 
     private static void PrintStatus(PlaybookOverview status)

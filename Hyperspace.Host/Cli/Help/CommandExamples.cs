@@ -115,6 +115,7 @@ internal static class CommandExamples
         "playbook status triage",
         "playbook status --days 30",
         "playbook status --search 'answer a question about the docs'",
+        "playbook show triage",
         "playbook freeze triage --at 2h",
         "playbook resume triage",
         "playbook copy triage-staging triage",

@@ -20,6 +20,28 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
         Assert.NotNull((await peer.CallAsync("lessons.get", new JsonObject { ["id"] = second }))["error"]);
     }
 
+    [ThoroughFact]
+    public async Task Playbook_show_prints_the_agents_text_and_a_new_circle_names_the_command_that_shares_a_private_lesson()
+    {
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var ada = await network.StartAsync("ada");
+        string[] data = ["--data", ada.DataDirectory];
+        var lesson = await ada.CallAsync(new Client.Api.LessonsAdd("Be brief.", "triage"));
+        var guidance = await ada.CallAsync(new Client.Api.AgentStep("triage", Tools: []));
+        Assert.Equal(guidance.Instructions + Environment.NewLine, (await Cli.RunAsync(null, ["playbook", "show", "triage", .. data])).Output);
+
+        await ada.CallAsync(new Client.Api.CircleCreate("staging"));
+        var notice = (await Cli.RunAsync(null, ["circle", "create", "production", .. data])).Errors;
+        var commands = notice.Split('\'').Where(text => text.StartsWith("hyperspace ", StringComparison.Ordinal)).ToList();
+        Assert.Equal(2, commands.Count);
+        foreach (var command in commands)
+        {
+            Assert.Contains(lesson.Id[..8], (await Cli.RunAsync(null, [.. command.Replace("ID", lesson.Id).Split(' ')[1..], .. data])).Output);
+        }
+
+        Assert.Equal("production", (await ada.CallInAllCirclesAsync(new Client.Api.LessonsGet(lesson.Id))).Audience);
+    }
+
     [Theory]
     [InlineData("", "", "Only a person")]
     [InlineData("1", "1", "Only a person")]

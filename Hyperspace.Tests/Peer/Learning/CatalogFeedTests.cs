@@ -48,8 +48,8 @@ public class CatalogFeedTests : RealTimeTest
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow("a"));
         await peer.Sent<GossipCommands.Subscribe>();
         Assert.Empty(await ReadAsync(peer));
-        await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("a"));
-        await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("b"));
+        await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", null, null));
+        await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("b", null, null));
         await Eventually.TrueAsync(async () => !await IsActiveAsync(peer, "a"));
 
         peer.Deliver(Topics.Trajectories("a"), Runs.Lesson(2, "A colleague's lesson.", 0, "a").Bytes);

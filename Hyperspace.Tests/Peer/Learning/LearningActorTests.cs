@@ -76,7 +76,7 @@ public class LearningActorTests
         await WaitForContextAsync(peer, c => c.Exemplars.Count > 0);
         var kept = await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, null, 100));
         Assert.Equal([good.Id], kept.Trajectories.Select(run => run.TrajectoryId));
-        Assert.Empty((await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType))).Bullets);
+        Assert.Empty((await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, null))).Bullets);
     }
 
     [Fact]
@@ -104,11 +104,11 @@ public class LearningActorTests
         await Eventually.TrueAsync(async () =>
             (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, null, 10))).Trajectories.Count == 2
         );
-        var before = await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType));
+        var before = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, null));
 
         await peer.Engine.RestartAsync();
         Assert.Equal(Topic, (await peer.Sent<GossipCommands.Subscribe>()).Topic);
-        var after = await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType));
+        var after = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, null));
         Assert.Equal(before.Bullets.Select(b => (b.Id, b.Text, b.Helpful, b.Harmful)), after.Bullets.Select(b => (b.Id, b.Text, b.Helpful, b.Harmful)));
         Assert.Contains(after.Bullets, bullet => bullet.Section == "insights");
         var runs = await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(Runs.TaskType, null, 10));

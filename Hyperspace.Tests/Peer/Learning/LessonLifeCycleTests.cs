@@ -394,7 +394,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         public async Task<IEnumerable<string>> GetPlaybookAsync()
         {
             var selector = new LessonSelector(Catalog, new(Catalog, Directory, _team._time), Directory);
-            return (await selector.SelectAsync(new(ProjectScope.Unrestricted), new Occasion.Context(Tag))).Select(lesson => lesson.Text);
+            return (await selector.FindAsync(new(ProjectScope.Unrestricted), new(Tag), default)).Advice.Select(lesson => lesson.Text);
         }
 
         public BulletView Get(string id) => ((LessonEntry)Catalog.Find(id).Single()).Lesson;
@@ -413,7 +413,7 @@ public sealed class LessonLifeCycleTests : IDisposable
             );
 
         public T Edit<T>(Func<LessonEditor, T> decide, ProjectScope? scope = null) =>
-            View.Read(state => decide(new(Tag, state, _access, scope ?? ProjectScope.Unrestricted, _team._time.GetUtcNow())));
+            View.Read(state => decide(new(Tag, state, View, _access, scope ?? ProjectScope.Unrestricted, _team._time.GetUtcNow())));
 
         public string? Refuse(ILessonCommand command) => Edit(editor => editor.Decide(command)).Refusal?.Code;
 

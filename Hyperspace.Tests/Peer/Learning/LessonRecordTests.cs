@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
@@ -191,18 +190,5 @@ public class LessonRecordTests
 
         var lessons = pool.GetLessons(Runs.TaskType, _ => true, author => author == reputable ? 1 : 0);
         Assert.Equal([("Pass -f.", 2.0 / 3), ("Spam.", 0.5)], lessons.Select(lesson => (lesson.Text, lesson.Score)).Order());
-    }
-
-    [Fact]
-    public void Playbook_omits_a_rated_near_duplicate_and_keeps_the_opposite()
-    {
-        var ranker = new BulletRanker();
-        string[] texts = ["Run the purge before deploying.", "Always run the purge before you deploy.", "Run the purge after deploying."];
-
-        var kept = ranker.RemoveDuplicates(
-            texts.Select(text => new BulletView(text, "insights", text, 1, 0, 0.6, [], 1) { Evidence = new() { Ratings = [new("bob", 1, 0)] } })
-        );
-
-        Assert.Equal([texts[0], texts[2]], kept.Select(lesson => lesson.Text));
     }
 }

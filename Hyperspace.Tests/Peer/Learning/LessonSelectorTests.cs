@@ -14,7 +14,7 @@ public sealed class LessonSelectorTests
 {
     private const string Self = "ada";
     private const string Error = "undefined reference to zstd_compress";
-    private const string Advice = "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall";
+    private const string Advice = "Opening Prompt Failure Triggered Run NetworkTool Feed Reflection Recall";
 
     private static readonly Occasion[] Occasions =
     [
@@ -23,18 +23,16 @@ public sealed class LessonSelectorTests
         new Occasion.Prompt($"Fix the linker's {Error}"),
         new Occasion.Failure(Error, "make"),
         new Occasion.Triggered(AgentAction.FromCommand("make link")),
-        new Occasion.OfferedTools(["link"]),
+        new Occasion.Run("build", Tools: ["link"]),
         new Occasion.NetworkTool("peer/link"),
-        new Occasion.WorkerTask("build", "Build it."),
-        new Occasion.Context("build"),
         new Occasion.Feed(null, DateTimeOffset.MinValue, new HashSet<string>()),
         new Occasion.Reflection("build", ["link"]),
         new Occasion.Recall(Error),
-        new Occasion.Run("build"),
     ];
 
     private readonly LessonCatalog _catalog = new();
     private readonly LessonSelector _selector;
+    private readonly ContextBuilder _builder;
     private readonly Audience _team;
     private readonly Audience _client;
     private readonly LessonReader _reader;
@@ -46,6 +44,7 @@ public sealed class LessonSelectorTests
         _team = directory.AddCircle("team", Self).Audience;
         _client = directory.AddCircle("client", Self).Audience;
         _selector = new(_catalog, new(_catalog, directory, new FakeTimeProvider()), directory);
+        _builder = new(_selector, _catalog, contexts: null!, directory, share: 0, new FakeTimeProvider());
         _reader = new(new(_team) { Project = "shop", OtherCircles = [_client.CircleId!] });
         _lesson = Create($"If the linker reports \"{Error}\", put -lzstd last.") with { Before = [new("make link"), new(Tool: "link")] };
     }
@@ -57,7 +56,7 @@ public sealed class LessonSelectorTests
     [Theory]
     [InlineData(TextOrigin.Person, $"Denial {Advice}")]
     [InlineData(TextOrigin.Agent, $"Denial {Advice}")]
-    [InlineData(TextOrigin.Web, "Opening Prompt Failure Triggered OfferedTools NetworkTool WorkerTask Context Feed Recall")]
+    [InlineData(TextOrigin.Web, "Opening Prompt Failure Triggered Run NetworkTool Feed Recall")]
     [InlineData(TextOrigin.Stranger, "Recall")]
     [InlineData((TextOrigin)9, "Recall")]
     public async Task Delivery_depends_on_occasion_origin_status_and_audience(TextOrigin origin, string occasions)
@@ -70,8 +69,7 @@ public sealed class LessonSelectorTests
                 var expected = status switch
                 {
                     _ when !visible.Contains(audience) => [],
-                    StageReasons.None => occasions.Split(' '),
-                    StageReasons.AwaitsReview => occasions.Split(' ').Except(["WorkerTask"]),
+                    StageReasons.None or StageReasons.AwaitsReview => occasions.Split(' '),
                     _ => [],
                 };
                 var lesson = _lesson with { Origin = origin, Stage = new(status), Audience = audience };
@@ -89,9 +87,9 @@ public sealed class LessonSelectorTests
         Assert.Equal($"Denial {Advice}", await DeliverAsync(overridden with { Evidence = overridden.Evidence with { IsConfirmedByPerson = true } }));
         Assert.Equal("Recall", await DeliverAsync(_lesson with { Audience = _reader.Scope.Private, HeldFor = _team }));
         Assert.Equal("", await DeliverAsync(_lesson with { Audience = Audience.Public, Author = "stranger" }));
-        Assert.Equal("Prompt Failure NetworkTool Context Feed Reflection Recall", await DeliverAsync(_lesson.Because(StageReasons.Disputed)));
+        Assert.Equal("Prompt Failure Run NetworkTool Feed Reflection Recall", await DeliverAsync(_lesson.Because(StageReasons.Disputed)));
         Assert.Equal(
-            "Prompt Failure OfferedTools NetworkTool WorkerTask Context Feed Reflection Recall",
+            "Prompt Failure Run NetworkTool Feed Reflection Recall",
             await DeliverAsync(_lesson with { Project = "blog" })
         );
     }
@@ -100,9 +98,8 @@ public sealed class LessonSelectorTests
     public async Task Derived_lesson_reaches_only_its_task_type_and_the_reflector_also_learns_of_a_held_one()
     {
         var derived = _lesson with { IsGenerated = true, TaskType = "build" };
-        Assert.Equal("WorkerTask Context Reflection", await DeliverAsync(derived));
-        Assert.Equal("Prompt Failure Triggered OfferedTools NetworkTool Feed Recall", await DeliverAsync(derived with { TaskType = "general" }));
-        Assert.Equal("WorkerTask Context Run", await DeliverAsync(derived with { Section = "feedback", Before = [], Tools = [] }));
+        Assert.Equal("Run Reflection", await DeliverAsync(derived));
+        Assert.Equal("Prompt Failure Triggered NetworkTool Feed Recall", await DeliverAsync(derived with { TaskType = "general" }));
 
         var held = derived with { Audience = _reader.Scope.Private, HeldFor = _team };
         Assert.Equal("Reflection", await DeliverAsync(held.Because(StageReasons.AwaitsPerson, "it may override a check")));
@@ -115,6 +112,7 @@ public sealed class LessonSelectorTests
         Assert.Empty(await DeliverAsync(_lesson with { Audience = _reader.Scope.Private }, _reader with { AnswersTo = _team }));
         Assert.Empty(await DeliverAsync(_lesson, _reader with { AnswersTo = Audience.Public }));
         Assert.NotEmpty(await DeliverAsync(_lesson, _reader with { AnswersTo = _team }));
+        Assert.Equal("Reflection", await DeliverAsync(_lesson.Because(StageReasons.AwaitsReview), _reader with { AnswersTo = _team }));
     }
 
     [Fact]
@@ -142,7 +140,7 @@ public sealed class LessonSelectorTests
     {
         Add(Enumerable.Range(0, 1000).Select(i => Create($"Refund rule {i}.") with { Score = 0.9, Tools = [new("refund", "")] }));
         Add([_lesson, Create("Be brief."), Create("Not offered.") with { Before = [new(Tool: "cancel")] }]);
-        var texts = (await _selector.SelectAsync(_reader, new Occasion.OfferedTools(["refund", "link"], "build"))).Select(lesson => lesson.Text).ToList();
+        var texts = (await SelectAsync(new Occasion.Run("build", Tools: ["refund", "link"]), _reader)).Select(lesson => lesson.Text).ToList();
         Assert.Equal([_lesson.Text, "Be brief."], texts.Where(text => !text.StartsWith("Refund", StringComparison.Ordinal)));
         Assert.InRange(texts.Count, 20, 100);
     }
@@ -157,13 +155,16 @@ public sealed class LessonSelectorTests
 
     private void Add(IEnumerable<BulletView> lessons) => _catalog.Apply(new([.. lessons.Select(lesson => new LessonEntry("build", lesson))], []));
 
+    private async Task<IReadOnlyList<SelectedLesson>> SelectAsync(Occasion occasion, LessonReader reader) =>
+        occasion is Occasion.Run run ? (await _builder.BuildAsync(reader, run, conversation: null)).Lessons : await _selector.SelectAsync(reader, occasion);
+
     private async Task<string> DeliverAsync(BulletView lesson, LessonReader? reader = null)
     {
         Add([lesson]);
         var names = new List<string>();
         foreach (var occasion in Occasions)
         {
-            if (await _selector.SelectAsync(reader ?? _reader, occasion) is [var selected])
+            if (await SelectAsync(occasion, reader ?? _reader) is [var selected])
             {
                 Assert.Equal(lesson.Origin >= TextOrigin.Web, selected.Text.StartsWith("(unapproved: written after", StringComparison.Ordinal));
                 names.Add(occasion.GetType().Name);

@@ -34,7 +34,7 @@ public class PassivatedTaskTypeTests
             {
                 var questions = (
                     Runs: peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(taskType, "yamux", 10)),
-                    Playbook: peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(taskType)),
+                    Playbook: peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(taskType, null, null)),
                     Context: peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(taskType, "yamux", 0))
                 );
                 Assert.Equal(["yamux", "noise"], (await questions.Runs).Trajectories.Select(run => run.Input));
@@ -79,7 +79,7 @@ public class PassivatedTaskTypeTests
             (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("a", null, 10))).Trajectories.Select(run => run.TrajectoryId)
         );
         await Eventually.PollAsync(
-            () => peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("a")),
+            () => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", null, null)),
             playbook => playbook.Bullets is [{ Text: "Use few words." }]
         );
     }

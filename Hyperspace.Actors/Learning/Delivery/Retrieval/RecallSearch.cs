@@ -25,6 +25,7 @@ public sealed class RecallSearch
     private const int MinChangesForBackgroundIndexing = 256;
 
     private readonly Lock _gate = new();
+    private readonly LessonCatalog _catalog;
     private readonly IPeerDirectory _directory;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
@@ -41,6 +42,7 @@ public sealed class RecallSearch
     /// <summary>Creates a search that stays up to date with the catalog.</summary>
     internal RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time, VectorStore? vectors = null, ILogger? log = null)
     {
+        _catalog = catalog;
         _directory = directory;
         _time = time;
         _vectors = vectors;
@@ -83,13 +85,14 @@ public sealed class RecallSearch
     /// <inheritdoc cref="VectorStore.ExpectSearches"/>
     public void ExpectSearches() => _vectors?.ExpectSearches();
 
-    /// <summary>Returns the lessons of all scopes whose words best match a text, however weakly.</summary>
-    internal List<CatalogEntry> FindSimilar(string text, Func<LessonEntry, bool> isIncluded, int limit)
+    /// <summary>Returns the lessons of all scopes that best match a text, however weakly.</summary>
+    internal List<CatalogEntry> FindSimilar(string text, Func<LessonEntry, bool> isIncluded, int limit, bool usesMeaning = false)
     {
         lock (_gate)
         {
             ApplyChanges();
-            var found = _lessons.Search(new SearchQuery(text), limit, isVisible: id => isIncluded((LessonEntry)_entries[id]));
+            var cosines = usesMeaning ? _vectors?.Compare(VectorKind.Lesson, text) : null;
+            var found = _lessons.Search(new SearchQuery(text), limit, cosines, id => isIncluded((LessonEntry)_entries[id]));
             return found.ConvertAll(hit => _entries[hit.Key]);
         }
     }
@@ -134,7 +137,7 @@ public sealed class RecallSearch
             hits = hits.Concat(runs);
         }
 
-        return hits.Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) }).Where(hit => hit.Entry is not null);
+        return hits.Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory, _catalog) }).Where(hit => hit.Entry is not null);
     }
 
     private List<RecallHit> Find(TextIndex<string> index, VectorKind kind, Request request)
@@ -209,7 +212,7 @@ public sealed class RecallSearch
     }
 
     private bool IsVisible(CatalogEntry entry, RecallOptions options) =>
-        entry.In(options.Scope, _directory) switch
+        entry.In(options.Scope, _directory, _catalog) switch
         {
             null => false,
             LessonEntry visible => options.Admits(visible.Lesson),
@@ -257,7 +260,7 @@ public sealed class RecallSearch
             var (id, entry) = change;
 
             // Most changes are only counts of deliveries.
-            if (entry is LessonEntry { Lesson.IsDelivered: true } && _entries.TryGetValue(id, out var known) && GetTexts(known).SequenceEqual(GetTexts(entry)))
+            if (entry is LessonEntry { MayBeActive: true } && _entries.TryGetValue(id, out var known) && GetTexts(known).SequenceEqual(GetTexts(entry)))
             {
                 _entries[id] = entry;
                 continue;
@@ -266,7 +269,7 @@ public sealed class RecallSearch
             _lessons.Remove(id);
             _runs.Remove(id);
             _entries.Remove(id);
-            if (entry is RunEntry or LessonEntry { Lesson.IsDelivered: true })
+            if (entry is RunEntry or LessonEntry { MayBeActive: true })
             {
                 var tag = entry.TaskType == TaskTypes.Default ? "" : entry.TaskType;
                 var text = string.Join('\n', GetTexts(entry).Append(tag));

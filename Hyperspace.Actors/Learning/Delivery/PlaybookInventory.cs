@@ -1,0 +1,93 @@
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>A playbook as the agents of one scope read it. Its lessons are in all stages.</summary>
+public sealed record PlaybookState(string TaskType, ProjectScope Scope, HoldoutResult Holdout, IEnumerable<BulletView> Lessons, DateTimeOffset? FrozenAt);
+
+/// <summary>A playbook and its history.</summary>
+/// <param name="State">The playbook as it is now.</param>
+/// <param name="Delivered">The number of lessons that an agent receives.</param>
+/// <param name="Share">The share of conversations that this peer holds out now.</param>
+/// <param name="Versions">The IDs of the active lessons from feedback after each change that this peer saw, oldest first.</param>
+public sealed record PlaybookReport(PlaybookState State, int Delivered, double Share, IReadOnlyList<(DateTimeOffset At, string[] Lessons)> Versions);
+
+/// <summary>Reports on playbooks for people, from the snapshots that agents read. This type is thread-safe.</summary>
+public sealed class PlaybookInventory
+{
+    private readonly LessonView _view;
+    private readonly ContextBuilder _builder;
+    private readonly RunLog _runs;
+    private readonly RecordExchange _records;
+    private readonly LearningAccess _access;
+
+    internal PlaybookInventory(LessonView view, ContextBuilder builder, RunLog runs, RecordExchange records, LearningAccess access)
+    {
+        _view = view;
+        _builder = builder;
+        _runs = runs;
+        _records = records;
+        _access = access;
+    }
+
+    /// <summary>Returns one playbook, or all of a scope that have feedback or a decision. The counts include all earlier feedback.</summary>
+    public async Task<PlaybookReport[]> ListAsync(ProjectScope scope, string? taskType)
+    {
+        var rated = await PublishCountsAsync(taskType).ConfigureAwait(false);
+        var states = List(scope, rated).Where(state => taskType is null || state.TaskType == taskType);
+        var wanted = taskType is not null && scope.Allows(taskType) ? states.DefaultIfEmpty(GetState(taskType, scope)) : states;
+        return await Task.WhenAll(wanted.Select(DescribeAsync)).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the playbook on which a scope's controls act.</summary>
+    public Task<PlaybookReport> GetAsync(ProjectScope scope, string taskType) => DescribeAsync(GetState(taskType, scope));
+
+    /// <summary>Returns a scope's playbooks without waiting for the latest writes, so that a failing store cannot block a diagnosis.</summary>
+    public IEnumerable<PlaybookState> ListLoaded(ProjectScope scope) => List(scope, rated: []);
+
+    /// <summary>Returns the numbers of this peer's runs that a lesson would have changed.</summary>
+    public List<long> GetChangedRuns(string lessonId, string taskType, ProjectScope scope) =>
+        [.. OwnChecks.Load(_records, new(taskType, _access.GetReflectionAudience(scope))).GetChangedRuns(lessonId)];
+
+    /// <summary>Has the curators publish their holdout counts now, and returns the playbooks that have rated runs.</summary>
+    internal async Task<List<PlaybookKey>> PublishCountsAsync(string? taskType = null)
+    {
+        var rated = _runs.ListPlaybooks().FindAll(key => taskType is null || key.TaskType == taskType);
+        await _view.AskCuratorsAsync(rated.Select(key => new PlaybookMessages.PublishCounts(key))).ConfigureAwait(false);
+        await _view.WaitAsync().ConfigureAwait(false);
+        return rated;
+    }
+
+    private IEnumerable<PlaybookState> List(ProjectScope scope, List<PlaybookKey> rated) =>
+        _view
+            .Catalog.Playbooks.SelectMany(playbook => playbook.GetBinding(scope), (_, part) => part.Key)
+            .Concat(rated.Where(key => scope.Includes(key.Audience)))
+            .Where(key => scope.Allows(key.TaskType))
+            .Select(key => GetState(key.TaskType, scope.IsUnrestricted ? _access.Directory.GetReaderScope(key.Audience) : scope))
+            .DistinctBy(state => (state.TaskType, state.Scope.Audience))
+            .OrderBy(state => state.TaskType, StringComparer.Ordinal);
+
+    private PlaybookState GetState(string taskType, ProjectScope scope)
+    {
+        scope = _access.Directory.GetReaderScope(scope);
+        var playbook = _view.Catalog.GetPlaybook(taskType);
+        return new(taskType, scope, playbook.GetHoldout(scope), _view.List(taskType, scope), playbook.GetBinding(scope).Min(part => part.FrozenAt));
+    }
+
+    private async Task<PlaybookReport> DescribeAsync(PlaybookState state)
+    {
+        var built = await _builder.BuildAsync(new(state.Scope), new(state.TaskType), conversation: null).ConfigureAwait(false);
+        var parts = _view.Catalog.GetPlaybook(state.TaskType).Parts.Where(part => state.Scope.Includes(part.Key.Audience));
+        var histories = parts.Select(part => _runs.GetVersions(part.Key)).ToList();
+        var versions =
+            from at in histories.SelectMany(history => history, (_, version) => version.At).Distinct().Order()
+            select (at, histories.SelectMany(history => history.FindLast(version => version.At <= at).Lessons ?? []).Distinct().ToArray());
+        return new(state, built.Lessons.Count, _builder.GetShare(state.TaskType, state.Scope), [.. versions]);
+    }
+}

@@ -1,0 +1,98 @@
+using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Lessons;
+
+/// <summary>The records from which a <see cref="PlaybookPart"/> is selected.</summary>
+internal sealed record PlaybookSource(PlaybookKey Key, bool IsCircle, IReadOnlyList<PlaybookRecord> Records, IReadOnlyList<Contender> Lessons);
+
+/// <summary>The selection and the controls of one circle or private scope. Do not modify its messages.</summary>
+/// <param name="Key">The task type and the owner, as <see cref="PlaybookKey.ToOwner"/> returns them.</param>
+/// <param name="HasRecords">Whether the owner has any record about the playbook.</param>
+/// <param name="IsCircle">Whether the owner is one of this peer's present circles.</param>
+internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bool IsCircle = false)
+{
+    /// <summary>A person's latest freeze or resumption.</summary>
+    public PlaybookControl Control { get; private init; } = new();
+
+    /// <summary>This peer's private copy of the decisions.</summary>
+    public PlaybookDecisions Copy { get; private init; } = new();
+
+    /// <summary>The comparison of runs with and without the lessons from feedback.</summary>
+    public HoldoutResult Holdout { get; private init; } = HoldoutResult.Empty;
+
+    /// <summary>The stage that the checks give each lesson from feedback, by its ID.</summary>
+    public IReadOnlyDictionary<string, Selection> Selections { get; private init; } = new Dictionary<string, Selection>();
+
+    /// <summary>The IDs of the lessons from feedback that the freeze keeps.</summary>
+    public IReadOnlySet<string> Kept { get; private init; } = new HashSet<string>();
+
+    /// <inheritdoc cref="Audience.Owner"/>
+    public string Owner { get; } = Key.Audience.Owner;
+
+    /// <summary>Whether the records are from before the first circle, or from a circle that this peer has left.</summary>
+    public bool IsOrphaned => !IsCircle && !Owner.StartsWith(ProjectScope.ProjectPrefix, StringComparison.Ordinal);
+
+    /// <summary>The time whose lessons agents receive, or null without a freeze.</summary>
+    public DateTimeOffset? FrozenAt => Control.FrozenMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Control.FrozenMs) : null;
+
+    /// <summary>Whether the holdout found harm.</summary>
+    public bool IsSuspended => Holdout.Verdict == HoldoutVerdict.Harm;
+
+    /// <summary>Whether feedback changes nothing until a person resumes the playbook.</summary>
+    public bool IsPaused => Control.FrozenMs > 0 || IsSuspended;
+
+    /// <summary>Evaluates a source. All members of a circle get the same selection from the same records.</summary>
+    public static PlaybookPart Select(PlaybookSource source, IPeerDirectory directory)
+    {
+        // Sorted, so that ties do not depend on the order of arrival.
+        var records = source.Records.OrderBy(record => record.Author, StringComparer.Ordinal).ToList();
+        var copy = Get<PlaybookDecisions>(records).LastOrDefault(new PlaybookDecisions());
+
+        // Leaving a circle erases the other members' records, so the copy then stands in for them.
+        var inherited = source.IsCircle ? new PlaybookDecisions() : copy;
+        var controls = Get<PlaybookControl>(records.Where(record => record.IsShared || !source.IsCircle)).Append(inherited.Control ?? new());
+        var control = controls.OrderBy(known => known.Revision).Last();
+        var people = records.ToLookup(record => directory.GetPerson(record.Author, Audience.ForCircle(source.Key.Audience.Owner)));
+        var counts = people.Select(own => Get<HoldoutCounts>(own).Where(known => known.ResumedMs == control.ResumedMs).SelectMany(known => known.Counts));
+        var holdout = HoldoutResult.Evaluate(counts);
+        var checks = (
+            from person in people
+            from record in person
+            from check in (record.Payload as LessonChecks)?.Checks ?? []
+            select new PeerCheck(record.Author, person.Key, check)
+        ).ToLookup(peer => peer.Check.LessonId);
+        var lessons = source.Lessons.Select(lesson =>
+            lesson with { Evidence = new(checks[lesson.Id]), IsApproved = lesson.IsApproved || inherited.Approved.Contains(lesson.Id) }
+        );
+        var staysSuspended = inherited.IsSuspended && inherited.Control?.ResumedMs == control.ResumedMs && holdout.Verdict != HoldoutVerdict.Harm;
+        return new(source.Key, records.Count + source.Lessons.Count > 0, source.IsCircle)
+        {
+            Control = control,
+            Copy = copy,
+            Holdout = staysSuspended ? new(HoldoutVerdict.Harm, Test: null, Counts: []) : holdout,
+            Selections = PlaybookSelection.Select(lessons),
+            Kept = control.Lessons.Concat(control.Equals(copy.Control) ? copy.Kept : []).ToHashSet(),
+        };
+
+        static IEnumerable<T> Get<T>(IEnumerable<PlaybookRecord> records) => records.Select(record => record.Payload).OfType<T>();
+    }
+
+    /// <summary>Returns whether the controls apply in a scope. They follow an agent into a circle that this peer enters later.</summary>
+    public bool Binds(ProjectScope scope) => scope.Includes(Key.Audience) || (IsOrphaned && IsPaused && !Copy.Circles.Contains(scope.Audience.Owner));
+
+    /// <summary>Returns whether a lesson came after the freeze. So did all lessons of a circle that this peer entered after it.</summary>
+    public bool FreezesOut(BulletView lesson) =>
+        Control.FrozenMs > 0
+        && (
+            PlaybookSections.IsFromFeedback(lesson)
+                ? !Kept.Contains(lesson.Id)
+                : (lesson.FirstLearntAt ?? lesson.LearntAt) > FrozenAt || (IsOrphaned && lesson.GetAudiences().TrueForAll(IsLaterCircle))
+        );
+
+    private bool IsLaterCircle(Audience audience) => audience.CircleId is { } id && !Copy.Circles.Contains(id);
+}
