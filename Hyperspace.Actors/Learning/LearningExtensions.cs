@@ -1,4 +1,3 @@
-using Hyperspace.Contracts.Circles;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
@@ -24,6 +23,7 @@ using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tools;
@@ -82,7 +82,10 @@ public static class LearningExtensions
         catalog.CountDeliveries = resolver.GetService<OutcomeLog>().CountDeferred;
 
         var runs = resolver.GetService<TrajectoryServices>();
-        return taskType => ActorProps.Create(() => new PlaybookCuratorActor(taskType, runs, lessons, resolver.GetService<RunLog>(), registry.Get<FollowedTaskTypes>(), registry));
+        return taskType =>
+            ActorProps.Create(() =>
+                new PlaybookCuratorActor(taskType, runs, lessons, resolver.GetService<RunLog>(), registry.Get<FollowedTaskTypes>(), registry)
+            );
     }
 
     private static void StartLearning(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
@@ -134,11 +137,7 @@ public static class LearningExtensions
         var recorder = resolver.GetService<RunRecorder>();
         var options = resolver.GetService<PeerOptions>();
         var runs = resolver.GetService<TrajectoryServices>();
-        var feedback = system.StartChild(
-            Component.Learning,
-            ActorProps.Create(() => new FeedbackActor(log, recorder, runs, options, registry)),
-            "feedback"
-        );
+        var feedback = system.StartChild(Component.Learning, ActorProps.Create(() => new FeedbackActor(log, recorder, runs, options, registry)), "feedback");
         system.EventStream.Subscribe(feedback, typeof(IRunEvent));
         system.CloseAfterTermination(resolver.GetService<FeedbackExchange>().Dispose);
         system.CloseAfterTermination(log.Dispose);

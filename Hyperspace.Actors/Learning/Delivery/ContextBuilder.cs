@@ -1,3 +1,4 @@
+using Akka.Event;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
@@ -5,7 +6,6 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
-using Akka.Event;
 
 namespace Hyperspace.Actors.Learning.Delivery;
 

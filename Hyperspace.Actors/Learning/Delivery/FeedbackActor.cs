@@ -30,13 +30,7 @@ internal sealed class FeedbackActor : HandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private long _recordedRuns;
 
-    public FeedbackActor(
-        RunLog runs,
-        RunRecorder recorder,
-        TrajectoryServices services,
-        PeerOptions options,
-        IReadOnlyActorRegistry registry
-    )
+    public FeedbackActor(RunLog runs, RunRecorder recorder, TrajectoryServices services, PeerOptions options, IReadOnlyActorRegistry registry)
     {
         _services = services;
         _runs = runs;

@@ -1,4 +1,3 @@
-using Hyperspace.Contracts.Tasks;
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
@@ -8,6 +7,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Delivery;
 
@@ -129,10 +129,14 @@ public sealed class LessonSelector
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
 
-    private static IEnumerable<SelectedLesson> Wrap(IEnumerable<LessonEntry> lessons) => lessons.DistinctBy(entry => entry.Text).Select(entry => new SelectedLesson(entry));
+    private static IEnumerable<SelectedLesson> Wrap(IEnumerable<LessonEntry> lessons) =>
+        lessons.DistinctBy(entry => entry.Text).Select(entry => new SelectedLesson(entry));
 
     private DeliveryRule GetRule(Occasion occasion, string? taskType = null) =>
-        DeliveryRule.For(occasion) with { Playbook = _catalog.GetPlaybook(taskType ?? occasion.DerivedFrom) };
+        DeliveryRule.For(occasion) with
+        {
+            Playbook = _catalog.GetPlaybook(taskType ?? occasion.DerivedFrom),
+        };
 
     private IEnumerable<LessonEntry> GetAll(string? taskType = null) => _catalog.GetAll(taskType).OfType<LessonEntry>();
 
@@ -198,7 +202,11 @@ public sealed class LessonSelector
         var nextChange = NextChange;
         var own = GetAll(offer.TaskType).ToLookup(entry => PlaybookSections.IsFromFeedback(entry.Lesson));
         var playbook = _catalog.GetPlaybook(offer.TaskType);
-        var conventions = own[true].Where(entry => playbook.MayActivate(entry.Id)).OrderBy(entry => entry.CreatedAt).ThenBy(entry => entry.Id, StringComparer.Ordinal).ToList();
+        var conventions = own[true]
+            .Where(entry => playbook.MayActivate(entry.Id))
+            .OrderBy(entry => entry.CreatedAt)
+            .ThenBy(entry => entry.Id, StringComparer.Ordinal)
+            .ToList();
 
         // Every untagged lesson has the default type, including a team's internal notes, which an agent could repeat to a customer.
         var general = offer.TaskType == TaskTypes.Default ? [] : FindGeneral(offer.TaskType);

@@ -86,8 +86,10 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     {
         if (Test is null || Interval is not var (low, high))
         {
-            return Verdict == HoldoutVerdict.Harm ? "An earlier comparison found harm, so the lessons are suspended." : $"Nothing is known yet: {With.Trials} rated conversations with lessons, and {Without.Trials} without. "
-                + "Conversations count once a lesson from feedback is active.";
+            return Verdict == HoldoutVerdict.Harm
+                ? "An earlier comparison found harm, so the lessons are suspended."
+                : $"Nothing is known yet: {With.Trials} rated conversations with lessons, and {Without.Trials} without. "
+                    + "Conversations count once a lesson from feedback is active.";
         }
 
         var conclusion = Verdict switch

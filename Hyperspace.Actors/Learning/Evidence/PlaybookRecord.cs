@@ -17,7 +17,11 @@ internal sealed record PlaybookRecord(PlaybookKey Key, string Author, bool IsSha
 
     /// <summary>Reads a verified envelope. Returns null if it has another type, or is invalid.</summary>
     public static PlaybookRecord? Read(SignedEnvelope record) =>
-        Parse(record) is { } payload && !record.Audience.IsPublic && record.Slot.Split('/', 2) is [var type, var name] && type == record.Type && TaskTypes.IsTaskType(name)
+        Parse(record) is { } payload
+        && !record.Audience.IsPublic
+        && record.Slot.Split('/', 2) is [var type, var name]
+        && type == record.Type
+        && TaskTypes.IsTaskType(name)
             ? new(new PlaybookKey(name, record.Audience).ToOwner(), record.Author.ToString(), !record.Audience.IsPrivate, payload)
             : null;
 

@@ -21,7 +21,11 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
             return scope.Allows(TaskType) && scope.Includes(Audience) && directory.In(scope).IsTrusted(Author, Audience) ? this : null;
         }
 
-        if (!scope.Allows(TaskType) || stored.In(scope) is not { } lesson || !(lesson.IsSubscribed || directory.In(scope).IsTrusted(lesson.Author, lesson.Audience)))
+        if (
+            !scope.Allows(TaskType)
+            || stored.In(scope) is not { } lesson
+            || !(lesson.IsSubscribed || directory.In(scope).IsTrusted(lesson.Author, lesson.Audience))
+        )
         {
             return null;
         }

@@ -18,7 +18,7 @@ internal sealed class LessonDeletion(string taskType, LessonState state, Project
         var hidingVotes = idsToHide.Select(id => voting.ChangeVote(id, Audience.Private, vote => vote.IsHidden = true));
 
         // A rejection comes last, because it can take the slot of a hiding vote.
-        LessonWrite[] rejection = lesson.IsGenerated && scope.Origin == Contracts.Wire.TextOrigin.Person ? [voting.Reject(lesson, hides: true)] : [];
+        LessonWrite[] rejection = lesson.IsGenerated && scope.Origin == Contracts.Wire.TextOrigin.Person ? [voting.Reject(lesson, isDeleted: true)] : [];
         return edit with { Written = [.. edit.Written, .. hidingVotes, .. rejection] };
     }
 

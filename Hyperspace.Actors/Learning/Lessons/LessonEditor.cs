@@ -214,8 +214,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
         }
 
         // A replaced lesson is kept longest, because its checks keep its duplicates out of use.
-        var inactive = view
-            .ListFromFeedback(new(taskType, command.Topic.Audience))
+        var inactive = view.ListFromFeedback(new(taskType, command.Topic.Audience))
             .Where(known => known.Author == state.Self && !known.IsDelivered)
             .OrderBy(known => known.Stage.Has(StageReasons.FailedCheck))
             .ThenByDescending(known => known.Stage.Has(StageReasons.Replaced))
@@ -227,8 +226,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
 
     private Reply<LessonEdit> Copy(string from)
     {
-        var sources = view
-            .List(from, scope)
+        var sources = view.List(from, scope)
             .Where(lesson => lesson is { IsDelivered: true, IsSubscribed: false, Origin: < TextOrigin.Web })
             .Select(lesson => state.GetReports(lesson.Id).Find(report => scope.Includes(report.Audience, report.Lesson!.Project)))
             .OfType<SignedLesson>()

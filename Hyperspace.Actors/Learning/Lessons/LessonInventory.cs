@@ -41,7 +41,9 @@ public sealed class LessonInventory
     public async Task<Dictionary<string, bool>> GetTaskTypesAsync(ProjectScope scope, CancellationToken cancellationToken)
     {
         await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
-        return _catalog.GetTaskTypes().ToDictionary(name => name, name => _catalog.GetAll(name).Any(entry => entry.In(scope, _directory, _catalog) is not null));
+        return _catalog
+            .GetTaskTypes()
+            .ToDictionary(name => name, name => _catalog.GetAll(name).Any(entry => entry.In(scope, _directory, _catalog) is not null));
     }
 
     private List<LessonEntry> SelectLessons(IEnumerable<CatalogEntry> entries, ProjectScope scope) =>

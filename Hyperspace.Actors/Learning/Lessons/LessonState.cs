@@ -290,7 +290,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             {
                 Replaces = first?.Basis?.Replaces ?? [],
                 HeldReason = reasons.FirstOrDefault(reason => reason is { Length: > 0 }),
-                IsApproved = reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person } or { Basis: null }) || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
+                IsApproved =
+                    reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person } or { Basis: null })
+                    || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
                 IsRejected = isRejected,
             };
         }

@@ -35,7 +35,11 @@ public sealed class LessonSubscriptions
     {
         await _view.WaitAsync().ConfigureAwait(false);
         return _view.Read(state =>
-            state.Subscriptions.Select(playbook => (playbook, _view.List(playbook.TaskType, ProjectScope.Unrestricted).Count(lesson => lesson.Author == playbook.Publisher))).ToList()
+            state
+                .Subscriptions.Select(playbook =>
+                    (playbook, _view.List(playbook.TaskType, ProjectScope.Unrestricted).Count(lesson => lesson.Author == playbook.Publisher))
+                )
+                .ToList()
         );
     }
 

@@ -1,15 +1,15 @@
-using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Circles;
-using Hyperspace.Actors.Runtime.Common;
-using Akka.Actor;
 using System.Collections.Concurrent;
+using Akka.Actor;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.SelfImproving;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning.Lessons;
@@ -53,8 +53,12 @@ internal sealed class LessonView : IDisposable
     /// <summary>The public records that this peer has received since it started.</summary>
     public PublicLessons Public { get; } = new();
 
-    /// <summary>Sets the region of the curators.</summary>
-    public void Attach(IActorRef curators) => _curators = curators;
+    /// <summary>Sets the region of the curators, and has them select the stored playbooks.</summary>
+    public void Attach(IActorRef curators)
+    {
+        _curators = curators;
+        _stale.Keys.ToList().ForEach(taskType => curators.Tell(new PlaybookMessages.Select(taskType), ActorRefs.NoSender));
+    }
 
     /// <summary>Waits until lessons and playbooks reflect all earlier writes and trust changes. Returns false if a store fails.</summary>
     public async Task<bool> WaitAsync()
@@ -85,7 +89,8 @@ internal sealed class LessonView : IDisposable
     public bool CompleteChange(string taskType, long change) => _stale.TryRemove(new(taskType, change));
 
     /// <summary>Returns a task type's lessons with the stages that they have in a scope.</summary>
-    public IEnumerable<BulletView> List(string taskType, ProjectScope scope) => Catalog.GetAll(taskType).Select(entry => entry.In(scope, _directory, Catalog)).OfType<LessonEntry>().Select(entry => entry.Lesson);
+    public IEnumerable<BulletView> List(string taskType, ProjectScope scope) =>
+        Catalog.GetAll(taskType).Select(entry => entry.In(scope, _directory, Catalog)).OfType<LessonEntry>().Select(entry => entry.Lesson);
 
     /// <summary>Returns the latest selection and controls of one circle or private scope.</summary>
     public PlaybookPart GetPlaybook(PlaybookKey key) => Catalog.GetPlaybook(key.TaskType).GetPart(key.Audience);
@@ -95,7 +100,10 @@ internal sealed class LessonView : IDisposable
 
     /// <summary>Returns the lessons from feedback of one circle or private scope, in all stages.</summary>
     public List<BulletView> ListFromFeedback(PlaybookKey key) =>
-        [.. List(key.TaskType, ProjectScope.Unrestricted).Where(lesson => PlaybookSections.IsFromFeedback(lesson) && GetPlaybook(key).Selections.ContainsKey(lesson.Id))];
+        [
+            .. List(key.TaskType, ProjectScope.Unrestricted)
+                .Where(lesson => PlaybookSections.IsFromFeedback(lesson) && GetPlaybook(key).Selections.ContainsKey(lesson.Id)),
+        ];
 
     /// <summary>Waits like <see cref="WaitAsync"/>, but not for the curators.</summary>
     public async Task<bool> WaitForRecordsAsync()

@@ -48,16 +48,16 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
     }
 
     /// <summary>Returns the vote that keeps a lesson and its rewordings out of use. It holds no text, so it outlasts the lesson.</summary>
-    public LessonWrite Reject(BulletView lesson, bool hides = false)
+    public LessonWrite Reject(BulletView lesson, bool isDeleted = false)
     {
         var reports = state.GetReports(lesson.Id);
-        var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null) ?? lesson.HeldFor ?? lesson.Audience;
+        var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null) ?? (isDeleted ? lesson.HeldFor : null) ?? lesson.Audience;
         var audience = circle.IsPublic ? scope.Private : policy.OrPrivate(circle, SignedLesson.GetVoteSlot(lesson.Id));
         return ChangeVote(lesson.Id, audience, vote =>
         {
             vote.TaskType = taskType;
             vote.IsRejected = true;
-            vote.IsHidden |= hides && audience == Audience.Private;
+            vote.IsHidden |= isDeleted && audience == Audience.Private;
             vote.Causes.Clear();
             vote.Causes.AddRange(reports[0].Lesson!.Causes);
         });

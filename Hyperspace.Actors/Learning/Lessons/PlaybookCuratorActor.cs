@@ -1,18 +1,18 @@
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Learning.Evidence;
-using Akka.Hosting;
 using Akka;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
+using Akka.Hosting;
+using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Lessons;
 
@@ -80,14 +80,16 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
     private void ReceiveInTurn<T>(Func<T, IActorRef, Task> handler) => Receive<T>(message => RunTask(() => handler(message, Sender)));
 
     private void Confirm<T>(Func<T, Task> handler) =>
-        ReceiveInTurn<T>(async (message, sender) =>
-        {
-            await handler(message).ConfigureAwait(false);
-            if (sender is not DeadLetterActorRef)
+        ReceiveInTurn<T>(
+            async (message, sender) =>
             {
-                sender.Tell(Done.Instance);
+                await handler(message).ConfigureAwait(false);
+                if (sender is not DeadLetterActorRef)
+                {
+                    sender.Tell(Done.Instance);
+                }
             }
-        });
+        );
 
     private void ScheduleSave() => Timers.StartSingleTimer(nameof(SaveDue), new SaveDue(), SaveDelay);
 
@@ -103,15 +105,16 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
 
         var playbook = Select();
         await TrySaveAsync(async () =>
-        {
-            // Before the snapshot, because only the copy lists the private lessons that a freeze keeps.
-            if (isReadable && Edit(playbook).CopyDecisions() is { Written.Count: > 0 } copies)
             {
-                RequireStored(await copies.PublishAsync(Records).ConfigureAwait(false));
-                await _view.WaitForRecordsAsync().ConfigureAwait(false);
-                playbook = Select();
-            }
-        }).ConfigureAwait(false);
+                // Before the snapshot, because only the copy lists the private lessons that a freeze keeps.
+                if (isReadable && Edit(playbook).CopyDecisions() is { Written.Count: > 0 } copies)
+                {
+                    RequireStored(await copies.PublishAsync(Records).ConfigureAwait(false));
+                    await _view.WaitForRecordsAsync().ConfigureAwait(false);
+                    playbook = Select();
+                }
+            })
+            .ConfigureAwait(false);
 
         playbook = playbook with { Parts = [.. playbook.Parts.Where(part => part.HasRecords)] };
         _view.Catalog.Publish(playbook);
@@ -129,7 +132,8 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         return isReadable;
     }
 
-    private Playbook Select() => new(_taskType, _view.Read(state => state.GetSources(_taskType)).ConvertAll(source => PlaybookPart.Select(source, Access.Directory)));
+    private Playbook Select() =>
+        new(_taskType, _view.Read(state => state.GetSources(_taskType)).ConvertAll(source => PlaybookPart.Select(source, Access.Directory)));
 
     private PlaybookEditor Edit(Playbook playbook) => new(playbook, _view.Catalog, _runs, Access.Directory, _services.Time.GetUtcNow());
 
@@ -137,19 +141,20 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
     {
         await SelectAsync(selectsAgain).ConfigureAwait(false);
         await TrySaveAsync(async () =>
-        {
-            foreach (var key in _uncounted.Where(key => Records.CanWrite(key.Audience)))
             {
-                var counts = _runs.GetHoldoutCounts(key, _view.GetPlaybook(key).Control.ResumedMs);
-                var signed = Records.FindOwn(EnvelopeTypes.Holdout, key)?.TryParse(HoldoutCounts.Parser);
-                if (signed is null ? counts.Counts.Count > 0 : !counts.Equals(signed))
+                foreach (var key in _uncounted.Where(key => Records.CanWrite(key.Audience)))
                 {
-                    RequireStored(await Records.PublishOwnAsync(EnvelopeTypes.Holdout, key, counts).ConfigureAwait(false));
+                    var counts = _runs.GetHoldoutCounts(key, _view.GetPlaybook(key).Control.ResumedMs);
+                    var signed = Records.FindOwn(EnvelopeTypes.Holdout, key)?.TryParse(HoldoutCounts.Parser);
+                    if (signed is null ? counts.Counts.Count > 0 : !counts.Equals(signed))
+                    {
+                        RequireStored(await Records.PublishOwnAsync(EnvelopeTypes.Holdout, key, counts).ConfigureAwait(false));
+                    }
                 }
-            }
 
-            _uncounted.Clear();
-        }).ConfigureAwait(false);
+                _uncounted.Clear();
+            })
+            .ConfigureAwait(false);
     }
 
     private static void RequireStored(Reply<Publication> published)

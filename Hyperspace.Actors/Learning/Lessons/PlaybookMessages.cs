@@ -1,5 +1,5 @@
-using Hyperspace.Actors.Learning.Runs;
 using Akka.Event;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 

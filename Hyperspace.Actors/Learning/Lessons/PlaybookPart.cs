@@ -67,7 +67,11 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
             select new PeerCheck(record.Author, person.Key, check)
         ).ToLookup(peer => peer.Check.LessonId);
         var lessons = source.Lessons.Select(lesson =>
-            lesson with { Evidence = new(checks[lesson.Id]), IsApproved = lesson.IsApproved || inherited.Approved.Contains(lesson.Id) }
+            lesson with
+            {
+                Evidence = new(checks[lesson.Id]),
+                IsApproved = lesson.IsApproved || inherited.Approved.Contains(lesson.Id),
+            }
         );
         var staysSuspended = inherited.IsSuspended && inherited.Control?.ResumedMs == control.ResumedMs && holdout.Verdict != HoldoutVerdict.Harm;
         return new(source.Key, records.Count + source.Lessons.Count > 0, source.IsCircle)

@@ -107,12 +107,7 @@ internal sealed class FeedbackReflector(RunLog log, LessonView view, RecordExcha
         }
 
         var runs = log.ListRated(key, FeedbackLimits.MaxRuns).Where(run => mayRead(run.Model, run.TokenId)).ToList();
-        if (
-            runs.Count == 0
-            || !records.CanWrite(key.Audience)
-            || !await view.WaitAsync().ConfigureAwait(false)
-            || view.IsPaused(key)
-        )
+        if (runs.Count == 0 || !records.CanWrite(key.Audience) || !await view.WaitAsync().ConfigureAwait(false) || view.IsPaused(key))
         {
             return null;
         }

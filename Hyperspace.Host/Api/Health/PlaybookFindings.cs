@@ -13,8 +13,7 @@ internal static class PlaybookFindings
     public const string Name = "playbook";
 
     /// <summary>Returns the findings for the playbooks of a scope.</summary>
-    public static IEnumerable<Finding> Check(PlaybookInventory playbooks, ProjectScope scope) =>
-        playbooks.ListLoaded(scope).SelectMany(Check);
+    public static IEnumerable<Finding> Check(PlaybookInventory playbooks, ProjectScope scope) => playbooks.ListLoaded(scope).SelectMany(Check);
 
     private static IEnumerable<Finding> Check(PlaybookState playbook)
     {

@@ -64,9 +64,11 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
     private async Task MentionPrivateLessonsAsync(string circle, CancellationToken cancellationToken)
     {
         var earlier = await lessons.ListAsync(directory.Complete(new(Audience.Private)), taskType: null, cancellationToken);
-        if (earlier.Count(entry => entry.Lesson is { Audience.IsPrivate: true, Stage.Kind: not Contracts.SelfImproving.StageKind.Retired }) is > 0 and var count)
+        if (
+            earlier.Count(entry => entry.Lesson is { Audience.IsPrivate: true, Stage.Kind: not Contracts.SelfImproving.StageKind.Retired }) is > 0 and var count
+        )
         {
-            var reach = directory.Circles.Count > 1 ? " With several circles, a circle's agents receive only those of their own project." : "";
+            var reach = directory.Circles.Count > 1 ? " With several circles, agents in a circle receive only those of their own project." : "";
             RequestScope.Notice =
                 $"Your earlier lessons ({count}) stay private.{reach} List them with 'hyperspace lessons list --circle private', "
                 + $"and share one with 'hyperspace lessons publish ID --circle private --audience {circle}'.";

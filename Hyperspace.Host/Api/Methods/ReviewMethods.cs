@@ -1,11 +1,11 @@
-using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Actors.Learning.Lessons;
 using Google.Protobuf;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -118,7 +118,9 @@ internal sealed class ReviewMethods(
             from target in resolved
             join entry in all on target.Slot equals entry.Id
             where !isApproval && (target.Circle is null || (entry.Lesson.IsGenerated && moderation.IsAdmin(target.Circle.Id)))
-            select request.Decision == "takedown" ? new LessonCommands.Reject(entry.TaskType, entry.Id) : (object)new LessonCommands.Restore(entry.TaskType, entry.Id);
+            select request.Decision == "takedown"
+                ? new LessonCommands.Reject(entry.TaskType, entry.Id)
+                : (object)new LessonCommands.Restore(entry.TaskType, entry.Id);
         foreach (var vote in votes.Distinct())
         {
             await actors.AskAsync<ActorKeys.Learning, Retracted>(vote, cancellationToken: cancellationToken);

@@ -1,7 +1,7 @@
-using Akka.Event;
-using Hyperspace.Actors.Learning.Delivery;
 using System.Text.Json;
 using Akka.Actor;
+using Akka.Event;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;

@@ -104,9 +104,7 @@ internal static class CircleCommand
         var joined = await join;
         if (known is [{ Members: 1 } unused] && await client.CallAsync(new CircleList(), cancellationToken) is [{ Members: > 1 }])
         {
-            Print.Notices(
-                $"The circle replaces '{unused.Name}', in which you were alone, and ends its tickets."
-            );
+            Print.Notices($"The circle replaces '{unused.Name}', in which you were alone, and ends its tickets.");
         }
 
         Print.Notices(joined.Problems);

@@ -4,7 +4,9 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 using static Hyperspace.Tests.Learning.TriageDesk;
+using Audience = Hyperspace.Contracts.Circles.Audience;
 using BulletView = Hyperspace.Contracts.SelfImproving.BulletView;
+using ProjectScope = Hyperspace.Contracts.Circles.ProjectScope;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -109,6 +111,25 @@ public sealed class PlaybookControlTests : VirtualTimeTest
         Assert.Contains("frozen", Assert.Single(approval.Warnings!));
         Assert.Equal([corrected.Id], (await _ada.CallAsync(new PlaybookShow(TaskType))).Lessons);
         Assert.Equal(4, (await _ada.CallAsPersonAsync(new PlaybookResume(TaskType))).Active);
+    }
+
+    [Fact]
+    public async Task Rollback_returns_to_a_lesson_that_the_reflector_has_replaced()
+    {
+        var old = await DeriveAsync(new(Tool, "Pass the ID."));
+        var before = Network.Time.GetUtcNow().AddSeconds(1);
+        await Network.PassAsync(TimeSpan.FromSeconds(2));
+        var replacement = await DeriveAsync(new(Tool, "Pass the name.", old.Id));
+        Assert.Equal([replacement.Id], (await _ada.CallAsync(new PlaybookShow(TaskType, [Tool]))).Lessons);
+
+        await _ada.CallAsync(new PlaybookFreeze(TaskType, before));
+
+        Assert.Equal([old.Id], (await _ada.CallAsync(new PlaybookShow(TaskType, [Tool]))).Lessons);
+
+        Task<BulletView> DeriveAsync(DerivedLesson lesson) =>
+            _ada.AskAsync<ActorKeys.Learning, BulletView>(
+                new PlaybookMessages.Derive(new(TaskType, Audience.Private, null), "reflections", lesson, new('a', 64), ProjectScope.Unrestricted)
+            );
     }
 
     [ThoroughFact]
@@ -224,6 +245,9 @@ public sealed class PlaybookControlTests : VirtualTimeTest
         TestPeer[] members = isCreator ? [_ada, _bob] : [_bob, _ada];
         await Network.CreateCircleAsync(members, Circle);
         await members[0].CallAsPersonAsync(new CirclePromote(Circle, members[1].Id));
+
+        // After leaving a circle, the next one is not the default by itself.
+        await _ada.CallAsync(new CircleSetDefault(Circle));
         return isCreator ? "create" : "join";
     }
 
@@ -244,7 +268,10 @@ public sealed class PlaybookControlTests : VirtualTimeTest
         Check("lessons.list", own, (await _ada.CallAsync(new LessonsList(TaskType, Status: "active", Limit: 100))).Lessons.Select(lesson => lesson.Id));
         Check("learning.recall", all, shown.Lessons.Union(recalled.Select(item => item.Id)));
         Assert.True(isHeldOut || step.Instructions == shown.Instructions, history);
-        Assert.True((own.Count, _model.IsFrozen, _model.IsSuspended) == (status.Active, status.FrozenAt is not null, status.Verdict == "harm"), $"{status}\n{history}");
+        Assert.True(
+            (own.Count, _model.IsFrozen, _model.IsSuspended) == (status.Active, status.FrozenAt is not null, status.Verdict == "harm"),
+            $"{status}\n{history}"
+        );
 
         void Check(string route, IEnumerable<PlaybookModel.Lesson> expected, IEnumerable<string> ids)
         {

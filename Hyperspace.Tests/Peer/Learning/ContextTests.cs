@@ -142,5 +142,7 @@ public class ContextTests
     private static Task<LearningContext> Context(LearningPeer peer) => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, "yamux", 8));
 
     private static async Task<BulletView> Insight(LearningPeer peer) =>
-        (await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, null))).Bullets.Single(bullet => bullet.Text == "Use few words.");
+        (await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, null))).Bullets.Single(bullet =>
+            bullet.Text == "Use few words."
+        );
 }

@@ -88,10 +88,7 @@ public sealed class LessonSelectorTests
         Assert.Equal("Recall", await DeliverAsync(_lesson with { Audience = _reader.Scope.Private, HeldFor = _team }));
         Assert.Equal("", await DeliverAsync(_lesson with { Audience = Audience.Public, Author = "stranger" }));
         Assert.Equal("Prompt Failure Run NetworkTool Feed Reflection Recall", await DeliverAsync(_lesson.Because(StageReasons.Disputed)));
-        Assert.Equal(
-            "Prompt Failure Run NetworkTool Feed Reflection Recall",
-            await DeliverAsync(_lesson with { Project = "blog" })
-        );
+        Assert.Equal("Prompt Failure Run NetworkTool Feed Reflection Recall", await DeliverAsync(_lesson with { Project = "blog" }));
     }
 
     [Fact]

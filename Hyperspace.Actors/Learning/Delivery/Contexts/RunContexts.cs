@@ -1,12 +1,12 @@
-using Hyperspace.Actors.Runtime.Search;
-using Hyperspace.Actors.Network.Reputation;
 using Akka.Actor;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
@@ -114,7 +114,13 @@ internal sealed class RunContexts(
             deliveries.Add(shown.Id, new(request.Scope), DeliveryOccasions.Request);
         }
 
-        return new(request.TaskType, lessons, examples) { ContextId = id, Tokens = budget.Spent, PublicCount = strangers.Count, PublicBullets = quoted };
+        return new(request.TaskType, lessons, examples)
+        {
+            ContextId = id,
+            Tokens = budget.Spent,
+            PublicCount = strangers.Count,
+            PublicBullets = quoted,
+        };
     }
 
     // Strangers' lessons are in no index.
