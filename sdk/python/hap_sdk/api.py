@@ -1828,7 +1828,7 @@ class PlaybookStatus(Record):
     share: float
     """The share of conversations that this peer holds out now."""
     active: int
-    """The number of active lessons."""
+    """The number of lessons that an agent receives, as in playbook.show."""
     candidates: int
     """The number of lessons that await their check."""
     held: int
@@ -1839,6 +1839,15 @@ class PlaybookStatus(Record):
     """The counts of each UTC day that has any, oldest first."""
     changes: List[PlaybookChange]
     """The changes of the active lessons that this peer saw, oldest first."""
+
+
+class PlaybookText(Record):
+    """An agent's lessons."""
+
+    instructions: str
+    """The text that agent.step returns, which is empty without lessons."""
+    lessons: List[str]
+    """The IDs of the lessons."""
 
 
 class PracticeGoal(Record):
@@ -2117,6 +2126,8 @@ class ReviewResult(Record):
     """The names of the circles to which the decision applies."""
     waiting: bool
     """Whether no other member has received the decision yet. Members receive it when they connect."""
+    warnings: Optional[List[str]]
+    """The copies of a taken-down lesson in other task types, and the approved lessons that agents still do not receive."""
 
 
 class Run(Record):
@@ -3095,6 +3106,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "playbook.copy",
         "playbook.freeze",
         "playbook.resume",
+        "playbook.show",
         "playbook.status",
         "recursive.cancel",
         "recursive.get",

@@ -149,6 +149,7 @@ export const methods = {
   "playbook.copy": true,
   "playbook.freeze": true,
   "playbook.resume": true,
+  "playbook.show": true,
   "playbook.status": true,
   "recursive.answer": false,
   "recursive.cancel": true,
@@ -439,6 +440,8 @@ export interface Api {
     freeze(params: PlaybookFreezeParams, options?: CallOptions): Promise<PlaybookStatus>
     /** Ends a playbook's freeze or suspension at every member, and starts a new comparison. Requires a person. */
     resume(params: PlaybookResumeParams, options?: CallOptions): Promise<PlaybookStatus>
+    /** Returns the text that an agent receives, unless it is held out. Records no delivery. */
+    show(params: PlaybookShowParams, options?: CallOptions): Promise<PlaybookText>
     /** Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the task types. */
     status(params?: PlaybookStatusParams, options?: CallOptions): Promise<PlaybookOverview>
   }
@@ -874,9 +877,9 @@ export interface LearningContextParams {
   taskType?: string | null | undefined
   /** The input of the next run. */
   input?: unknown
-  /** The maximum number of bullets to return. The result also contains up to 3 exemplars, or up to 8 if tokenBudget is set. Default: 8. */
+  /** The maximum number of bullets to return. The result also contains up to 3 exemplars, or up to 8 if tokenBudget is set. */
   limit?: number | null | undefined
-  /** The maximum size of the returned text, in tokens (o200k encoding). If omitted, the size is unlimited. */
+  /** The maximum size of the returned text, in tokens. Without it and limit, the lessons are those of agent.step. */
   tokenBudget?: number | null | undefined
   /** The ID of the session that the run will be recorded with. */
   sessionId?: string | null | undefined
@@ -1458,6 +1461,16 @@ export interface PlaybookFreezeParams {
 export interface PlaybookResumeParams {
   /** The task type. */
   taskType: string
+}
+
+/** The parameters of playbook.show. */
+export interface PlaybookShowParams {
+  /** The task type. */
+  taskType: string
+  /** The names of the agent's tools. The default is the task type's lessons about any tool, as in learning.context. */
+  tools?: string[] | null | undefined
+  /** A task, which chooses among the lessons if not all of them fit. */
+  task?: string | null | undefined
 }
 
 /** The parameters of playbook.status. */
@@ -3768,7 +3781,7 @@ export interface PlaybookStatus {
   high: number | null
   /** The share of conversations that this peer holds out now. */
   share: number
-  /** The number of active lessons. */
+  /** The number of lessons that an agent receives, as in playbook.show. */
   active: number
   /** The number of lessons that await their check. */
   candidates: number
@@ -3780,6 +3793,14 @@ export interface PlaybookStatus {
   days: DailyComparison[]
   /** The changes of the active lessons that this peer saw, oldest first. */
   changes: PlaybookChange[]
+}
+
+/** An agent's lessons. */
+export interface PlaybookText {
+  /** The text that agent.step returns, which is empty without lessons. */
+  instructions: string
+  /** The IDs of the lessons. */
+  lessons: string[]
 }
 
 /** A goal that is recommended for practice. */
@@ -4032,6 +4053,8 @@ export interface ReviewResult {
   circles: string[]
   /** Whether no other member has received the decision yet. Members receive it when they connect. */
   waiting: boolean
+  /** The copies of a taken-down lesson in other task types, and the approved lessons that agents still do not receive. */
+  warnings?: string[] | null
 }
 
 /** A run (trajectory) recorded by this peer or received from another peer. */

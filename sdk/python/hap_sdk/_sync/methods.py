@@ -515,8 +515,7 @@ class LearningMethods(Methods):
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         input: The input of the next run.
         limit: The maximum number of bullets to return. The result also contains up to 3 exemplars, or up to 8 if token_budget is set.
-            Default: 8.
-        token_budget: The maximum size of the returned text, in tokens (o200k encoding). If omitted, the size is unlimited.
+        token_budget: The maximum size of the returned text, in tokens. Without it and limit, the lessons are those of agent.step.
         session_id: The ID of the session that the run will be recorded with.
         notes: The notes to search for the input. "circles" searches your notes and the notes of your circles. "mine" searches your
             notes. "network" also queries other peers for the public notes of trusted authors. "none" skips the search. Default:
@@ -1542,6 +1541,16 @@ class PlaybookMethods(Methods):
         """
         params = {"taskType": task_type}
         return self._caller.call("playbook.resume", params, api.PlaybookStatus)
+
+    def show(self, task_type: str, *, tools: Optional[Sequence[str]] = None, task: Optional[str] = None) -> api.PlaybookText:
+        """Returns the text that an agent receives, unless it is held out. Records no delivery.
+
+        task_type: The task type.
+        tools: The names of the agent's tools. The default is the task type's lessons about any tool, as in learning.context.
+        task: A task, which chooses among the lessons if not all of them fit.
+        """
+        params = {"taskType": task_type, "tools": tools, "task": task}
+        return self._caller.call("playbook.show", params, api.PlaybookText)
 
     def status(
         self,
