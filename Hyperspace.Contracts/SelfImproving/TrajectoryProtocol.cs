@@ -318,6 +318,12 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The audience that receives the lesson once a person approves it, or null if the lesson is not held.</summary>
     public Audience? HeldFor { get; init; }
 
+    /// <summary>Whether only an explicit search returns the lesson, until a person approves it.</summary>
+    public bool IsQuarantined => this is { Origin: >= Wire.TextOrigin.Stranger } or { HeldFor: not null, Audience.IsPrivate: true };
+
+    /// <summary>The stage that people see. A quarantined lesson is held, although a search still finds it.</summary>
+    public LessonStage ListedStage => IsQuarantined && IsDelivered ? Stage.Because(StageReasons.AwaitsPerson) : Stage;
+
     /// <summary>The network tools that the lesson is about.</summary>
     public IReadOnlyList<LessonTool> Tools { get; init; } = [];
 

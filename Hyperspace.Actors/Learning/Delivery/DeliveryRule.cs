@@ -72,7 +72,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     public static Caveats GetCaveats(BulletView lesson, ProjectScope? scope)
     {
         var isVouchedFor = lesson.Origin == TextOrigin.Person || lesson.Evidence.IsConfirmedByPerson;
-        return When(lesson is { Origin: >= TextOrigin.Stranger } or { HeldFor: not null, Audience.IsPrivate: true }, Held)
+        return When(lesson.IsQuarantined, Held)
             | When(lesson.Origin == TextOrigin.Web, Web)
             | When(lesson.Stage.Has(StageReasons.AwaitsReview), Unreviewed)
             | When(lesson.Stage.Has(StageReasons.Disputed), Disputed)

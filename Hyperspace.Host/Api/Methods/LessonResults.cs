@@ -85,7 +85,7 @@ internal sealed class LessonResults(
             entry.CreatedAt,
             entry.Lesson.Project,
             directory.GetAudienceName(entry.Audience),
-            entry.Lesson.Stage.Status,
+            entry.Lesson.ListedStage.Status,
             entry.Lesson.ReplacedBy,
             entry.Lesson.IsGenerated,
             ApiResults.MapAll(entry.Lesson.Tools, tool => tool.Id),
@@ -97,7 +97,7 @@ internal sealed class LessonResults(
             AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
             Evidence: Count(entry),
             Trend: GetTrend(entry),
-            Reason: entry.Lesson.Stage.ReasonName,
+            Reason: entry.Lesson.ListedStage.ReasonName,
             Explanation: entry.Lesson.Stage.Explanation,
             Origin: OutsideText.GetName(entry.Lesson.Origin),
             HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
@@ -185,8 +185,8 @@ internal sealed class LessonResults(
         var matches = all.Where(entry => audience is null || HasAudience(entry, audience))
             .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))
             .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
-            .Where(entry => request.Status is null || entry.Lesson.Stage.Status == request.Status)
-            .Where(entry => request.Reason is null || entry.Lesson.Stage.ReasonName == request.Reason)
+            .Where(entry => request.Status is null || entry.Lesson.ListedStage.Status == request.Status)
+            .Where(entry => request.Reason is null || entry.Lesson.ListedStage.ReasonName == request.Reason)
             .Where(entry => request.Tool is null || entry.Lesson.Tools.Any(tool => tool.Id == request.Tool))
             .Where(entry => HasEvidence(entry, request.Evidence))
             .ToList();

@@ -70,7 +70,7 @@ internal sealed class LessonStats(
             period.ConvertAll(day => new Dto.DailyEvidence(Format(day), Sum(byDay[day]))),
             [.. useful.Take(MaxListed).Select(lessons.ToApi)],
             FindUnexplained(period[0], scope),
-            all.Count(entry => entry.Lesson.Stage.Kind == StageKind.Held),
+            all.Count(entry => entry.Lesson.ListedStage.Kind == StageKind.Held),
             all.Count(entry => entry.Lesson.Stage.Reason == StageReasons.Ineffective),
             conflicts.Select(all, scope).Count
         );

@@ -253,7 +253,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.Matches("Shared with", await McpAsync("fresh", "report_outcome", new { lessons = "Amounts are cents." }));
         Assert.Equal("private", (await _ada.CallAsync(new LearningReflect("success", ["Planted insight."]))).Audience);
         var added = await _ada.CallAsync(new LessonsAdd("Planted by the shell."));
-        Assert.Equal(("private", "team"), (added.Audience, added.HeldFor));
+        Assert.Equal(("private", "team", "held"), (added.Audience, added.HeldFor, added.Status));
 
         Assert.Matches("only a person", await RpcAsync("agent", "lessons.publish", new { id = added.Id, audience = "team" }));
         Assert.Matches("Only a person", await ApproveAllAsync("agent"));
