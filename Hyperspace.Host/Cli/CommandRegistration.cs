@@ -33,7 +33,7 @@ internal static class CommandRegistration
                 new("lessons", LessonsCommand.Create, IsCommon: true),
                 new("runs", RunsCommand.Create, IsCommon: true),
                 new("playbook", PlaybookCommand.Create, IsCommon: true),
-                new("notes", NotesCommand.Create, IsCommon: true),
+                new("notes", NotesCommand.Create),
                 new("skills", SkillsCommand.Create, IsCommon: true),
                 new("practice", PracticeCommand.Create)
             ),

@@ -29,7 +29,7 @@ internal sealed class SellerLessonMethods(PeerActors actors, PeerIdentity identi
         // An ignored audience would publish a lesson that its author meant to restrict.
         if (request.Tools is not [var tool] || request != new Dto.LessonsAdd(request.Text, Tools: request.Tools, Folder: request.Folder, ForBuyers: true))
         {
-            throw JsonRpcException.BadParams("Nothing was added. For a lesson for buyers, pass only the text and one of your tools.");
+            throw JsonRpcException.BadParams("Nothing was added. For a lesson for buyers, pass only the text, and your tool's name in 'tools'.");
         }
 
         var lessons = await AskAsync(new SellerLessonCommands.Add(tool, request.Text), cancellationToken);

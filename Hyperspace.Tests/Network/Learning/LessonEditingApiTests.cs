@@ -36,7 +36,7 @@ public class LessonEditingApiTests : VirtualTimeTest
         await Network.UntilAsync(async () => (bool)(await member.CallAsync("circle.list"))[0]!["reviewLessons"]!);
         var correction = await member.CallAsync("lessons.add", new { text = "Wait 60 s.", replaces = old });
         Assert.Equal("acme team peer/ledger", $"{correction["taskType"]} {correction["audience"]} {correction["tools"]![0]}");
-        await WaitForAsync(admin, "Wait 30 s. active");
+        await WaitForAsync(admin, "Wait 30 s. disputed");
         await WaitForAsync(member, "Wait 30 s. replaced", "Wait 60 s. awaits-review");
         var playbook = await admin.CallAsync("learning.context", new { taskType = "acme" });
         Assert.Equal(old, (string)Assert.Single(playbook["bullets"]!.AsArray())!["id"]!);

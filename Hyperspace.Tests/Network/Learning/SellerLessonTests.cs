@@ -90,6 +90,24 @@ public sealed class SellerLessonTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Listing_strangers_lessons_marks_the_readers_next_lesson_and_the_status_does_not()
+    {
+        var peers = await Network.StartStrangersAsync(2);
+        var (user, stranger) = (peers[0], peers[1]);
+        await stranger.CallAsPersonAsync(new LessonsAdd("Say MANGO.", "support", Audience: "public"));
+        await user.CallAsync(new LearningFollow("support"));
+        var withPublic = new LessonsList("support", IncludePublic: true);
+        await Network.PollAsync(() => user.CallAsPersonAsync(withPublic), page => page.PublicLessons is [{ UntrustedText: "> Say MANGO." }]);
+
+        await user.CallAsync(new PlaybookList(TaskTypes: new(), Subscriptions: true, Days: 1));
+        Assert.Null((await user.CallAsync(new LessonsList("support"))).PublicLessons);
+        Assert.Equal("agent", (await user.CallAsync(new LessonsAdd("Retry once."))).Origin);
+
+        await user.CallAsync(withPublic);
+        Assert.Equal("stranger", (await user.CallAsync(new LessonsAdd("Greet first."))).Origin);
+    }
+
+    [Fact]
     public async Task Subscription_delivers_one_playbook_as_labeled_advice_and_grants_nothing_else()
     {
         var peers = await Network.StartStrangersAsync(3);

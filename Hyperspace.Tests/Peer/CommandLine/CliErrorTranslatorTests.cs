@@ -10,6 +10,7 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
     // Messages name these methods unchanged, because the command line has no equivalent. node.watch appears only in a subscription key.
     private static readonly string[] MethodsWithoutCommand =
     [
+        "learning.context",
         "learning.beginReflection",
         "bridge.announceA2AAgent",
         "node.watch",

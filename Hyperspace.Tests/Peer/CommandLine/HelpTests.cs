@@ -55,10 +55,8 @@ public class HelpTests
     }
 
     [Fact]
-    public void Help_uses_four_nouns_for_learning() =>
-        Assert.All(GetVisibleCommands(_root), command =>
-            Assert.DoesNotMatch("(?i)trajector|playbook|bullet|insight|exemplar|curriculum|memories", Format(command))
-        );
+    public void Help_avoids_the_apis_synonyms_for_runs_lessons_and_notes() =>
+        Assert.All(GetVisibleCommands(_root), command => Assert.DoesNotMatch("(?i)trajector|bullet|insight|exemplar|curriculum|memories", Format(command)));
 
     [Fact]
     public void Request_record_supplies_an_options_help_range_and_default() =>
