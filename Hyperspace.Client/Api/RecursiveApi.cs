@@ -337,7 +337,7 @@ public sealed record NotedTask(string TaskId);
 /// <param name="SessionId">The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks.</param>
 /// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
 /// <param name="ReplyTo">If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task.</param>
-/// <param name="Lessons">The texts of up to five lessons for the task. Everybody who can call the worker may read them.</param>
+/// <param name="Lessons">The texts of the lessons for the task. Everybody who can call the worker may read them.</param>
 [Notification("recursive.task")]
 public sealed record AssignedTask(
     string TaskId,

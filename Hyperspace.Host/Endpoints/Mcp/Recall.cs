@@ -19,6 +19,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
     private const int TokenBudgetWithProject = 560;
     private const int MaxQueryBytes = 16_384;
     private const int MaxTaskTypeQueryBytes = 2048;
+    private const int MaxPublicLessons = 8;
     private const int MaxRunTools = 32;
 
     public static readonly Tool Definition = Define(
@@ -130,6 +131,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         var request = new LearningContext(
             taskType,
             JsonSerializer.SerializeToElement(query, JsonText.Plain),
+            Limit: MaxPublicLessons,
             Notes: "none",
             IncludePublic: args.IncludePublic,
             PrivateTaskType: true

@@ -354,7 +354,7 @@ public class LearningActorTests
             null
         );
 
-    private static Task<LearningContext> Context(LearningPeer peer) => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, "yamux", 0));
+    private static Task<LearningContext> Context(LearningPeer peer) => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, "yamux", 8));
 
     /// <summary>Polls until the context satisfies the condition. Polling is necessary because gossip messages are not acknowledged.</summary>
     private static Task<LearningContext> WaitForContextAsync(LearningPeer peer, Func<LearningContext, bool> condition) =>

@@ -159,7 +159,7 @@ public class LearningAudienceTests
         var example = Assert.Single(context.Exemplars);
         Assert.Equal((null, null, null), (example.Output, example.Steps[0].Output, example.Steps[0].Error));
         Assert.Empty(context.PublicBullets);
-        var requested = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 0) { IncludesPublic = true });
+        var requested = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 8) { IncludesPublic = true });
         Assert.Contains(requested.PublicBullets, bullet => bullet.Text == "Begin with PINEAPPLE." && bullet.Author == Stranger);
         Assert.Single(peer.Engine.Services.GetRequiredService<RecordStore>().List([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote]));
 
@@ -219,7 +219,7 @@ public class LearningAudienceTests
     }
 
     private static Task<LearningContext> GetContextAsync(LearningPeer peer) =>
-        peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 0));
+        peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 8));
 
     private static TrajectoryStepView Step(string name) =>
         new("tool", name, Secret, Secret, Secret, Amount.MicroUsdc(5), TimeSpan.FromSeconds(1), true, Secret);

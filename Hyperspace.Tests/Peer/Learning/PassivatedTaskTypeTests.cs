@@ -35,7 +35,7 @@ public class PassivatedTaskTypeTests
                 var questions = (
                     Runs: peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query(taskType, "yamux", 10)),
                     Playbook: peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(taskType, null, null)),
-                    Context: peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(taskType, "yamux", 0))
+                    Context: peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(taskType, "yamux", 8))
                 );
                 Assert.Equal(["yamux", "noise"], (await questions.Runs).Trajectories.Select(run => run.Input));
                 Assert.Contains((await questions.Playbook).Bullets, bullet => bullet.Text == $"Few words do in {taskType}.");
@@ -52,7 +52,7 @@ public class PassivatedTaskTypeTests
         await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
         await FollowAsync(peer, "a", "b");
         await peer.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}"));
-        var context = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", "yamux", 0));
+        var context = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", "yamux", 8));
         await PassivateAsync(peer, "a", by: "b");
         await peer.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}") with { ContextId = context.ContextId });
         await PassivateAsync(peer, "a", by: "b");
@@ -92,7 +92,7 @@ public class PassivatedTaskTypeTests
         peer.Index.Publish(Runs.Lesson(3, "Use few words.", 0, "a"));
         for (var round = 0; round < 2; round++)
         {
-            await Eventually.PollAsync(() => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", null, 0)), context => context.PublicCount == 1);
+            await Eventually.PollAsync(() => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", null, 8)), context => context.PublicCount == 1);
             await PassivateAsync(peer, "a", by: "b");
         }
     }

@@ -339,7 +339,7 @@ class AssignedTask(Record):
     reply_to: Optional[str]
     """If this task answers a question that you asked, the task_id that you passed with the question. Null for a new task."""
     lessons: Optional[List[str]]
-    """The texts of up to five lessons for the task. Everybody who can call the worker may read them."""
+    """The texts of the lessons for the task. Everybody who can call the worker may read them."""
 
 
 class Audit(Record):

@@ -2397,7 +2397,7 @@ export interface AssignedTask {
   traceparent: string | null
   /** If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task. */
   replyTo?: string | null
-  /** The texts of up to five lessons for the task. Everybody who can call the worker may read them. */
+  /** The texts of the lessons for the task. Everybody who can call the worker may read them. */
   lessons?: string[] | null
 }
 
