@@ -91,7 +91,7 @@ public sealed record PlaybookOverview(
 /// <param name="TaskType">The task type.</param>
 /// <param name="Tools">The names of the agent's tools. The default is the task type's lessons about any tool, as in learning.context.</param>
 /// <param name="Task">A task, which chooses among the lessons if not all of them fit.</param>
-[Method("playbook.show", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("playbook.show", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record PlaybookShow(
     string TaskType,
     [MaxLength(1024), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
@@ -101,7 +101,8 @@ public sealed record PlaybookShow(
 /// <summary>An agent's lessons.</summary>
 /// <param name="Instructions">The text that agent.step returns, which is empty without lessons.</param>
 /// <param name="Lessons">The IDs of the lessons.</param>
-public sealed record PlaybookText(string Instructions, IReadOnlyList<string> Lessons);
+/// <param name="Subscribed">Whether the text has lessons of an outside publisher.</param>
+public sealed record PlaybookText(string Instructions, IReadOnlyList<string> Lessons, bool Subscribed);
 
 /// <summary>Copies the active lessons of one task type to another, where they count as approved. Requires a person.</summary>
 /// <param name="From">The task type to copy from.</param>

@@ -111,6 +111,7 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             PublicBullet or Lesson { Origin: Stranger } or Bullet { Origin: Stranger } or RecalledItem { Origin: Stranger } => TextOrigin.Stranger,
             PendingRecord { Origin: Stranger } or Run { Trusted: false, Outline: false } => TextOrigin.Stranger,
             Lesson { Subscribed: true } or Bullet { Subscribed: true } or RecalledItem { Lesson.Subscribed: true } => TextOrigin.Web,
+            PlaybookText text => text.Subscribed ? TextOrigin.Web : null,
             RecalledMemory note => OfNote(note.Origin, note.Audience, note.Author),
             KeptMemory note => OfNote(note.Origin, note.Audience, note.Author),
             Run run => run.Steps.Where(step => step.Output is not null || step.Error is not null).Max(step => OfTool(step.Name)),

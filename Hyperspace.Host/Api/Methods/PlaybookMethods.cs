@@ -93,6 +93,6 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
     private async Task<Dto.PlaybookText> ShowAsync(Dto.PlaybookShow request, CancellationToken cancellationToken)
     {
         var built = await builder.BuildAsync(new(actors.Scope), new(request.TaskType, request.Task, request.Tools), conversation: null, cancellationToken);
-        return new(built.Format(), built.Exposure.Lessons);
+        return new(built.Format(), built.Exposure.Lessons, built.Lessons.Any(selected => selected.Lesson.IsSubscribed));
     }
 }

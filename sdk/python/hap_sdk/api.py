@@ -1848,6 +1848,8 @@ class PlaybookText(Record):
     """The text that agent.step returns, which is empty without lessons."""
     lessons: List[str]
     """The IDs of the lessons."""
+    subscribed: bool
+    """Whether the text has lessons of an outside publisher."""
 
 
 class PracticeGoal(Record):

@@ -3801,6 +3801,8 @@ export interface PlaybookText {
   instructions: string
   /** The IDs of the lessons. */
   lessons: string[]
+  /** Whether the text has lessons of an outside publisher. */
+  subscribed: boolean
 }
 
 /** A goal that is recommended for practice. */
