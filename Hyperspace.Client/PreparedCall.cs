@@ -18,7 +18,7 @@ internal sealed class PreparedCall
         var type = request.GetType();
         Method = type.GetCustomAttribute<MethodAttribute>()?.Name ?? throw new ArgumentException($"{type.Name} has no [Method] attribute.", nameof(request));
         var parameters = JsonSerializer.SerializeToNode(request, type, JsonOptions)!.AsObject();
-        if (request is SelfImprovingRecordTrajectory or SelfImprovingPreview)
+        if (request is SelfImprovingRecordTrajectory)
         {
             RunRequestTruncator.Fit(parameters);
         }

@@ -18,10 +18,7 @@ public static class EnvelopeTypes
     /// <summary>The type name of a signed message (envelope) that contains an <c>OutcomeCounts</c> record.</summary>
     public const string Outcomes = "hyperspace.outcomes";
 
-    /// <summary>The mark of a local run whose outcome has not been processed yet. Always private.</summary>
-    public const string PendingRun = "hyperspace.pending-run";
-
-    /// <summary>The full content of a large local run. Always private.</summary>
+    /// <summary>The whole text of a large run, in data of commit 06e0617d. It moves to the run store when that data is opened.</summary>
     public const string RunBody = "hyperspace.run-body";
 
     /// <summary>The envelope type for a <c>LessonVote</c> payload.</summary>

@@ -96,12 +96,6 @@ public static class RpcMethods
     /// <summary>Reports a transfer that paid a debt. Unary: <c>DebtNotice</c> → <c>DebtNoticeReply</c>.</summary>
     public const string DebtPaid = "debt.paid";
 
-    /// <summary>
-    /// Returns the complete version of a run (trajectory) that was published in truncated form. Unary: <c>TrajectoryBodyRequest</c> →
-    /// <c>TrajectoryBodyReply</c>.
-    /// </summary>
-    public const string TrajectoriesBody = "trajectories.body";
-
     /// <summary>Stores memory records on a replica. Unary: <c>MemoryPutRequest</c> → <c>MemoryPutReply</c>.</summary>
     public const string MemoryPut = "memory.put";
 

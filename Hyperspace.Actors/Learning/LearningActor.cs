@@ -1,12 +1,17 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -16,8 +21,7 @@ namespace Hyperspace.Actors.Learning;
 
 /// <summary>
 /// Routes each learning message to the actor for the message's task type. The task type's name is validated first, because it becomes part of an entity id and
-/// a gossip topic. This actor also starts the list of followed task types. After a crash, it resumes the
-/// processing of recorded runs.
+/// a gossip topic. This actor also starts the list of followed task types.
 /// </summary>
 internal sealed class LearningActor : HandlerActor, IWithTimers
 {
@@ -26,12 +30,13 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     // Gives cluster sharding time to initialize. A message that is still buffered by sharding when the peer stops early would log a warning.
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(3);
 
-    private readonly IActorRef _runs;
+    private readonly IActorRef _examples;
     private readonly IActorRef _curators;
     private readonly IActorRef _followed;
     private readonly RunContexts _contexts;
     private readonly PublicExchange _exchange;
-    private readonly TrajectoryStore _store;
+    private readonly RunCopies _copies;
+    private readonly RunInventory _runs;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LearningAccess _access;
     private readonly LessonView _lessons;
@@ -40,7 +45,10 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
 
     public LearningActor(
         IReadOnlyActorRegistry registry,
-        IActorRef reflector,
+        PeerOptions options,
+        IRunStore store,
+        RunCopies copies,
+        RunInventory runs,
         TrajectoryServices services,
         LessonView lessonView,
         RunEntries runEntries,
@@ -48,12 +56,15 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         RunContexts contexts
     )
     {
-        _runs = registry.Get<LearningExtensions.RunRegion>();
-        _curators = registry.Get<LearningExtensions.CuratorRegion>();
-        _followed = registry.Get<LearningExtensions.FollowedTaskTypes>();
+        var reflectors = registry.Get<LearningKeys.Reflectors>();
+        var runStore = registry.Get<LearningKeys.RunStore>();
+        _examples = registry.Get<LearningKeys.Examples>();
+        _curators = registry.Get<LearningKeys.Curators>();
+        _followed = registry.Get<LearningKeys.Followed>();
         _contexts = contexts;
         _exchange = services.Exchange;
-        _store = services.Store;
+        _copies = copies;
+        _runs = runs;
         _access = services.Access;
         _lessons = lessonView;
         Receive<ITaskTypeMessage>(message =>
@@ -62,19 +73,21 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             {
                 Sender.Tell(TrajectoryRules.InvalidTaskType());
             }
-            else if (message is TrajectoryCommands.Preview preview)
+            else if (message is IReflectionMessage or PlaybookChanged)
             {
-                var self = services.Identity.PeerId.ToString();
-                var now = services.Time.GetUtcNow();
-                Sender.Tell(TrajectoryMapper.Preview(preview.Run, _access, self, now).ToMessage());
+                reflectors.Forward(message);
+            }
+            else if (message is TrajectoryCommands.Record or TrajectoryCommands.Preview)
+            {
+                runStore.Forward(message);
             }
             else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)
             {
-                CheckAudience(runId, lessons.Audience, lessons.Scope, audience => lessons with { Audience = audience });
+                CiteRun(runId, lessons.Audience, lessons.Scope, (audience, run) => lessons with { Audience = audience, Execution = run });
             }
-            else if (message is LessonCommands.Add { Replaces: null } add && TrajectoryRules.IsTrajectoryId(add.TrajectoryId))
+            else if (message is LessonCommands.Add { Replaces: null, TrajectoryId: not null } add)
             {
-                CheckAudience(add.TrajectoryId!, add.Audience, add.Scope, audience => add with { Audience = audience });
+                CiteRun(add.TrajectoryId, add.Audience, add.Scope, (audience, run) => add with { Audience = audience, TrajectoryId = run });
             }
             else if (message is TrajectoryCommands.Follow or TrajectoryCommands.GetContext)
             {
@@ -86,23 +99,14 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
                 Route(message);
             }
         });
-        Receive<LessonsChecked>(result =>
-        {
-            if (result.Audience.IsRefused)
-            {
-                Sender.Tell(result.Audience.Refusal);
-            }
-            else
-            {
-                _curators.Forward(result.CreateCommand(result.Audience.Value));
-            }
-        });
-        Receive<PlaybookChanged>(reflector.Forward);
-        Receive<IReflectionMessage>(reflector.Forward);
+        Receive<RunCited>(cited => (cited.Result is Refusal ? Sender : _curators).Forward(cited.Result));
         Receive<TrajectoryCommands.ListTaskTypes>(_followed.Forward);
         Receive<FollowMessages.StartAll>(start =>
         {
             _followed.Tell(start);
+
+            // The first search then need not wait, and a teammate's retraction reaches the embeddings.
+            Self.Tell(new ExamplesChanged());
 
             // An approval, the end of review or an edit on a linked device makes a report obsolete without a local command.
             _lessons.WaitAsync().LogFailure(_log, "load the lessons");
@@ -117,25 +121,17 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
         });
         Receive<FollowMessages.CaughtUp>(caughtUp => Respond(() => contexts.BuildAsync(caughtUp.Request)));
-        Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));
-        Receive<UnfinishedTaskTypesFound>(found =>
+        Receive<ExamplesChanged>(_ => runEntries.UpdateAsync().LogFailure(_log, "index the runs"));
+        Receive<Started>(_ =>
         {
             // A crash can come between feedback and the publication of its count.
             Task.Run(() => playbooks.PublishCountsAsync()).LogFailure(_log, "publish the holdout's counts");
-
-            // Loaded now, so that the first search need not wait.
-            runEntries.UpdateAsync().LogFailure(_log, "index the runs");
-            foreach (var taskType in found.TaskTypes)
+            if (options.Learning.ReflectionModel is not null)
             {
-                _runs.Tell(new TrajectoryMessages.Resume(taskType));
+                Task.Run(() => store.ListTaskTypes(includesConversations: true).ForEach(key => reflectors.Tell(new ReflectionDue(key.TaskType))))
+                    .LogFailure(_log, "resume reflection");
             }
         });
-        Receive<Status.Failure>(failed =>
-            _log.Error(
-                failed.Cause,
-                "Failed to read the runs that have not been fully processed. Processing of each run will resume when its task type is next used."
-            )
-        );
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -145,20 +141,18 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         // Repeat periodically. Otherwise an entity that stopped after a journal failure or the loss of its process would receive no gossip until its next
         // message.
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
-        Timers.StartSingleTimer(nameof(FindUnfinishedTaskTypes), FindUnfinishedTaskTypes.Instance, StartDelay);
+        Timers.StartSingleTimer(nameof(Started), new Started(), StartDelay);
 
         _lessonSubscription = _exchange.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote], (records, stopped) =>
             Task.Run(() => _lessons.AddPublic(records), stopped)
         );
-        _runSubscription = _exchange.Subscribe([EnvelopeTypes.Trajectory], (records, _) => _store.CacheAsync(records));
-        _store.Changed += OnRunsChanged;
+        _runSubscription = _exchange.Subscribe([EnvelopeTypes.Trajectory], (records, _) => _copies.CacheAsync(records));
     }
 
     protected override void PostStop()
     {
         _lessonSubscription?.Dispose();
         _runSubscription?.Dispose();
-        _store.Changed -= OnRunsChanged;
     }
 
     private void Route(ITaskTypeMessage message)
@@ -171,14 +165,11 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             case TrajectoryCommands.Curriculum curriculum:
                 Respond(() => _contexts.GetCurriculumAsync(curriculum));
                 break;
-            case TrajectoryCommands.Retract retract when TrajectoryRules.IsTrajectoryId(retract.Id):
-                _runs.Forward(message);
-                break;
             case ILessonCommand:
                 _curators.Forward(message);
                 break;
             default:
-                _runs.Forward(message);
+                _examples.Forward(message);
                 break;
         }
     }
@@ -187,31 +178,20 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private void Respond<T>(Func<Task<Reply<T>>> read)
         where T : class => Task.Run(read).PipeTo(Sender, Self, reply => reply.ToMessage());
 
-    private void OnRunsChanged(RunChanges changes)
+    // The run can belong to another task type, so its audience is looked up here.
+    private void CiteRun(string runId, Audience? requested, ProjectScope scope, Func<Audience, string?, ILessonCommand> createCommand)
     {
-        if (changes.Added.Exists(run => run.Audience.CircleId is not null))
+        _runs.FindSourceAsync(runId).PipeTo(Self, Sender, Cite, e => new RunCited(RunFile.ToRefusal(e)));
+
+        RunCited Cite((Audience Audience, string Citation)? source)
         {
-            _followed.Tell(new TaskTypeUsed(changes.TaskType, IsPublic: false), ActorRefs.NoSender);
+            var audience = _access.GetLessonAudience(requested, scope, source?.Audience);
+            return new(audience.IsRefused ? audience.Refusal : createCommand(audience.Value, source?.Citation));
         }
     }
 
-    // The run can belong to another task type, so its audience is looked up here.
-    private void CheckAudience(string runId, Audience? requested, ProjectScope scope, Func<Audience, ITaskTypeMessage> createCommand) =>
-        _store
-            .FindAudienceAsync(runId)
-            .PipeTo(
-                Self,
-                Sender,
-                source => new LessonsChecked(createCommand, _access.GetLessonAudience(requested, scope, source)),
-                e => new LessonsChecked(createCommand, new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run, so nothing was shared: {e.Message}"))
-            );
+    /// <summary>The command for the curator, or the refusal for its sender.</summary>
+    private sealed record RunCited(object Result);
 
-    private sealed record LessonsChecked(Func<Audience, ITaskTypeMessage> CreateCommand, Reply<Audience> Audience);
-
-    private sealed record UnfinishedTaskTypesFound(IReadOnlyList<string> TaskTypes);
-
-    private sealed class FindUnfinishedTaskTypes
-    {
-        public static FindUnfinishedTaskTypes Instance { get; } = new();
-    }
+    private sealed record Started;
 }

@@ -5,10 +5,13 @@ using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Network.Reputation;
@@ -26,6 +29,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -38,15 +42,16 @@ namespace Hyperspace.Actors.Learning;
 public static class LearningExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Learning"/> and the handler for <c>trajectories.body</c>. Call this method after the actor system is configured.
+    /// Registers <see cref="ActorKeys.Learning"/>. Call this method after the actor system is configured.
     /// Requires the peer's identity, network and directory, and a <see cref="PublicExchange"/> with <see cref="TaskTypeRecords.Kind"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
-            .WithEntities<RunRegion>(Component.Learning, "runs", StartRuns, GetTaskType)
-            .WithEntities<CuratorRegion>(Component.Learning, "curators", StartCurators, GetTaskType)
-            .WithEntities<FollowedTaskTypes>(
+            .WithEntities<LearningKeys.Examples>(Component.Learning, "examples", StartExamples, GetTaskType)
+            .WithEntities<LearningKeys.Curators>(Component.Learning, "curators", StartCurators, GetTaskType)
+            .WithEntities<LearningKeys.Reflectors>(Component.Learning, "reflectors", StartReflectors, GetTaskType)
+            .WithEntities<LearningKeys.Followed>(
                 Component.Learning,
                 "followed-task-types",
                 (_, registry, resolver) =>
@@ -56,20 +61,50 @@ public static class LearningExtensions
                         ),
                 _ => FollowedTaskTypesActor.EntityId
             )
+            .WithActors(StartRunStore)
             .WithActors(StartLearning);
 
-    private static string? GetTaskType(object message) => (message as ITaskTypeMessage)?.TaskType;
+    // The calls that this peer sold belong to no playbook, so the default task type's reflector reads them.
+    private static string? GetTaskType(object message) => message is CallRepaired ? TaskTypes.Default : (message as ITaskTypeMessage)?.TaskType;
 
-    private static Func<string, Props> StartRuns(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    private static Func<string, Props> StartExamples(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
         var runs = resolver.GetService<TrajectoryServices>();
-        system.CloseAfterTermination(runs.Store.Dispose);
-        resolver.GetService<IRpc>().Handle(RpcMethods.TrajectoriesBody, runs.Bodies.Serve);
-
-        var contexts = resolver.GetService<ContextLog>();
+        var store = resolver.GetService<IRunStore>();
+        var copies = resolver.GetService<RunCopies>();
+        var inventory = resolver.GetService<RunInventory>();
+        var changes = resolver.GetService<RunFile>().Changes;
         var maxBytes = resolver.GetService<PeerOptions>().Learning.MemoryBudgetBytes;
         var memoryBudget = system.StartChild(Component.Learning, ActorProps.Create(() => new MemoryBudgetActor(maxBytes)), "working-sets");
-        return taskType => ActorProps.Create(() => new TrajectoryActor(taskType, runs, contexts, registry.Get<FollowedTaskTypes>(), memoryBudget, registry));
+        return taskType =>
+            ActorProps.Create(() => new TrajectoryActor(new(taskType, store, copies, inventory, changes, runs.Access.Directory), runs, memoryBudget));
+    }
+
+    private static Func<string, Props> StartReflectors(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        var runs = resolver.GetService<TrajectoryServices>();
+        var options = resolver.GetService<PeerOptions>().Learning;
+        var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
+        var selector = resolver.GetService<LessonSelector>();
+        var lessons = resolver.GetService<LessonView>();
+        var store = resolver.GetService<IRunStore>();
+        var writer = new LessonWriter(registry.Get<LearningKeys.Curators>());
+        var budget = new ReflectionBudget(runs.Records, options.MaxReflectionTokens);
+        return taskType =>
+            ActorProps.Create(() =>
+            {
+                var failures = new FailureProposer(taskType, store, selector, writer, runs.Time);
+                var feedback = new FeedbackProposer(taskType, store, lessons, runs.Records, selector, writer, runs.Time);
+                return new ReflectorActor(taskType, failures, feedback, new SalesProposer(registry), budget, runs.Access, options, runs.Time, model);
+            });
+    }
+
+    private static void StartRunStore(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
+    {
+        system.CloseAfterTermination(resolver.GetService<FeedbackExchange>().Dispose);
+        system.CloseAfterTermination(resolver.GetService<RunCopies>().Dispose);
+        system.CloseAfterTermination(resolver.GetService<RunFile>().Dispose);
+        registry.Register<LearningKeys.RunStore>(system.StartChild(Component.Learning, resolver.Props<RunStoreActor>(), "runs"));
     }
 
     private static Func<string, Props> StartCurators(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
@@ -84,37 +119,19 @@ public static class LearningExtensions
         var runs = resolver.GetService<TrajectoryServices>();
         return taskType =>
             ActorProps.Create(() =>
-                new PlaybookCuratorActor(taskType, runs, lessons, resolver.GetService<RunLog>(), registry.Get<FollowedTaskTypes>(), registry)
+                new PlaybookCuratorActor(taskType, runs, lessons, resolver.GetService<IRunStore>(), registry.Get<LearningKeys.Followed>(), registry)
             );
     }
 
     private static void StartLearning(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var curators = registry.Get<CuratorRegion>();
+        var curators = registry.Get<LearningKeys.Curators>();
         var runs = resolver.GetService<TrajectoryServices>();
-        var options = resolver.GetService<PeerOptions>().Learning;
-        var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
         var selector = resolver.GetService<LessonSelector>();
         var lessons = resolver.GetService<LessonView>();
-        var log = resolver.GetService<RunLog>();
-        var writer = new LessonWriter(curators);
-        var failures = new FailureReflector(selector, writer, runs.Access);
-        var feedback = new FeedbackReflector(log, lessons, runs.Records, selector, writer, runs.Time);
-        var sales = new SalesReflector(registry);
-        var reflector = system.StartChild(
-            Component.Learning,
-            ActorProps.Create(() => new ReflectorActor(failures, feedback, sales, runs.Records, runs.Access, options, runs.Time, model)),
-            "reflector"
-        );
-        system.EventStream.Subscribe(reflector, typeof(IRunEvent));
-        system.EventStream.Subscribe(reflector, typeof(CallRepaired));
-        log.Rated += rated => curators.Tell(rated, ActorRefs.NoSender);
-        StartFeedback(system, registry, resolver);
-
-        var runEntries = resolver.GetService<RunEntries>();
         var playbooks = resolver.GetService<PlaybookInventory>();
         var contexts = new RunContexts(
-            registry.Get<RunRegion>(),
+            registry.Get<LearningKeys.Examples>(),
             runs,
             resolver.GetService<ContextBuilder>(),
             selector,
@@ -124,23 +141,11 @@ public static class LearningExtensions
             resolver.GetService<ContextLog>(),
             resolver.GetService<DeliveryLog>()
         );
-        var learning = ActorProps.Create(() => new LearningActor(registry, reflector, runs, lessons, runEntries, playbooks, contexts));
+        var learning = resolver.Props<LearningActor>(contexts);
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
         lessons.Attach(curators);
-    }
+        system.EventStream.Subscribe(registry.Get<LearningKeys.Reflectors>(), typeof(CallRepaired));
 
-    private static void StartFeedback(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
-    {
-        var log = resolver.GetService<RunLog>();
-        log.Rated += system.EventStream.Publish;
-        var playbooks = resolver.GetService<PlaybookInventory>();
-        var recorder = resolver.GetService<RunRecorder>();
-        var options = resolver.GetService<PeerOptions>();
-        var runs = resolver.GetService<TrajectoryServices>();
-        var feedback = system.StartChild(Component.Learning, ActorProps.Create(() => new FeedbackActor(log, recorder, runs, options, registry)), "feedback");
-        system.EventStream.Subscribe(feedback, typeof(IRunEvent));
-        system.CloseAfterTermination(resolver.GetService<FeedbackExchange>().Dispose);
-        system.CloseAfterTermination(log.Dispose);
         Observe(PeerTelemetry.RatedWith, holdout => holdout.With.Trials);
         Observe(PeerTelemetry.AcceptedWith, holdout => holdout.With.Successes);
         Observe(PeerTelemetry.RatedWithout, holdout => holdout.Without.Trials);
@@ -151,12 +156,17 @@ public static class LearningExtensions
             counter.Add(system, () => playbooks.ListLoaded(ProjectScope.Unrestricted).Select(playbook => (playbook.TaskType, measure(playbook.Holdout))));
     }
 
-    /// <summary>Registers the run log and its users. Their constructors are internal, so the container needs factories.</summary>
-    private static void AddFeedback(IServiceCollection services)
+    /// <summary>Registers the run store and its users. Some constructors are internal, so the container needs factories.</summary>
+    private static void AddRuns(IServiceCollection services)
     {
-        services.AddSingleton(CreateRunLog);
-        services.AddSingleton(s => new RunInventory(Log(s)));
-        services.AddSingleton(s => new FeedbackExchange(Runs(s).Identity.PeerId.ToString(), Log(s), Runs(s).Records, Runs(s).Access.Directory, Runs(s).Clock));
+        services.AddSingleton(CreateRunFile);
+        services.AddSingleton<IRunStore, SqliteRunStore>();
+        services.AddSingleton<RunRestorer>();
+        services.AddSingleton<RunPublisher>();
+        services.AddSingleton<RunEffects>();
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<RunCopies>(s, Runs(s).Self, s.GetRequiredService<PeerOptions>().Learning.Experience));
+        services.AddSingleton(s => new RunInventory(Runs(s).Self, Log(s), s.GetRequiredService<RunCopies>(), Runs(s).Access.Directory));
+        services.AddSingleton(s => new FeedbackExchange(Log(s), s.GetRequiredService<RunCopies>(), s.GetRequiredService<RunEffects>(), Runs(s)));
         services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access));
         services.AddSingleton(s => new ContextBuilder(
             s.GetRequiredService<LessonSelector>(),
@@ -166,29 +176,28 @@ public static class LearningExtensions
             s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
             Runs(s).Time
         ));
-        services.AddSingleton(s => new RunRecorder(
-            Log(s),
-            s.GetRequiredService<FeedbackExchange>(),
-            Runs(s).Access,
-            key => View(s).GetPlaybook(key).Control.ResumedMs,
-            recorded => s.GetRequiredService<ActorSystem>().EventStream.Publish(recorded),
-            Runs(s).Time
-        ));
+        services.AddSingleton(s =>
+        {
+            var lessons = View(s);
+            return ActivatorUtilities.CreateInstance<RunRecorder>(s, (PlaybookKey key) => lessons.GetPlaybook(key).Control.ResumedMs);
+        });
 
-        static RunLog Log(IServiceProvider provider) => provider.GetRequiredService<RunLog>();
+        static IRunStore Log(IServiceProvider provider) => provider.GetRequiredService<IRunStore>();
         static LessonView View(IServiceProvider provider) => provider.GetRequiredService<LessonView>();
         static TrajectoryServices Runs(IServiceProvider provider) => provider.GetRequiredService<TrajectoryServices>();
     }
 
-    private static RunLog CreateRunLog(IServiceProvider services)
+    private static RunFile CreateRunFile(IServiceProvider services)
     {
         var options = services.GetRequiredService<PeerOptions>();
-        var logger = services.GetRequiredService<ILogger<RunLog>>();
-        return new RunLog(
+        var logger = services.GetRequiredService<ILogger<RunFile>>();
+
+        // This cache of commit 06e0617d holds other peers' runs, which no retraction would reach any more.
+        Array.ForEach(Directory.GetFiles(options.DataDirectory, "learning.db*"), File.Delete);
+        return new RunFile(
             options.DataDirectory,
-            services.GetRequiredService<TimeProvider>(),
             options.Database is { } database
-                ? () => StoreOutboxWriter.Start(database, RunLog.Shared, options.DataDirectory, text => logger.LogWarning("{Warning}", text))
+                ? () => StoreOutboxWriter.Start(database, RunFile.Shared, options.DataDirectory, text => logger.LogWarning("{Warning}", text))
                 : null
         );
     }
@@ -197,9 +206,9 @@ public static class LearningExtensions
     internal static IServiceCollection AddLessons(this IServiceCollection services)
     {
         services.AddSingleton(CreateRunServices);
-        AddFeedback(services);
+        AddRuns(services);
         services.AddSingleton(s => new ContextLog(
-            s.GetRequiredService<TrajectoryServices>().Store.Database,
+            s.GetRequiredService<RunFile>().Database,
             s.GetRequiredService<OutcomeLog>(),
             s.GetRequiredService<TimeProvider>()
         ));
@@ -212,7 +221,7 @@ public static class LearningExtensions
             s.GetRequiredService<OutcomeLog>(),
             s.GetRequiredService<ILogger<LessonView>>()
         ));
-        services.AddSingleton(s => new RunEntries(s.GetRequiredService<TrajectoryServices>(), Catalog(s), s.GetRequiredService<ILogger<LessonView>>()));
+        services.AddSingleton<RunEntries>();
         services.AddSingleton(s => new LessonSubscriptions(s.GetRequiredService<PublicExchange>(), s.GetRequiredService<LessonView>()));
         services.AddSingleton<LessonCatalog>();
         services.AddSingleton<ErrorLog>();
@@ -251,21 +260,10 @@ public static class LearningExtensions
         var time = services.GetRequiredService<TimeProvider>();
         var directory = services.GetRequiredService<IPeerDirectory>();
         var access = new LearningAccess(directory, services.GetRequiredService<PublicTools>(), options.Share) { CanWrite = records.CanWrite };
-        var store = new TrajectoryStore(options.DataDirectory, identity.PeerId.ToString(), records, options.Learning.Experience, directory);
-        var bodies = new RunBodyService(identity.PeerId, services.GetRequiredService<IRpc>(), services.GetRequiredService<ISwitch>(), store, time);
-        return new(identity, services.GetRequiredService<HybridClock>(), time, services.GetRequiredService<PublicExchange>(), store, bodies, access)
+        return new(identity, services.GetRequiredService<HybridClock>(), time, services.GetRequiredService<PublicExchange>(), access)
         {
             SharedList = services.GetService<ISharedListEraser>(),
             Vectors = services.GetService<VectorStore>(),
         };
     }
-
-    /// <summary>The registry key of the region that has one <see cref="TrajectoryActor"/> per task type.</summary>
-    internal sealed class RunRegion;
-
-    /// <summary>The registry key of the region that has one <see cref="PlaybookCuratorActor"/> per task type.</summary>
-    internal sealed class CuratorRegion;
-
-    /// <summary>The registry key of the region that stores the list of task types that this peer subscribes to. The region has a single entity.</summary>
-    internal sealed class FollowedTaskTypes;
 }

@@ -9,10 +9,7 @@ public static class LearningStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(
-            new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Learning },
-            new DataFile(RunLog.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Learning, SharedTables = () => RunLog.Shared }
-        )
+        new(new DataFile(RunFile.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Learning, SharedTables = () => RunFile.Shared })
         {
             JournalFormats = [("learning", () => LearningJournal.Format)],
         };

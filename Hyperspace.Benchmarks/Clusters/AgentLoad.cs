@@ -31,8 +31,8 @@ internal sealed class AgentLoad(PaidPair pair, DowntimeTracker downtime)
                 ["input"] = $"count to {number}",
             },
             "trajectoryId",
-            "selfImproving.get",
-            "trajectoryId"
+            "runs.list",
+            "id"
         ),
     ];
 
@@ -62,12 +62,10 @@ internal sealed class AgentLoad(PaidPair pair, DowntimeTracker downtime)
             try
             {
                 var find = new JsonObject { [one.Work.LookupParameter] = one.Id };
-                if (one.Work.LookupMethod == "selfImproving.get")
+                if (await pair.Payee.Api.CallAsync(one.Work.LookupMethod, find, cancellationToken) is JsonArray { Count: 0 })
                 {
-                    find["taskType"] = TaskType;
+                    lost.Add(one.Work);
                 }
-
-                await pair.Payee.Api.CallAsync(one.Work.LookupMethod, find, cancellationToken);
             }
             catch (CommandException e) when (e.Code is ErrorCodes.NotFound or ErrorCodes.SessionNotFound)
             {

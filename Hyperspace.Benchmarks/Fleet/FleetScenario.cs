@@ -183,7 +183,7 @@ internal sealed class FleetScenario(FleetSettings settings, string home, Action<
     /// <summary>Copies a stopped peer's runs under new locators, which is far faster than recording as many. Returns the earlier number of runs.</summary>
     private long GrowHistory(string directory)
     {
-        using var database = new SqliteDatabase(Path.Combine(directory, RunLog.FileName), "");
+        using var database = new SqliteDatabase(Path.Combine(directory, RunFile.FileName), "");
         const string Copied = "SELECT group_concat(name) FROM pragma_table_info('runs') WHERE name NOT IN ('number', 'locator')";
         var columns = database.Write(file => file.Scalar(Copied));
         var stored = database.Write(file => (long)file.Scalar("SELECT max(number) FROM runs")!);

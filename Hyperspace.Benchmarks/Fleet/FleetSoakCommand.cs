@@ -61,7 +61,7 @@ internal static class FleetSoakCommand
 
             // Skipped time fires no timer, so the hourly sweeps are started here.
             await network.AgeAsync(Step);
-            await peer.Get<RunLog>().ExpireAsync();
+            await peer.Get<IRunStore>().ExpireAsync();
             peer.Get<RecordStore>().Prune();
             if (step % StepsPerMonth == 0)
             {

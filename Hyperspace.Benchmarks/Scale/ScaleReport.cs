@@ -26,7 +26,7 @@ internal sealed record ScaleReport(int TaskTypes, IReadOnlyList<ScalePoint> Poin
     public string ToMarkdown()
     {
         var text = new StringBuilder(
-            $"| records of {TaskTypes:N0} task types | records/s | managed heap, MiB | working set, MiB | learning.db, MiB |\n|--:|--:|--:|--:|--:|\n"
+            $"| records of {TaskTypes:N0} task types | records/s | managed heap, MiB | working set, MiB | runs.db, MiB |\n|--:|--:|--:|--:|--:|\n"
         );
         foreach (var p in Points)
         {

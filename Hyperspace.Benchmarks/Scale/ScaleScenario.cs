@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Circles.Membership;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -57,7 +58,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
 
             using var process = Process.GetCurrentProcess();
             figures.Add(new Figure("peak resident memory, including the signing authors", process.PeakWorkingSet64 / MebiByte, "MiB"));
-            figures.Add(new Figure("bytes on disk per record", GetFileSize(directory.FullName, "learning.db*") / (double)records, "B"));
+            figures.Add(new Figure("bytes on disk per record", GetFileSize(directory.FullName, "runs.db*") / (double)records, "B"));
             figures.Add(new Figure("total size of the peer's files", GetFileSize(directory.FullName, "*") / MebiByte, "MiB"));
             figures.Insert(1, new Figure("maximum managed heap during ingestion", points.Max(point => point.HeapMiB), "MiB", AtMost: MaxHeapMiB));
 
@@ -70,7 +71,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
             figures.Add(new Figure("time from restart until every task type has responded", restart.Elapsed.TotalSeconds, "s"));
             figures.Add(new Figure("managed heap after the restart", GetHeapMiB(), "MiB", AtMost: MaxHeapMiB));
             figures.AddRange(await MeasureQueriesAsync(restarted, " after the restart", cancellationToken));
-            figures.Add(new Figure("records lost", records - CountRows(directory.FullName, "learning.db", "runs"), "records", AtMost: 0));
+            figures.Add(new Figure("records lost", records - CountRows(directory.FullName, "runs.db", "copies"), "records", AtMost: 0));
             figures.Add(new Figure("capabilities lost", capabilities - CountRows(directory.FullName, "matrix.db", "capabilities"), "capabilities", AtMost: 0));
             await restarted.StopAsync(cancellationToken);
             return new ScaleReport(taskTypes, points, figures);
@@ -158,7 +159,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
 
             done += batch.Count;
             await Task.WhenAll(Enumerable.Range(0, QueriesPerBatch).Select(_ => QueryAsync(host, _random.Next(taskTypes))));
-            while (ExecuteScalar(directory, "learning.db", "SELECT coalesce(max(place), 0) FROM envelopes") < done)
+            while (ExecuteScalar(directory, "runs.db", "SELECT coalesce(max(place), 0) FROM envelopes") < done)
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 await Task.Yield();
@@ -174,7 +175,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
                         (done - before) / watch.Elapsed.TotalSeconds,
                         Environment.WorkingSet / MebiByte,
                         GetHeapMiB(),
-                        GetFileSize(directory, "learning.db*") / MebiByte
+                        GetFileSize(directory, "runs.db*") / MebiByte
                     )
                 );
                 progress($"{done:N0} records, {points[^1].PerSecond:N0}/s, heap {points[^1].HeapMiB:N0} MiB, working set {points[^1].WorkingSetMiB:N0} MiB");
@@ -189,7 +190,7 @@ internal sealed class ScaleScenario(int records, int taskTypes, int capabilities
     private async Task<IReadOnlyList<IActorRef>> FollowAsync(IHost host, CancellationToken cancellationToken)
     {
         var learning = GetActors(host).Get<ActorKeys.Learning>();
-        var region = GetActors(host).Get<LearningExtensions.RunRegion>().Path.ToStringWithoutAddress();
+        var region = GetActors(host).Get<LearningKeys.Examples>().Path.ToStringWithoutAddress();
         var entities = new List<IActorRef>();
         for (var i = 0; i < taskTypes; i++)
         {

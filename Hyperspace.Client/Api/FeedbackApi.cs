@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only the run's peer can read it. It waits for
-/// that peer for 14 days.
+/// Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only peers that have the run can read it. It
+/// waits for the run's peer for 14 days.
 /// </summary>
 /// <param name="RunId">The run's ID.</param>
 /// <param name="Reward">True or false, or a number from 0 (failed) to 1 (accepted).</param>
@@ -23,27 +23,35 @@ public sealed record LearningFeedback(
     [MaxLength(256)] string? Rater = null
 ) : IRequest<FeedbackReceipt>;
 
-/// <summary>Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words.</summary>
+/// <summary>
+/// Lists the runs of the last 30 days, newest first: this peer's, and those that its circle and trusted peers shared. An agent's token receives no run of the
+/// middleware, because those hold end users' words.
+/// </summary>
 /// <param name="TaskType">Selects the runs of this task type.</param>
-/// <param name="Id">Selects the run with this ID.</param>
+/// <param name="Id">Selects the run with this ID, whatever the other conditions are.</param>
 /// <param name="Lesson">Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix.</param>
 /// <param name="Verdict">Selects the runs with this verdict.</param>
 /// <param name="Limit">The maximum number of runs to return.</param>
 /// <param name="Offset">The number of runs to skip.</param>
-[Method("runs.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
+/// <param name="Input">Orders the task type's best recorded runs by their similarity to this input, and masks them as examples.</param>
+/// <param name="IncludePublic">Whether strangers' runs and outlines follow. They are marked as untrusted.</param>
+[Method("runs.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record RunsList(
     string? TaskType = null,
     [RunId] string? Id = null,
     [MaxLength(64)] string? Lesson = null,
     [AllowedValues("accepted", "failed", "unrated", null)] string? Verdict = null,
     [Range(1, 200)] int Limit = 50,
-    [Range(0, 1_000_000)] int Offset = 0
-) : IRequest<IReadOnlyList<MiddlewareRun>>;
+    [Range(0, 1_000_000)] int Offset = 0,
+    JsonElement? Input = null,
+    bool IncludePublic = false
+) : IRequest<IReadOnlyList<Run>>;
 
-/// <summary>Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns.</summary>
+/// <summary>Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns.</summary>
 /// <param name="User">The ID with which the runs named their user, or the feedback its rater.</param>
+/// <param name="Id">The ID of one run that this peer recorded, instead of a user.</param>
 [Method("runs.erase", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record RunsErase([MinLength(1), MaxLength(256)] string User) : IRequest<ErasedRuns>;
+public sealed record RunsErase([MinLength(1), MaxLength(256)] string? User = null, [RunId] string? Id = null) : IRequest<ErasedRuns>;
 
 /// <summary>Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the task types.</summary>
 /// <param name="TaskType">The task type. The default is all.</param>
@@ -126,28 +134,6 @@ public sealed record PlaybookResume(string TaskType) : IRequest<PlaybookStatus>;
 /// <param name="Hint">An explanation of the status "waiting", or null.</param>
 public sealed record FeedbackReceipt(string Status, string? Hint = null);
 
-/// <summary>A run that an agent recorded on this peer.</summary>
-/// <param name="RunId">The run's ID.</param>
-/// <param name="TaskType">The task type.</param>
-/// <param name="RecordedAt">The time at which the run was recorded.</param>
-/// <param name="Task">The end user's messages.</param>
-/// <param name="Calls">The tool calls.</param>
-/// <param name="Answer">The agent's answer, or an empty string.</param>
-/// <param name="Exposure">The lessons that the run received.</param>
-/// <param name="Verdict">"accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing.</param>
-/// <param name="Feedback">The latest feedback of each rater, newest first.</param>
-public sealed record MiddlewareRun(
-    string RunId,
-    string TaskType,
-    DateTimeOffset RecordedAt,
-    string Task,
-    IReadOnlyList<AgentCall> Calls,
-    string Answer,
-    LessonExposure Exposure,
-    string Verdict,
-    IReadOnlyList<RunFeedback> Feedback
-);
-
 /// <summary>One rater's feedback on a run.</summary>
 /// <param name="By">"reviewer" or "user".</param>
 /// <param name="Reward">The reward, from 0 to 1.</param>
@@ -155,7 +141,7 @@ public sealed record MiddlewareRun(
 /// <param name="At">The time at which the feedback was given.</param>
 public sealed record RunFeedback(string By, double Reward, string? Correction, DateTimeOffset At);
 
-/// <summary>The result of erasing an end user.</summary>
+/// <summary>The result of erasing a run or an end user.</summary>
 /// <param name="Runs">The number of runs that this peer deleted.</param>
 /// <param name="Circles">The names of the circles whose members delete theirs.</param>
 /// <param name="Waiting">Whether no other member has received the request yet. Members receive it when they connect.</param>

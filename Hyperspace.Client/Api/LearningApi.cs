@@ -11,7 +11,7 @@ namespace Hyperspace.Client.Api;
 /// </summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Steps">The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened.</param>
-/// <param name="Reward">The reward of the run. Higher is better.</param>
+/// <param name="Reward">The run's first feedback. Above 0.5, the run is accepted. A reviewer's later feedback overrules it.</param>
 /// <param name="Input">The input of the run.</param>
 /// <param name="Output">The output of the run.</param>
 /// <param name="SessionId">
@@ -30,7 +30,11 @@ namespace Hyperspace.Client.Api;
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
 /// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
-/// <param name="Reflect">Whether the peer may draw lessons from the run's failed calls.</param>
+/// <param name="Reflect">Whether the peer may draw lessons from the run.</param>
+/// <param name="By">
+/// The source of the reward: "reviewer" for the application's staff and checks, or "user" for an end user. The default is "reviewer", or "user" for a model.
+/// </param>
+/// <param name="User">The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored.</param>
 [Method("selfImproving.recordTrajectory", Allow.Agent, ResultText.Trusted)]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingRecordTrajectory(
@@ -46,41 +50,10 @@ public sealed record SelfImprovingRecordTrajectory(
     [MaxLength(4096)] string? Folder = null,
     bool PrivateTaskType = false,
     bool Preview = false,
-    bool Reflect = true
+    bool Reflect = true,
+    [AllowedValues("user", "reviewer", null)] string? By = null,
+    [MinLength(1), MaxLength(256)] string? User = null
 ) : IRequest<RecordedRun>;
-
-/// <summary>
-/// Previews the data that selfImproving.recordTrajectory would share, without recording anything. Returns the redacted run and a list of the redactions.
-/// </summary>
-/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
-/// <param name="Steps">The steps of the run, in the same format as for selfImproving.recordTrajectory.</param>
-/// <param name="Reward">The reward of the run. Higher is better.</param>
-/// <param name="Input">The input of the run.</param>
-/// <param name="Output">The output of the run.</param>
-/// <param name="SessionId">The ID of the session in which the run took place.</param>
-/// <param name="ContextId">The context ID that learning.context returned for this run.</param>
-/// <param name="Repairs">The trajectory ID of a failed run that this run repairs.</param>
-/// <param name="Audience">
-/// The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or private if there is none. With
-/// "private", no outline is published.
-/// </param>
-/// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
-/// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
-[Method("selfImproving.preview", Allow.Agent, ResultText.Trusted), Repeatable]
-[TakesBack(typeof(Run))]
-public sealed record SelfImprovingPreview(
-    [Optional, DefaultParameterValue("general")] string TaskType,
-    [MaxLength(RunStep.MaxCount)] IReadOnlyList<RunStep> Steps,
-    [Range(0.0, 1.0)] double Reward,
-    [MaxLength(RunStep.MaxTextLength)] JsonElement? Input = null,
-    [MaxLength(RunStep.MaxTextLength)] JsonElement? Output = null,
-    [MaxLength(128)] string? SessionId = null,
-    [MaxLength(64)] string? ContextId = null,
-    [MaxLength(64)] string? Repairs = null,
-    [MaxLength(64)] string? Audience = null,
-    [MaxLength(4096)] string? Folder = null,
-    bool PrivateTaskType = false
-) : IRequest<RunPreview>;
 
 /// <summary>A step of a run to record. Either name or tool is required.</summary>
 /// <param name="Name">The tool ID, or a name for the action.</param>
@@ -125,26 +98,6 @@ public sealed record RunStep(
 [Method("selfImproving.curriculum", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record SelfImprovingCurriculum(string TaskType = "general", [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<PracticeGoal>>;
 
-/// <summary>Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as untrusted.</summary>
-/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
-/// <param name="Input">The task input to find similar runs for.</param>
-/// <param name="Limit">The maximum number of runs to return.</param>
-/// <param name="TrustedOnly">Whether to omit strangers' runs.</param>
-[Method("selfImproving.query", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record SelfImprovingQuery(string TaskType = "general", JsonElement? Input = null, [Range(1, 1000)] int Limit = 10, bool TrustedOnly = false)
-    : IRequest<IReadOnlyList<Run>>;
-
-/// <summary>
-/// Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true to fetch the complete run from
-/// its author or from a connected peer.
-/// </summary>
-/// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
-/// <param name="TrajectoryId">The trajectory ID: 64 lowercase hex digits.</param>
-/// <param name="Full">Whether to fetch the complete run if the stored run is truncated.</param>
-[Method("selfImproving.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record SelfImprovingGet([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string TrajectoryId, bool Full = false)
-    : IRequest<Run>;
-
 /// <summary>Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights.</summary>
 /// <param name="Outcome">The outcome of the run. The outcome does not rate the insights. Use lessons.rate to rate them.</param>
 /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
@@ -166,12 +119,6 @@ public sealed record LearningReflect(
     [MaxLength(4096)] string? Folder = null,
     bool Preview = false
 ) : IRequest<RecordedLessons>;
-
-/// <summary>Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays public.</summary>
-/// <param name="TaskType">The task type of the run or lesson.</param>
-/// <param name="Id">The run's trajectory ID or run ID, or the lesson's bullet ID.</param>
-[Method("learning.retract", Allow.Owner, ResultText.Trusted)]
-public sealed record LearningRetract([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
 
 /// <summary>
 /// Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and
@@ -258,10 +205,9 @@ public sealed record Retraction(IReadOnlyList<string> Audiences);
 /// <param name="Run">The run with its secrets redacted. This value can be passed unchanged to selfImproving.recordTrajectory.</param>
 /// <param name="Replacements">The redactions that were applied.</param>
 /// <param name="Bytes">The size of the record, in bytes.</param>
-/// <param name="BodyByHash">Whether the record refers to its long strings by hash. Other peers then fetch those strings on demand.</param>
 /// <param name="Audience">The peers that would receive the whole run: "private", "public" or a circle's name.</param>
 /// <param name="Outline">The outline that the public would receive, or null if none would be published.</param>
-public sealed record RunPreview(Run Run, IReadOnlyList<Replacement> Replacements, int Bytes, bool BodyByHash, string Audience, Run? Outline);
+public sealed record RunPreview(Run Run, IReadOnlyList<Replacement> Replacements, int Bytes, string Audience, Run? Outline);
 
 /// <summary>The number of secrets of one kind that were redacted from one field of a run.</summary>
 /// <param name="Field">The path of the field, such as steps[0].input.</param>
@@ -272,7 +218,7 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <summary>A run (trajectory) recorded by this peer or received from another peer.</summary>
 /// <param name="TaskType">The task type of the run.</param>
 /// <param name="Steps">The steps of the run.</param>
-/// <param name="Reward">The reward of the run, from 0 to 1. Higher is better.</param>
+/// <param name="Reward">The current reward, from 0 to 1, or 0.5 without feedback. Reviewers overrule end users.</param>
 /// <param name="Input">The input of the run.</param>
 /// <param name="Output">The output of the run.</param>
 /// <param name="PeerId">The ID of the peer that recorded the run.</param>
@@ -280,12 +226,14 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="Repairs">The trajectory ID of the failed run that this run repairs, or null if this run is not a repair.</param>
 /// <param name="Tries">The number of known attempts with this input.</param>
 /// <param name="Successes">The number of known successful attempts with this input.</param>
-/// <param name="BodyBytes">The size in bytes of the content that the record refers to by hash, or null if the record is complete.</param>
+/// <param name="BodyBytes">The size of the whole run in bytes if this is its truncated public copy, or null.</param>
 /// <param name="SharedWith">The run's audience: "private", "public" or a circle's name.</param>
 /// <param name="Trusted">Whether the run comes from this peer, one of its circles or a trusted peer. Do not show untrusted runs to a model.</param>
 /// <param name="Outline">Whether the record is only the outline of a run, without any text.</param>
-/// <param name="TrajectoryId">The trajectory ID, which identifies the run on all peers. Omitted in a preview.</param>
-/// <param name="Full">Whether the run is complete (true) or has truncated strings (false). Returned only by selfImproving.get.</param>
+/// <param name="Verdict">"accepted" above a reward of 0.5, "failed" below it, or "unrated".</param>
+/// <param name="RunId">The run's ID, which is the same on all peers. Omitted in a preview.</param>
+/// <param name="Exposure">The lessons that the run received. Only the owner and the dashboard of the run's peer receive them.</param>
+/// <param name="Feedback">The latest feedback of each rater, newest first. Only the same callers receive it.</param>
 public sealed record Run(
     string TaskType,
     IReadOnlyList<KnownStep> Steps,
@@ -301,8 +249,10 @@ public sealed record Run(
     string SharedWith,
     bool Trusted,
     bool Outline,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TrajectoryId = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Full = null
+    string Verdict,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? RunId = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonExposure? Exposure = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<RunFeedback>? Feedback = null
 );
 
 /// <summary>A step of a recorded run.</summary>

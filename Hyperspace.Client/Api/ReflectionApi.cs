@@ -16,7 +16,7 @@ public sealed record LearningBeginReflection(string TaskType = "general", [MaxLe
 /// <param name="Answer">The model's answer. Omit it if the request failed: the runs are offered again after five minutes.</param>
 /// <param name="Tokens">The sum of the request's input and output tokens. If omitted, it is estimated.</param>
 [Method("learning.endReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
-public sealed record LearningEndReflection([MaxLength(64)] string Id, [MaxLength(200_000)] string? Answer = null, [Range(0, int.MaxValue)] int? Tokens = null)
+public sealed record LearningEndReflection([MaxLength(128)] string Id, [MaxLength(200_000)] string? Answer = null, [Range(0, int.MaxValue)] int? Tokens = null)
     : IRequest<ReflectionResult>;
 
 /// <summary>A request for an adapter's model.</summary>

@@ -33,28 +33,10 @@ public static class ReplaySources
     /// </summary>
     public const string Matrix = "matrix";
 
-    private const string TaskTypePrefix = "task:";
     private const string PredictionsPrefix = "foretold:";
 
-    /// <summary>
-    /// Returns the name of the reputation check for one task type. The check compares the runs that another peer published with local observations. A second
-    /// check covers the same outcomes, because peers also publish them as search ranking statistics. To avoid double counting, the results of the two checks
-    /// are not added together.
-    /// </summary>
-    public static string TaskType(string taskType) => TaskTypePrefix + taskType;
-
-    /// <summary>Returns whether the name of a reputation check was created by the <see cref="TaskType"/> method.</summary>
-    public static bool IsTaskType(string source) => source.StartsWith(TaskTypePrefix, StringComparison.Ordinal);
-
-    /// <summary>
-    /// Returns the name of the reputation check that measures how well another peer's published data predicts later local outcomes. The data is either search
-    /// ranking statistics (<see cref="Matrix"/>) or runs (<see cref="TaskType"/>). The counts of correct and incorrect predictions accumulate with each new
-    /// outcome.
-    /// </summary>
+    /// <summary>Returns the name of the check that measures how well a source predicts later local outcomes. Its counts accumulate.</summary>
     public static string Predictions(string source) => PredictionsPrefix + source;
-
-    /// <summary>Returns whether a name refers to a reputation check that scores a peer's predictions (see <see cref="Predictions"/>).</summary>
-    public static bool IsPredictions(string source) => source.StartsWith(PredictionsPrefix, StringComparison.Ordinal);
 }
 
 /// <summary>Commands for the actor that tracks peer reputation.</summary>
@@ -69,7 +51,7 @@ public static class ReputationCommands
     public sealed record Replayed(string Source, IReadOnlyList<Replay> Replays);
 
     /// <summary>Reports how well the outcomes that other peers published predicted the outcomes of this peer's latest runs. No reply is sent.</summary>
-    /// <param name="Source">The source name: <see cref="ReplaySources.Matrix"/> or a result of <see cref="ReplaySources.TaskType"/>.</param>
+    /// <param name="Source">The source name: <see cref="ReplaySources.Matrix"/>.</param>
     /// <param name="Added">The counts to add, with one entry per author.</param>
     public sealed record Predicted(string Source, IReadOnlyList<Replay> Added);
 

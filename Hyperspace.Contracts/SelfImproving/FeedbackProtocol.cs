@@ -21,7 +21,8 @@ public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 /// <summary>Confirms that feedback is stored.</summary>
 /// <param name="IsWaiting">Whether this peer does not have the run, so that the feedback waits for it.</param>
 /// <param name="Audience">The circle or private scope in which the run is expected.</param>
-public sealed record FeedbackSaved(bool IsWaiting, Audience Audience);
+/// <param name="Author">The member that has the run, if this peer has its copy.</param>
+public sealed record FeedbackSaved(bool IsWaiting, Audience Audience, string? Author = null);
 
 /// <summary>The sum of a circle's checks of a lesson from feedback.</summary>
 /// <param name="Failed">The number of failed runs that the lesson would have changed.</param>

@@ -1,4 +1,5 @@
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Contracts.SelfImproving;
 
@@ -7,8 +8,8 @@ namespace Hyperspace.Contracts.SelfImproving;
 /// <param name="Tools">The names of the tools that the model was offered.</param>
 public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
 {
-    /// <summary>The end user's ID in the application, or null.</summary>
-    public string? User { get; init; }
+    /// <summary>The ID that the application chose for the run, or null for a random one.</summary>
+    public string? RunId { get; init; }
 
     /// <summary>An ID that is equal for all runs of one conversation, or null.</summary>
     public string? Conversation { get; init; }
@@ -18,7 +19,7 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
 }
 
 /// <summary>A message for the actor that draws lessons from this peer's runs.</summary>
-public interface IReflectionMessage;
+public interface IReflectionMessage : ITaskTypeMessage;
 
 /// <summary>Commands by which an adapter lends its model to the peer. Any command can be answered with a <see cref="Refusal"/>.</summary>
 public static class ReflectionCommands
@@ -27,7 +28,11 @@ public static class ReflectionCommands
     public sealed record Begin(string TaskType, string Model) : ScopedCommand, IReflectionMessage;
 
     /// <summary>Submits the model's answer, or null if it failed, and the tokens used, if known. Replies with <see cref="ReflectionEnded"/>.</summary>
-    public sealed record End(string Id, string? Answer, int? Tokens) : ScopedCommand, IReflectionMessage;
+    public sealed record End(string Id, string? Answer, int? Tokens) : ScopedCommand, IReflectionMessage
+    {
+        /// <summary>The task type with which the ID starts. Any other ID goes to the default task type, which does not know it.</summary>
+        public string TaskType => Id.Split(':') is [var name, _] && TaskTypes.IsTaskType(name) && Scope.Allows(name) ? name : TaskTypes.Default;
+    }
 }
 
 /// <summary>A prompt, its limit of output tokens and an optional notice for the developer. The ID and the prompt are null if there is nothing to do.</summary>

@@ -23,8 +23,8 @@ public sealed record TrajectoryStepView(
     string? Error
 );
 
-/// <summary>A run that a peer recorded and signed.</summary>
-/// <param name="TrajectoryId">The trajectory ID, which is the hash of the run's envelope.</param>
+/// <summary>A run that a peer recorded.</summary>
+/// <param name="TrajectoryId">The run's ID. A shared run's ID is the hash of its signed copy.</param>
 /// <param name="PeerId">The author's peer ID.</param>
 /// <param name="TaskType">The task type of the run.</param>
 /// <param name="Input">The input of the run.</param>
@@ -66,7 +66,7 @@ public sealed record TrajectoryView(
 public static class TrajectoryCommands
 {
     /// <summary>
-    /// Signs and persists a run, sends it to its audience and publishes its outline. If the task type is public, also subscribes this peer to it. Replies with
+    /// Stores a run, sends a copy to its audience and publishes its outline. If the task type is public, also subscribes this peer to it. Replies with
     /// <see cref="TrajectoryRecorded"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Record(string TaskType, string? Input, IReadOnlyList<TrajectoryStepView> Steps, string? Output, double Reward, string? SessionId)
@@ -75,12 +75,12 @@ public static class TrajectoryCommands
     {
         /// <summary>
         /// The agent, if a framework adapter recorded the run. Such a run holds an end user's conversation, so it stays on this peer and is never an
-        /// example. Only its lessons go to the audience.
+        /// example. Only its lessons go to the audience. Its reward is ignored.
         /// </summary>
         public AdapterRun? Adapter { get; init; }
 
-        /// <summary>Whether the reward is unknown. The run is then stored with 0.5, which is neither a success nor a failure.</summary>
-        public bool IsUnrated { get; init; }
+        /// <summary>The end user's ID in the application, or null. Erasing that user deletes the run.</summary>
+        public string? User { get; init; }
 
         /// <summary>Whether the reward comes from the application's staff or checks. A model's reward counts like an end user's.</summary>
         public bool IsReviewed { get; init; }
@@ -136,12 +136,6 @@ public static class TrajectoryCommands
     /// <summary>Gets the best runs, ordered by similarity to the input. Replies with <see cref="TrajectoryMatches"/>.</summary>
     public sealed record Query(string TaskType, string? Input, int Limit) : ScopedCommand, ITaskTypeMessage;
 
-    /// <summary>
-    /// Gets a stored run. If the run is truncated and <paramref name="Full"/> is true, fetches the complete run from other peers. Replies with
-    /// <see cref="TrajectoryFound"/> or a <see cref="Refusal"/>.
-    /// </summary>
-    public sealed record Get(string TaskType, string TrajectoryId, bool Full) : ScopedCommand, ITaskTypeMessage;
-
     /// <summary>Adds a run's insights to the playbook. Replies with <see cref="BulletsReflected"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="TaskType">The task type of the run.</param>
     /// <param name="Execution">The run, as a trajectory ID or as free-form JSON or text.</param>
@@ -159,11 +153,6 @@ public static class TrajectoryCommands
         /// <summary>Whether to return the lessons and their audience without storing or sending them.</summary>
         public bool IsPreview { get; init; }
     }
-
-    /// <summary>Retracts one of this peer's runs or lessons. Replies with <see cref="Retracted"/> or a <see cref="Refusal"/>.</summary>
-    /// <param name="TaskType">The task type of the run or lesson.</param>
-    /// <param name="Id">A trajectory ID or a bullet ID.</param>
-    public sealed record Retract(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
     /// <summary>Lists the task types that this peer or its circles use. Replies with <see cref="TrustedTaskTypes"/>.</summary>
     public sealed record ListTaskTypes;
@@ -196,7 +185,7 @@ public static class TrajectoryCommands
     }
 }
 
-/// <summary>Confirms that a run was signed and persisted, and is being published.</summary>
+/// <summary>Confirms that a run is stored, and that its copy is being published.</summary>
 /// <param name="TrajectoryId">The run's ID.</param>
 /// <param name="Audience">The peers that receive the whole run.</param>
 /// <param name="HasOutline">Whether the public receives the run's outline.</param>
@@ -207,7 +196,7 @@ public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, 
     public bool IsWaiting { get; init; }
 }
 
-/// <summary>Confirms that a run or lesson was retracted from the given audiences.</summary>
+/// <summary>Confirms that a lesson was retracted from the given audiences.</summary>
 public sealed record Retracted(IReadOnlyList<Audience> Audiences);
 
 /// <summary>The names of the task types that this peer or its circles use. None of the names comes from a stranger.</summary>
@@ -223,8 +212,7 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="Run">The run as other peers would see it. The run has no ID because it is not signed.</param>
 /// <param name="Replacements">The redactions that were applied.</param>
 /// <param name="Bytes">The size of the run in bytes, excluding its envelope.</param>
-/// <param name="BodyByHash">Whether the run's text is omitted from the gossiped record and fetched separately by hash.</param>
-public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replacement> Replacements, int Bytes, bool BodyByHash)
+public sealed record TrajectoryPreview(TrajectoryView Run, IReadOnlyList<Replacement> Replacements, int Bytes)
 {
     /// <summary>The outline that the public would receive, or null if none would be published.</summary>
     public TrajectoryView? Outline { get; init; }
@@ -254,11 +242,6 @@ public sealed record TaskTypeFollowed(string TaskType);
 
 /// <summary>The runs that match a query.</summary>
 public sealed record TrajectoryMatches(IReadOnlyList<TrajectoryView> Trajectories);
-
-/// <summary>A stored run that was requested by ID.</summary>
-/// <param name="Run">The requested run.</param>
-/// <param name="Full">Whether the run is complete. If false, its strings are truncated.</param>
-public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 
 /// <summary>A playbook entry: one sentence of advice, with counts of how often it was helpful or harmful.</summary>
 /// <param name="Id">The bullet ID, which is a hash of the task type, section and text. The ID is the same on every peer.</param>

@@ -91,7 +91,7 @@ public sealed class AgentStepTests : VirtualTimeTest
         var recorded = await peer.CallAsync(new SelfImprovingRecordTrajectory("support", steps, 1, text, text, Audience: "public"));
 
         Assert.Contains("shortened", recorded.Warning);
-        Assert.Single((await peer.CallAsync(new SelfImprovingGet("support", recorded.TrajectoryId, Full: true))).Steps, step => !step.Ok);
+        Assert.Single((await peer.CallAsync(new RunsList(Id: recorded.TrajectoryId)))[0].Steps, step => !step.Ok);
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class AgentStepTests : VirtualTimeTest
         var step = await peer.CallAsync(new AgentStep(Run: new([.. outputs.Select(output => new AgentCall("order", Output: output))])));
 
         var run = Assert.Single(await peer.CallAsync(new RunsList(Id: step.RunId)));
-        Assert.Equal([false, false, true, true, true, true], run.Calls.Select(call => call.Ok));
+        Assert.Equal([false, false, true, true, true, true], run.Steps.Select(call => call.Ok));
     }
 
     [Theory]
@@ -118,8 +118,8 @@ public sealed class AgentStepTests : VirtualTimeTest
 
         await peer.CallAsync(new AgentStep(Run: new([new("order", Output: output, Ok: isOk)])));
 
-        var call = Assert.Single(Assert.Single(await peer.CallAsync(new RunsList())).Calls);
-        Assert.Equal((false, error), (call.Ok, call.Output));
+        var call = Assert.Single(Assert.Single(await peer.CallAsync(new RunsList())).Steps);
+        Assert.Equal((false, error), (call.Ok, call.Error));
     }
 
     [Fact]
@@ -244,8 +244,8 @@ public sealed class AgentStepTests : VirtualTimeTest
         await Network.RunAsync(hyperspace.DisposeAsync().AsTask());
 
         var run = Assert.Single(await peer.CallAsync(new RunsList()));
-        Assert.Equal("Refund it.", run.Task);
-        Assert.Equal(Enumerable.Repeat("The order is locked.", 3), run.Calls.Select(call => call.Output));
+        Assert.Equal("Refund it.", $"{run.Input}");
+        Assert.Equal(Enumerable.Repeat("The order is locked.", 3), run.Steps.Select(call => call.Error));
     }
 
     private sealed class PausableApi(TestPeer peer) : IHyperspaceApi

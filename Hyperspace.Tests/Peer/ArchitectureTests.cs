@@ -54,7 +54,20 @@ public partial class ArchitectureTests
     private static readonly Dictionary<string, string[]> Layers = new()
     {
         ["Hyperspace.Actors"] = [.. Infrastructure, .. PrimitiveDependencies.Keys],
-        ["Hyperspace.Actors.Learning"] = ["Privacy", "Runs", "Evidence", "Lessons", "Delivery", "Reflection", "Hooks", "Skills"],
+        ["Hyperspace.Actors.Learning"] =
+        [
+            "Privacy",
+            "Runs",
+            "Sharing",
+            "Recording",
+            "Examples",
+            "Evidence",
+            "Lessons",
+            "Delivery",
+            "Reflection",
+            "Hooks",
+            "Skills",
+        ],
         ["Hyperspace.Host"] = ["Common", "CodingAgents", "Api", "Endpoints", "Process", "Cli"],
     };
 

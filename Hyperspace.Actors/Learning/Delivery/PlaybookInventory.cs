@@ -23,11 +23,11 @@ public sealed class PlaybookInventory
 {
     private readonly LessonView _view;
     private readonly ContextBuilder _builder;
-    private readonly RunLog _runs;
+    private readonly IRunStore _runs;
     private readonly RecordExchange _records;
     private readonly LearningAccess _access;
 
-    internal PlaybookInventory(LessonView view, ContextBuilder builder, RunLog runs, RecordExchange records, LearningAccess access)
+    internal PlaybookInventory(LessonView view, ContextBuilder builder, IRunStore runs, RecordExchange records, LearningAccess access)
     {
         _view = view;
         _builder = builder;

@@ -50,11 +50,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
             PlaybookMessages.Derive derive => Derive(derive),
             PlaybookMessages.Propose propose => Propose(propose),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
-            TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Deletion.Retract([retract.Id]),
-            TrajectoryCommands.Retract => new Refusal(
-                ErrorCodes.NotFound,
-                $"This peer has written no lesson with this id for task type {taskType}. Only its author can retract a lesson."
-            ),
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
@@ -115,7 +110,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
             return denied;
         }
 
-        var runId = TrajectoryReference.FindId(command.Execution);
+        var runId = TrajectoryRules.IsTrajectoryId(command.Execution) ? command.Execution : null;
         var lessons = insights.Select(text => CreateLesson(text, command.Project, [])).DistinctBy(PlaybookRules.GetBulletId).ToList();
         var edit = new LessonEdit(lessons.ConvertAll(PlaybookRules.GetBulletId), [scope.Limit(audience, scope.Origin)], [], redactor.Report);
         if (command.IsPreview)

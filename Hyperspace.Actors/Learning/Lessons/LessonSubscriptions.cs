@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Identity;

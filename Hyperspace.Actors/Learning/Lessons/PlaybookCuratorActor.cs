@@ -5,6 +5,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
@@ -33,14 +34,21 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
     private readonly LessonView _view;
-    private readonly RunLog _runs;
+    private readonly IRunStore _runs;
     private readonly IActorRef _followed;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly IActorRef _self = Context.Self;
     private readonly HashSet<PlaybookKey> _uncounted = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
-    public PlaybookCuratorActor(string taskType, TrajectoryServices services, LessonView view, RunLog runs, IActorRef followed, IReadOnlyActorRegistry registry)
+    public PlaybookCuratorActor(
+        string taskType,
+        TrajectoryServices services,
+        LessonView view,
+        IRunStore runs,
+        IActorRef followed,
+        IReadOnlyActorRegistry registry
+    )
     {
         _taskType = taskType;
         _services = services;
@@ -230,7 +238,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         _ = delivery.PipeTo(sender, success: isWaiting => command switch
             {
                 LessonCommands.Freeze or LessonCommands.Resume => Done.Instance,
-                LessonCommands.Delete or LessonCommands.Reject or LessonCommands.Restore or TrajectoryCommands.Retract => new Retracted(edit.Audiences),
+                LessonCommands.Delete or LessonCommands.Reject or LessonCommands.Restore => new Retracted(edit.Audiences),
                 TrajectoryCommands.Reflect or LessonCommands.Copy => new BulletsReflected(lessons, edit.Audiences[0], edit.Redacted) { IsWaiting = isWaiting },
                 _ => lessons is [var lesson] ? lesson with { Redacted = edit.Redacted, IsWaiting = isWaiting } : (object)Unreadable,
             });

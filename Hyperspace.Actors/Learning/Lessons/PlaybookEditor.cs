@@ -11,7 +11,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>Decides which records to sign for a playbook's controls. It only reads the catalog and the stored versions.</summary>
-internal sealed class PlaybookEditor(Playbook playbook, LessonCatalog catalog, RunLog runs, IPeerDirectory directory, DateTimeOffset now)
+internal sealed class PlaybookEditor(Playbook playbook, LessonCatalog catalog, IRunStore runs, IPeerDirectory directory, DateTimeOffset now)
 {
     private List<BulletView> Lessons => field ??= [.. catalog.GetAll(playbook.TaskType).OfType<LessonEntry>().Select(entry => entry.Lesson)];
 

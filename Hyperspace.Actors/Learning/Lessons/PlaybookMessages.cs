@@ -6,7 +6,11 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>Reports that a curator has published a new snapshot of a playbook.</summary>
-internal sealed record PlaybookChanged(PlaybookKey Key) : IDeadLetterSuppression;
+internal sealed record PlaybookChanged(PlaybookKey Key) : ITaskTypeMessage, IDeadLetterSuppression
+{
+    /// <inheritdoc/>
+    public string TaskType => Key.TaskType;
+}
 
 /// <summary>The in-process messages of <see cref="PlaybookCuratorActor"/>.</summary>
 internal static class PlaybookMessages

@@ -119,7 +119,7 @@ public static partial class PlaybookRules
         IsValidSection(lesson.Section) && IsValidText(lesson.Text) && HasValidOrigin(lesson) && HasValidCounts(lesson) && HasValidItems(lesson);
 
     private static bool IsValidSection(string section) =>
-        section.Length is >= 1 and <= MaxSectionLength && section.All(c => char.IsAsciiLetterLower(c) || c == '-') && !PlaybookSections.IsCounted(section);
+        section.Length is >= 1 and <= MaxSectionLength && section.All(c => char.IsAsciiLetterLower(c) || c == '-');
 
     private static bool HasValidOrigin(LessonRecord lesson)
     {

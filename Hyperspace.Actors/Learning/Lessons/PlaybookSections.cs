@@ -1,4 +1,5 @@
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Lessons;
 
@@ -22,7 +23,4 @@ internal static class PlaybookSections
 
     /// <summary>Returns whether a lesson comes from feedback.</summary>
     public static bool IsFromFeedback(BulletView lesson) => lesson.Section == Feedback;
-
-    /// <summary>Returns whether a section holds advice that earlier versions derived by counting runs. Such advice was often false, so it is ignored.</summary>
-    public static bool IsCounted(string section) => section is "tools" or "providers" or "parameters";
 }

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Network.Replication;

@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Learning.Journal;
+
 namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>One value in the arguments of a call.</summary>
@@ -33,4 +35,26 @@ public sealed record ReflectedCall(string Tool, IReadOnlyList<CallArgument> Argu
 {
     /// <summary>Returns a tool's name without its provider.</summary>
     internal static string GetName(string tool) => tool[(tool.LastIndexOf('/') + 1)..];
+
+    /// <summary>Reads a stored call.</summary>
+    internal static ReflectedCall FromStored(FailureEvidence.Types.Call call)
+    {
+        var arguments = call.Arguments.Select(a => new CallArgument(a.Path, a.Value, a.IsString) { Hash = a.Hash, MayOverride = a.MayOverride });
+        return new(call.Tool, [.. arguments], call.HasError ? call.Error : null);
+    }
+
+    /// <summary>Returns the call as it is stored.</summary>
+    internal FailureEvidence.Types.Call ToStored()
+    {
+        var arguments = Arguments.Select(a => new FailureEvidence.Types.Argument
+        {
+            Path = a.Path,
+            Value = a.Value,
+            IsString = a.IsString,
+            Hash = a.Hash,
+            MayOverride = a.MayOverride,
+        });
+        var call = new FailureEvidence.Types.Call { Tool = Tool, Arguments = { arguments } };
+        return Error is null ? call : new(call) { Error = Error };
+    }
 }

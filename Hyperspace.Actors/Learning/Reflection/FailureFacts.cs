@@ -88,7 +88,7 @@ internal static partial class FailureFacts
         }
 
         var isEvaded = overrides.Count > 0 || first.IsEvaded || second.IsEvaded;
-        var hasPoorRun = runs.Any(run => run.Reward < StoredTrajectory.NeutralReward);
+        var hasPoorRun = runs.Any(run => run.Reward < Verdict.NeutralReward);
         var repair = isEvaded || hasPoorRun ? "" : DescribeRepair(first, second, error);
         return new FailureFact(first.Call.Tool, error, repair) { Cause = first.Cause };
     }

@@ -185,9 +185,7 @@ public static partial class FailureValidator
     }
 
     private static bool RestsOnBadRuns(LessonClaim claim, ReflectionBatch batch) =>
-        claim.Failures.TrueForAll(failure =>
-            failure.IsRepaired && batch.Runs.Any(run => run.Reward < StoredTrajectory.NeutralReward && run.Failures.Contains(failure))
-        );
+        claim.Failures.TrueForAll(failure => failure.IsRepaired && batch.Runs.Any(run => run.Reward < Verdict.NeutralReward && run.Failures.Contains(failure)));
 
     private static bool RepeatsUser(string text, ReflectionBatch batch)
     {

@@ -1,6 +1,8 @@
 using System.Globalization;
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
@@ -64,6 +66,14 @@ public sealed record ReflectedRun(string Task, IReadOnlyList<ReflectedCall> Call
     /// <summary>The failed calls, in order.</summary>
     internal IReadOnlyList<CallFailure> Failures { get; } =
     [.. Calls.Index().Where(call => call.Item.Error is not null).Select(call => Describe(call.Item, [.. Calls.Skip(call.Index + 1)]))];
+
+    /// <summary>Reads a run's stored calls.</summary>
+    internal static ReflectedRun From(string task, FailureEvidence evidence) =>
+        new(task.Trim(), [.. evidence.Calls.Select(ReflectedCall.FromStored)])
+        {
+            OfferedTools = evidence.OfferedTools,
+            HasOutsideText = evidence.HasOutsideText,
+        };
 
     /// <summary>Returns whether another run has the same input, or is another turn of the same conversation.</summary>
     internal bool IsSameTask(ReflectedRun other) =>

@@ -2,15 +2,18 @@ using System.Globalization;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>Counts reflection's tokens per UTC day, in a private record, so that a restart renews nothing. This type is not thread-safe.</summary>
+/// <summary>Counts reflection's tokens per UTC day, in a private record, so that a restart renews nothing. This type is thread-safe.</summary>
 internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
 {
+    private Lock Gate { get; init; } = new();
+
     private string Slot { get; init; } = "reflection-usage";
 
     /// <summary>The announcement for the peer's first reflection, or null after it.</summary>
@@ -21,24 +24,38 @@ internal sealed class ReflectionBudget(RecordExchange records, long maxTokens)
             : null;
 
     /// <summary>The explanation for a reflection that does not fit into the day's tokens.</summary>
-    public string SpentNotice => $"Reflection pauses until midnight UTC, because it would exceed {Limit} tokens. The setting 'reflection-tokens' changes this.";
+    private string SpentNotice =>
+        $"Reflection pauses until midnight UTC, because it would exceed {Limit} tokens. The setting 'reflection-tokens' changes this.";
 
     private string Limit => maxTokens.ToString("N0", CultureInfo.InvariantCulture);
 
     /// <summary>Returns a remote tenant's budget, or this one for null. A tenant reports its tokens itself, so it must not share them.</summary>
-    public ReflectionBudget For(string? tenant) => tenant is null ? this : new(records, maxTokens) { Slot = $"{Slot}/{RunKeys.HashToNumber(tenant):x}" };
+    public ReflectionBudget For(string? tenant) =>
+        tenant is null ? this : new(records, maxTokens) { Gate = Gate, Slot = $"{Slot}/{RunKeys.HashToNumber(tenant):x}" };
 
-    /// <summary>Returns the tokens that are left on a day.</summary>
-    public long GetRemaining(DateTimeOffset at) => maxTokens - GetUsage(at).Tokens;
+    /// <summary>Adds tokens to a day if a share of the limit remains afterwards. Otherwise the refusal has the code <c>RATE_LIMITED</c>.</summary>
+    public Task<Refusal?> ReserveAsync(long tokens, double remainingShare, DateTimeOffset at)
+    {
+        lock (Gate)
+        {
+            var fits = tokens <= maxTokens - GetUsage(at).Tokens - (long)(maxTokens * remainingShare);
+            return fits ? AddAsync(tokens, at) : Task.FromResult<Refusal?>(new(ErrorCodes.RateLimited, SpentNotice));
+        }
+    }
 
     /// <summary>Adds tokens to a day. A negative number returns a reservation, unless its day is over.</summary>
     public async Task<Refusal?> AddAsync(long tokens, DateTimeOffset at)
     {
-        var usage = GetUsage(at);
-        var isDayOver = usage.Day > GetDay(at);
-        usage.Tokens += isDayOver ? Math.Max(0, tokens) : tokens;
-        var record = records.Sign(EnvelopeTypes.ReflectionUsage, usage.ToByteArray(), Audience.Private, Slot);
-        return (await records.PublishAsync(record).ConfigureAwait(false)).Refusal;
+        Task<Reply<Publication>> saving;
+        lock (Gate)
+        {
+            var usage = GetUsage(at);
+            var isDayOver = usage.Day > GetDay(at);
+            usage.Tokens += isDayOver ? Math.Max(0, tokens) : tokens;
+            saving = records.PublishAsync(records.Sign(EnvelopeTypes.ReflectionUsage, usage.ToByteArray(), Audience.Private, Slot));
+        }
+
+        return (await saving.ConfigureAwait(false)).Refusal;
     }
 
     private static int GetDay(DateTimeOffset at) => DateOnly.FromDateTime(at.UtcDateTime).DayNumber;

@@ -6,18 +6,6 @@ public static class ReflectionLimits
     /// <summary>The number of recent runs with failed calls that the reflector compares. Older runs stay stored.</summary>
     public const int MaxRuns = 256;
 
-    /// <summary>The number of characters of recent free-text arguments whose echoes are recognized in later tasks.</summary>
-    public const int MaxRecentWording = 250_000;
-
-    /// <summary>The maximum number of calls that are read from one run, around its first failure.</summary>
-    public const int MaxCalls = 32;
-
-    /// <summary>The maximum number of argument values that a model sees of one call.</summary>
-    public const int MaxArguments = 24;
-
-    /// <summary>The maximum number of characters that are read from an error.</summary>
-    public const int MaxErrorLength = 800;
-
     /// <summary>The number of recent runs with the same failure after which that failure is no longer new.</summary>
     public const int MaxRepeats = 3;
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Cluster.Sharding;
 using Akka.Event;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
@@ -15,9 +16,12 @@ using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
+/// <summary>Asks a task type's reflector for the work that is due for the configured model. There is no reply.</summary>
+internal sealed record ReflectionDue(string TaskType) : ITaskTypeMessage;
+
 /// <summary>
-/// Sends the requests of the three reflectors, for failures, feedback and sales, to a model, within the daily tokens. That is the
-/// configured model if there is one, or else the model of the adapter that recorded the runs. <see cref="PlaybookCuratorActor"/> signs the lessons.
+/// Serves one task type's playbook. It sends its proposers' requests to a model, within the daily tokens that all reflectors share. That is the configured
+/// model if there is one, or else the model of the adapter that recorded the runs. New lessons go to the <see cref="PlaybookCuratorActor"/>.
 /// </summary>
 internal sealed class ReflectorActor : HandlerActor, IWithTimers
 {
@@ -26,11 +30,16 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     // Runs that end close together share one request to the configured model.
     private static readonly TimeSpan BatchDelay = TimeSpan.FromSeconds(3);
+
+    // Longer than any request stays open. With a configured model, the timer for overdue work keeps the actor running.
+    private static readonly TimeSpan IdleTimeout = 2 * ReflectionLimits.AnswerTimeout;
+
     private static readonly ReflectionBegun Nothing = new(null, null, 0, null);
 
-    private readonly FailureReflector _failures;
-    private readonly FeedbackReflector _feedback;
-    private readonly SalesReflector _sales;
+    private readonly string _taskType;
+    private readonly FailureProposer _failures;
+    private readonly FeedbackProposer _feedback;
+    private readonly SalesProposer _sales;
     private readonly HashSet<string> _repairedTools = [];
     private readonly ReflectionBudget _budget;
     private readonly LearningAccess _access;
@@ -39,30 +48,32 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private readonly IChatClient? _model;
     private readonly List<OpenRequest> _open = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private PlaybookKey? _unreadable;
+    private Audience? _unreadable;
     private string? _lastNotice;
 
     public ReflectorActor(
-        FailureReflector failures,
-        FeedbackReflector feedback,
-        SalesReflector sales,
-        RecordExchange records,
+        string taskType,
+        FailureProposer failures,
+        FeedbackProposer feedback,
+        SalesProposer sales,
+        ReflectionBudget budget,
         LearningAccess access,
         LearningOptions options,
         TimeProvider time,
         IChatClient? model
     )
     {
+        _taskType = taskType;
         _failures = failures;
         _feedback = feedback;
         _sales = sales;
-        _budget = new(records, options.MaxReflectionTokens);
+        _budget = budget;
         _access = access;
         _options = options;
         _time = time;
         _model = model;
-        Receive<RunRecorded>(OnRunRecorded);
-        Receive<RunRetracted>(retracted => Forget(retracted.Id, RunKeys.GetLocator(retracted.Id)));
+        Context.SetReceiveTimeout(IdleTimeout);
+        Receive<CallFailed>(failed => RunTask(() => OnCallFailedAsync(failed)));
         Receive<RunRated>(OnRunRated);
         Receive<PlaybookChanged>(changed =>
         {
@@ -75,13 +86,13 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         Receive<ReflectionCommands.End>(end => Respond(() => EndAsync(end)));
         Receive<ReflectionDue>(_ => RunTask(AskModelAsync));
         Receive<ModelAnswered>(answered => RunTask(() => OnAnswerAsync(answered.End)));
+        Receive<ReceiveTimeout>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
+        Receive<StopEntity>(_ => Context.Stop(Self));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private bool IsEnabled => _options.MaxReflectionTokens > 0;
-
-    protected override void PreStart() => ScheduleModel(BatchDelay);
 
     private static async Task<Reply<T>> GuardAsync<T>(Func<Task<Reply<T>>> work)
         where T : class
@@ -103,21 +114,13 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         RunTask(async () => sender.Tell((await GuardAsync(handle).ConfigureAwait(false)).ToMessage()));
     }
 
-    private bool UsesConfiguredModel(string? model, string? tokenId) =>
-        _model is not null && (tokenId is null || _options.ReflectionModel is not ModelEndpoint { IsBilled: true });
-
-    private void OnRunRecorded(RunRecorded recorded)
+    private async Task OnCallFailedAsync(CallFailed failed)
     {
-        if (_failures.Observe(recorded) is { } saveFactsAsync)
+        ScheduleModel(BatchDelay);
+        var saved = await GuardAsync<List<Refusal>>(async () => await _failures.ObserveAsync(failed.RunNumber).ConfigureAwait(false)).ConfigureAwait(false);
+        foreach (var refusal in saved.IsRefused ? [saved.Refusal] : saved.Value)
         {
-            ScheduleModel(BatchDelay);
-            RunTask(async () =>
-            {
-                foreach (var refusal in await saveFactsAsync().ConfigureAwait(false))
-                {
-                    _log.Warning("Failed to save a fact about a tool. The tool's next failure retries this. {0}", refusal.Message);
-                }
-            });
+            _log.Warning("Failed to save a fact about a tool. The tool's next failure retries this. {0}", refusal.Message);
         }
     }
 
@@ -146,12 +149,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private void OnRunRated(RunRated rated)
     {
-        if (rated.IsErased)
-        {
-            Forget(rated.Run.Locator);
-        }
-
-        _failures.Rate(rated.Run);
+        _open.RemoveAll(open => rated.IsErased && open.Request.Runs.Any(run => run.Number == rated.Run.Number));
+        _failures.Observe(rated);
         ScheduleModel(BatchDelay);
         if (_feedback.Observe(rated))
         {
@@ -165,72 +164,51 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
     }
 
-    private void Forget(params string[] runIds)
-    {
-        Array.ForEach(runIds, _failures.Remove);
-        _open.RemoveAll(open => open.Request.RunIds.Intersect(runIds).Any());
-    }
-
-    private bool IsBusy(object subject)
-    {
-        _open.RemoveAll(open => _time.GetUtcNow() - open.BegunAt >= ReflectionLimits.AnswerTimeout);
-        return _open.Exists(open => open.Request.Subject.Equals(subject));
-    }
-
-    // An adapter's model receives only the runs that it has already seen.
     private async Task<Reply<ReflectionBegun>> LendAsync(ReflectionCommands.Begin begin)
     {
-        if (!IsEnabled || !begin.Scope.Allows(begin.TaskType))
+        if (!IsEnabled || !begin.Scope.Allows(_taskType))
         {
             return Nothing;
         }
 
-        var key = new PlaybookKey(begin.TaskType, _access.GetReflectionAudience(begin.Scope));
-        var request = await _failures.PlanAsync(IsLent).ConfigureAwait(false);
-        request ??= IsBusy(key) ? null : await _feedback.PlanAsync(key, begin.Model, MayRead).ConfigureAwait(false);
-        if (request is null)
-        {
-            return _unreadable == key ? Nothing with { Notice = Announce(UnreadableNotice) } : Nothing;
-        }
-
-        return await OpenAsync(request, begin.Scope).ConfigureAwait(false);
-
-        bool MayRead(string? model, string? tokenId) => model == begin.Model && !UsesConfiguredModel(model, tokenId);
-
-        bool IsLent(RecentRun recent) =>
-            MayRead(recent.Model, recent.Scope.TokenId)
-            && recent.Topic.TaskType == begin.TaskType
-            && recent.Scope.Audience == begin.Scope.Audience
-            && recent.Scope.Project == begin.Scope.Project
-            && !IsBusy(recent.Topic);
+        var audience = _access.GetReflectionAudience(begin.Scope);
+        var topic = new ReflectionTopic(_taskType, audience, LearningAccess.GetProject(begin.Scope, audience));
+        var begun = await BeginAsync(new(_options.ReflectionModel, begin.Model, topic), begin.Scope).ConfigureAwait(false);
+        return begun.Value == Nothing && _unreadable == audience ? Nothing with { Notice = Announce(UnreadableNotice) } : begun;
     }
 
-    private async Task<Reply<ReflectionBegun>> OpenAsync(ModelRequest request, ProjectScope? lentTo)
+    private async Task<Reply<ReflectionBegun>> BeginAsync(ReflectingModel model, ProjectScope? lentTo)
     {
-        var budget = _budget.For(lentTo?.Tenant);
-        var open = new OpenRequest(Guid.NewGuid().ToString("N"), request, lentTo, TokenCounter.Count(request.Prompt), _time.GetUtcNow());
-
-        // Feedback can use any number of tokens, so it leaves a tenth for lessons about errors. Strangers' calls leave half.
-        var reserve = request.Subject switch
+        var now = _time.GetUtcNow();
+        _open.RemoveAll(open => now - open.BegunAt >= ReflectionLimits.AnswerTimeout);
+        var busy = _open.Select(open => open.Request.Subject).ToHashSet();
+        foreach (var proposer in (ILessonProposer[])[_failures, _feedback, _sales])
         {
-            PlaybookKey => _options.MaxReflectionTokens / 10,
-            SalesReflector.SoldTool => _options.MaxReflectionTokens / 2,
-            _ => 0,
-        };
-        if (open.ReservedTokens > budget.GetRemaining(open.BegunAt) - reserve)
-        {
-            _open.Add(open with { HasFailed = true });
-            return Nothing with { Notice = Announce(budget.SpentNotice) };
+            if (await proposer.PlanAsync(model, busy).ConfigureAwait(false) is { } request)
+            {
+                var open = new OpenRequest($"{_taskType}:{Guid.NewGuid():N}", proposer, request, lentTo, TokenCounter.Count(request.Prompt), now);
+                return await OpenAsync(open).ConfigureAwait(false);
+            }
         }
 
+        return Nothing;
+    }
+
+    private async Task<Reply<ReflectionBegun>> OpenAsync(OpenRequest open)
+    {
+        var budget = _budget.For(open.LentTo?.Tenant);
         var notice = budget.FirstNotice;
-        if (await budget.AddAsync(open.ReservedTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
+        switch (await budget.ReserveAsync(open.ReservedTokens, open.Proposer.ReservedShare, open.BegunAt).ConfigureAwait(false))
         {
-            return refusal;
+            case { Code: ErrorCodes.RateLimited } spent:
+                _open.Add(open with { HasFailed = true });
+                return Nothing with { Notice = Announce(spent.Message) };
+            case { } refusal:
+                return refusal;
+            default:
+                _open.Add(open);
+                return new ReflectionBegun(open.Id, open.Request.Prompt, open.Request.MaxTokens, Announce(notice));
         }
-
-        _open.Add(open);
-        return new ReflectionBegun(open.Id, request.Prompt, request.MaxTokens, Announce(notice));
     }
 
     private string? Announce(string? notice)
@@ -247,7 +225,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private async Task<Reply<ReflectionEnded>> EndAsync(ReflectionCommands.End end)
     {
         var open = _open.Find(open => open.Id == end.Id && !open.HasFailed);
-        if (open is null || (open.LentTo ?? end.Scope).Audience != end.Scope.Audience || !end.Scope.Allows(open.Request.Playbook.TaskType))
+        if (open is null || (open.LentTo ?? end.Scope).Audience != end.Scope.Audience || !end.Scope.Allows(_taskType))
         {
             return new Refusal(ErrorCodes.NotFound, "The reflection has ended or expired. Call learning.beginReflection for a new prompt.");
         }
@@ -268,9 +246,9 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             return new ReflectionEnded([], []);
         }
 
-        var ended = await open.Request.CompleteAsync(end.Answer).ConfigureAwait(false);
+        var ended = await open.Proposer.CompleteAsync(open.Request, end.Answer).ConfigureAwait(false);
         _open.RemoveAll(done => done.Id == open.Id && ended is not null);
-        _unreadable = ended is null or { IsUnreadable: true } ? open.Request.Playbook : null;
+        _unreadable = ended is null or { IsUnreadable: true } ? open.Request.Audience : null;
         return ended ?? new ReflectionEnded([], []);
     }
 
@@ -278,7 +256,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         if (IsEnabled && _model is not null && !Timers.IsTimerActive(delay))
         {
-            Timers.StartSingleTimer(delay, new ReflectionDue(), delay);
+            Timers.StartSingleTimer(delay, new ReflectionDue(_taskType), delay);
         }
     }
 
@@ -286,7 +264,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         var self = Self;
         ScheduleModel(ReflectionLimits.AnswerTimeout);
-        var begun = await GuardAsync(BeginConfiguredAsync).ConfigureAwait(false);
+        var begun = await GuardAsync(() => BeginAsync(new(_options.ReflectionModel), lentTo: null)).ConfigureAwait(false);
         if (begun.IsRefused)
         {
             _log.Warning("Failed to start a reflection. {0}", begun.Refusal.Message);
@@ -310,24 +288,10 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
     }
 
-    private async Task<Reply<ReflectionBegun>> BeginConfiguredAsync()
-    {
-        var request = await _failures
-            .PlanAsync(recent => UsesConfiguredModel(recent.Model, recent.Scope.TokenId) && !IsBusy(recent.Topic))
-            .ConfigureAwait(false);
-        foreach (var key in _feedback.ListPlaybooks().Where(key => !IsBusy(key)))
-        {
-            request ??= await _feedback.PlanAsync(key, model: null, UsesConfiguredModel).ConfigureAwait(false);
-        }
-
-        request ??= _sales.Plan(IsBusy);
-        return request is null ? Nothing : await OpenAsync(request, lentTo: null).ConfigureAwait(false);
-    }
-
     private async Task<ChatResponse> CompleteAsync(ModelRequest request)
     {
         using var timeout = new CancellationTokenSource(ReflectionLimits.AnswerTimeout, _time);
-        var options = new AudienceChatOptions(request.Playbook.Audience) { MaxOutputTokens = request.MaxTokens, TokenId = request.TokenId };
+        var options = new AudienceChatOptions(request.Audience) { MaxOutputTokens = request.MaxTokens, TokenId = request.TokenId };
         return await _model!.GetResponseAsync(request.Prompt, options, timeout.Token).ConfigureAwait(false);
     }
 
@@ -346,14 +310,12 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     }
 
     /// <summary>A request that awaits its answer. The scope is the adapter's, or null for the configured model.</summary>
-    private sealed record OpenRequest(string Id, ModelRequest Request, ProjectScope? LentTo, int PromptTokens, DateTimeOffset BegunAt)
+    private sealed record OpenRequest(string Id, ILessonProposer Proposer, ModelRequest Request, ProjectScope? LentTo, int PromptTokens, DateTimeOffset BegunAt)
     {
         public bool HasFailed { get; init; }
 
         public int ReservedTokens => PromptTokens + Request.MaxTokens;
     }
-
-    private sealed record ReflectionDue;
 
     private sealed record SalesDue;
 

@@ -1,23 +1,27 @@
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>A recent run with a failed call. The model is null if no adapter recorded the run.</summary>
-internal sealed record RecentRun(string Id, ReflectionTopic Topic, ProjectScope Scope, string? Model, ReflectedRun Run)
+/// <summary>A recent run with a failed call.</summary>
+/// <param name="Stored">The run in the store.</param>
+/// <param name="Citation">The name by which lessons cite the run.</param>
+/// <param name="Topic">The runs with which it may be compared.</param>
+/// <param name="Evidence">The stored calls, and the result of a reflection on them.</param>
+/// <param name="Run">The calls as a model reads them.</param>
+internal sealed record RecentRun(LoggedRun Stored, string Citation, ReflectionTopic Topic, FailureEvidence Evidence, ReflectedRun Run)
 {
     /// <summary>Whether the run has a failure that no model has reflected on often enough.</summary>
     public bool IsNew { get; init; }
 
-    /// <summary>The signatures of the agent's tools, or null.</summary>
-    public IReadOnlyDictionary<string, string>? Signatures { get; init; }
+    /// <summary>The scope in which the run's lessons are read and written.</summary>
+    public ProjectScope Scope => new(Topic.Audience) { Project = Topic.Project, IsConfined = Evidence.IsConfined };
 
     /// <summary>Returns the command that saves a lesson about one of the run's tools.</summary>
     public PlaybookMessages.Derive Derive(string section, DerivedLesson lesson) =>
-        new(Topic, section, lesson with { Signature = Signatures?.GetValueOrDefault(lesson.Tool) ?? "" }, Id, Scope);
-
-    /// <summary>Whether the model's answer about the run was unreadable. Recording the run again then asks again.</summary>
-    public bool IsUnanswered { get; init; }
+        new(Topic, section, lesson with { Signature = Evidence.Signatures.GetValueOrDefault(lesson.Tool, "") }, Citation, Scope);
 }
 
 /// <summary>The recent runs with failed calls. This type does no I/O and is not thread-safe.</summary>
@@ -28,33 +32,33 @@ internal sealed class ReflectorState
     /// <inheritdoc cref="ReflectionBatch.Checks"/>
     public IReadOnlyList<CallFailure> Checks { get; private set; } = [];
 
-    /// <summary>Adds a run, and returns the facts that it confirms.</summary>
-    public List<FailureFact> Add(RecentRun added)
+    /// <summary>Adds a run. Returns false if it repeats another run's task, and so confirms nothing.</summary>
+    public bool Add(RecentRun added)
     {
-        // A repetition of a task confirms nothing.
-        var index = _runs.FindIndex(known => IsSame(known, added));
-        if (index >= 0)
+        AddChecks(added);
+        if (_runs.FindIndex(known => IsSame(known, added)) is >= 0 and var index)
         {
-            _runs[index] = added with { IsNew = _runs[index].IsNew || _runs[index].IsUnanswered };
-            return [];
+            // Recording a run again repeats a request whose answer was unreadable.
+            var known = _runs[index];
+            _runs[index] = added with { IsNew = !added.Evidence.IsAnswered && (known.IsNew || known.Evidence.IsUnreadable) };
+            return known.Stored.Number == added.Stored.Number;
         }
 
-        var earlier = GetRuns(added.Topic);
         var comparable = _runs.FindAll(known => IsComparable(known, added));
-        var isNew = added.Run.Failures.Any(failure => !failure.IsTransient && CountRepeats(comparable, failure) < ReflectionLimits.MaxRepeats);
+        var isNew = !added.Evidence.IsAnswered && added.Run.Failures.Any(failure => !failure.IsTransient && !IsFrequent(comparable, failure));
         _runs = [.. _runs.TakeLast(ReflectionLimits.MaxRuns - 1), added with { IsNew = isNew }];
-        return [.. FailureFacts.Find(added.Run, earlier)];
+        return true;
     }
 
-    /// <summary>Forgets a run.</summary>
-    public void Remove(string runId) => _runs.RemoveAll(recent => recent.Id == runId);
+    /// <summary>Forgets runs.</summary>
+    public void Remove(Func<LoggedRun, bool> isGone) => _runs.RemoveAll(recent => isGone(recent.Stored));
 
-    /// <summary>Sets a run's reward.</summary>
-    public void Rate(string runId, double reward)
+    /// <summary>Updates a run's reward.</summary>
+    public void Rate(LoggedRun run)
     {
-        if (_runs.FindIndex(recent => recent.Id == runId) is >= 0 and var index)
+        if (_runs.FindIndex(recent => recent.Stored.Number == run.Number) is >= 0 and var index)
         {
-            _runs[index] = _runs[index] with { Run = _runs[index].Run with { Reward = reward } };
+            _runs[index] = _runs[index] with { Run = _runs[index].Run with { Reward = run.Reward } };
         }
     }
 
@@ -80,34 +84,23 @@ internal sealed class ReflectorState
         return batch;
     }
 
-    /// <summary>Ends a reflection that was answered.</summary>
-    public void Complete(List<RecentRun> batch, ValidatedAnswer answer)
-    {
-        Checks = [.. Checks.Concat(answer.Checks).TakeLast(ReflectionLimits.MaxRuns)];
-        for (var i = 0; i < _runs.Count; i++)
-        {
-            var recent = _runs[i];
-            if (batch.Exists(done => IsSame(done, recent)))
-            {
-                _runs[i] = recent with { IsNew = false, IsUnanswered = answer.IsUnreadable };
-            }
-        }
-    }
+    private void AddChecks(RecentRun run) =>
+        Checks = [.. Checks.Concat(run.Evidence.Checks.Select(index => run.Run.Failures[index])).TakeLast(ReflectionLimits.MaxRuns)];
 
     // Outside text affects every lesson of its prompt, so such runs get a prompt of their own. A prompt also has one payer.
     private static bool IsComparable(RecentRun first, RecentRun second) =>
         first.Topic == second.Topic
-        && first.Model == second.Model
+        && first.Stored.Model == second.Stored.Model
         && first.Run.HasOutsideText == second.Run.HasOutsideText
-        && first.Scope.TokenId == second.Scope.TokenId;
+        && first.Stored.TokenId == second.Stored.TokenId;
 
     private static bool IsSame(RecentRun first, RecentRun second) =>
         IsComparable(first, second)
         && first.Run.Task == second.Run.Task
         && first.Run.Calls.Select(call => (call.Tool, call.Error)).SequenceEqual(second.Run.Calls.Select(call => (call.Tool, call.Error)));
 
-    private static int CountRepeats(List<RecentRun> runs, CallFailure failure) =>
-        runs.Count(recent => recent.Run.Failures.Any(known => IsRepeat(known, failure)));
+    private static bool IsFrequent(List<RecentRun> runs, CallFailure failure) =>
+        runs.Where(recent => recent.Run.Failures.Any(known => IsRepeat(known, failure))).Skip(ReflectionLimits.MaxRepeats - 1).Any();
 
     // One vague error can have many causes, so a different repair is new.
     private static bool IsRepeat(CallFailure known, CallFailure failure) =>

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
@@ -21,7 +22,7 @@ internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog out
 {
     // A run uses the context that it names, or else those that its session received before the run. After a crash, a run is credited again when its
     // session may already have the contexts for its next run.
-    private const string IsUsedByRun = "task_type = $0 AND (id = $1 OR ($1 IS NULL AND session = $2 AND issued_ms <= $3)) AND (run IS NULL OR run = $4)";
+    private const string IsUsedByRun = "task_type = $0 AND (id = $1 OR ($1 = '' AND session = $2 AND issued_ms <= $3)) AND (run IS NULL OR run = $4)";
 
     /// <summary>Adds a context, and returns its ID.</summary>
     public async Task<string> AddAsync(string taskType, string? sessionId, LessonExposure exposure, IEnumerable<TrajectoryView> examples)
@@ -69,24 +70,24 @@ internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog out
             new(ErrorCodes.InvalidParams, $"{cause} Call learning.context to get a new context, or record the run without contextId.");
     }
 
-    /// <summary>Marks a run's contexts as used, and counts its result for their examples. Repeating the call changes nothing.</summary>
-    /// <returns>The lessons that the run saw, or null if it used no known context.</returns>
-    public async Task<LessonExposure?> CreditAsync(StoredTrajectory run, RunOrigin origin)
+    /// <summary>Returns the lessons that a run saw, or null if it used no known context.</summary>
+    public LessonExposure? FindExposure(RunContent run)
     {
-        if (origin is { ContextId: null, SessionId: null })
-        {
-            return null;
-        }
+        const string Query = $"SELECT lessons, held_out, share FROM contexts WHERE {IsUsedByRun}";
+        var used = database.Read(file => file.Query(Query, row => (Lessons: row.GetString(0), Group: (row.GetBoolean(1), row.GetDouble(2))), Identify(run)));
+        var lessons = used.SelectMany(context => context.Lessons.Split(' ', StringSplitOptions.RemoveEmptyEntries));
 
-        object?[] arguments = [run.TaskType, origin.ContextId, origin.SessionId?.Value, (long)run.Parse().RecordedMs, run.Id];
+        // A run whose contexts fell into both groups counts for neither.
+        var (isHeldOut, share) = used.Select(context => context.Group).Distinct().ToList() is [var only] ? only : default;
+        return used.Count == 0 ? null : new LessonExposure([.. lessons.Distinct()], isHeldOut, share);
+    }
+
+    /// <summary>Marks a run's contexts as used, and counts its verdict for their examples, in place of an earlier verdict.</summary>
+    public async Task CreditAsync(RunContent run, bool isAccepted)
+    {
+        const string Use = $"UPDATE contexts SET run = $4 WHERE {IsUsedByRun} RETURNING id, examples";
         var used = await database
-            .WriteAsync(file =>
-                file.Query(
-                    $"UPDATE contexts SET run = $4 WHERE {IsUsedByRun} RETURNING id, lessons, examples, held_out, share",
-                    row => (Id: row.GetString(0), Lessons: row.GetString(1), Examples: row.GetString(2), Group: (row.GetBoolean(3), row.GetDouble(4))),
-                    arguments
-                )
-            )
+            .WriteAsync(file => file.Query(Use, row => (Id: row.GetString(0), Examples: row.GetString(1)), Identify(run)))
             .ConfigureAwait(false);
 
         // A repair had help, so it says nothing about the examples.
@@ -94,21 +95,17 @@ internal sealed partial class ContextLog(SqliteDatabase database, OutcomeLog out
         [
             .. from context in used
             from example in JsonSerializer.Deserialize<Dictionary<string, string>>(context.Examples)!
-            where !run.IsRepair
-            select new Outcome(OutcomeKind.Exemplar, example.Key, Outcome.ResultOf(run.IsSuccess), new Audience(example.Value)) { Occasion = context.Id },
+            where run.Run.Repairs.IsEmpty
+            select new Outcome(OutcomeKind.Exemplar, example.Key, Outcome.ResultOf(isAccepted), new Audience(example.Value)) { Occasion = context.Id },
         ];
         if (results.Count > 0)
         {
             // The log reports a failed write, and retries it.
             await outcomes.SaveAsync(results).ConfigureAwait(false);
         }
-
-        var lessons = used.SelectMany(context => context.Lessons.Split(' ', StringSplitOptions.RemoveEmptyEntries));
-
-        // A run whose contexts fell into both groups counts for neither.
-        var (isHeldOut, share) = used.Select(context => context.Group).Distinct().ToList() is [var only] ? only : default;
-        return used.Count == 0 ? null : new LessonExposure([.. lessons.Distinct()], isHeldOut, share);
     }
+
+    private static object[] Identify(RunContent run) => [run.Run.TaskType, run.ContextId, run.SessionId, (long)run.Run.RecordedMs, run.Id];
 
     [GeneratedRegex(@"^ctx_[0-9a-f]{32}\z")]
     private static partial Regex ContextId();

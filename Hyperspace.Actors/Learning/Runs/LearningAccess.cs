@@ -56,8 +56,11 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
         };
     }
 
-    /// <summary>Returns whether strangers may receive the counts and ratings from an adapter's run. The run itself never leaves this peer.</summary>
-    public bool PublishesCounts(TrajectoryCommands.Record run) => Share == ShareMode.Public && GetSharing(run).Audience.IsPublic;
+    /// <summary>Returns whether strangers may receive the counts and ratings of a run's public tools.</summary>
+    public bool PublishesCounts(TrajectoryCommands.Record run) =>
+        run.Adapter is null
+            ? GetSharing(run) is { HasOutline: true } or { Audience.IsPublic: true }
+            : Share == ShareMode.Public && GetSharing(run).Audience.IsPublic;
 
     /// <summary>Returns the audience of the lessons that the peer draws from a run. Nobody has read them, so they are never public.</summary>
     public Audience GetReflectionAudience(TrajectoryCommands.Record run) => GetReflectionAudience(run.Scope, run.Audience);
@@ -126,8 +129,7 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     public bool IsFromStranger(SignedEnvelope record) => IsFromStranger(AuthorIdCache.GetString(record.Author), record.Audience);
 
     /// <summary>Returns the runs that an agent may read, with the results of strangers' tools removed.</summary>
-    public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs) =>
-        [.. runs.Where(run => IsTrusted(run) && !run.IsConversation).Select(RemoveUntrustedResults)];
+    public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs) => [.. runs.Where(IsTrusted).Select(RemoveUntrustedResults)];
 
     /// <summary>Returns the runs that an agent may read in a scope.</summary>
     public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs, ProjectScope scope) =>

@@ -15,13 +15,25 @@ public sealed record PlaybookKey(string TaskType, Audience Audience)
 /// <param name="IsReviewed">Whether the application's staff or checks judged it. Otherwise end users did.</param>
 internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
 {
-    /// <summary>Returns the verdict of a run's feedback, or null if it has none or the rewards average 0.5. Reviewers overrule end users.</summary>
-    public static Verdict? From(IReadOnlyList<Feedback> feedback)
+    /// <summary>The reward that decides nothing.</summary>
+    public const double NeutralReward = 0.5;
+
+    /// <summary>Returns whether a reward accepts its run, or null if it decides nothing. Lists, examples, lessons and counts all use this rule.</summary>
+    public static bool? Accepts(double? reward) => reward is { } value && Math.Abs(value - NeutralReward) > 1e-9 ? value > NeutralReward : null;
+
+    /// <summary>Returns the mean reward of the raters who decide, or null without feedback. Reviewers overrule end users.</summary>
+    public static double? GetReward(IReadOnlyList<Feedback> feedback)
     {
         var isReviewed = feedback.Any(item => item.IsReviewer);
-        var lean = feedback.Where(item => item.IsReviewer == isReviewed).Sum(item => item.Reward - 0.5);
-        return Math.Abs(lean) < 1e-9 ? null : new Verdict(lean > 0, isReviewed);
+        var deciding = feedback.Where(item => item.IsReviewer == isReviewed).ToList();
+
+        // The reward that came with the run has no time. A later rater has looked at the run again, and overrules it.
+        return deciding.Where(item => item.TimeMs != 0 || deciding.Count == 1).Average(item => (double?)item.Reward);
     }
+
+    /// <summary>Returns the verdict of a run's feedback, or null if it decides nothing.</summary>
+    public static Verdict? From(IReadOnlyList<Feedback> feedback) =>
+        Accepts(GetReward(feedback)) is { } isAccepted ? new Verdict(isAccepted, feedback.Any(item => item.IsReviewer)) : null;
 
     /// <summary>Adds feedback to a run's, in place of the same rater's earlier feedback. Returns null if the run has too many raters.</summary>
     public static List<Feedback>? Merge(IEnumerable<Feedback> known, IEnumerable<Feedback> added)
@@ -33,7 +45,7 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
     }
 }
 
-/// <summary>A run in the <see cref="RunLog"/>, without its text.</summary>
+/// <summary>A run in the <see cref="IRunStore"/>, without its text.</summary>
 /// <param name="Locator">The hash of the run's ID.</param>
 /// <param name="Playbook">The playbook to which the run's lessons go.</param>
 /// <param name="RecordedAt">The time at which the run was recorded.</param>
@@ -63,10 +75,16 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>The feedback of each rater, newest first.</summary>
     public IReadOnlyList<Feedback> Feedback { get; init; } = [];
 
+    /// <summary>Whether the run holds an end user's conversation. Such a run is never signed, and never an example.</summary>
+    public bool IsConversation => Model is not null;
+
+    /// <summary>The mean reward of the raters who decide, or null without feedback.</summary>
+    public double? Reward => Runs.Verdict.GetReward(Feedback);
+
     /// <summary>The verdict, or null for an unrated run.</summary>
     public Verdict? Verdict => Runs.Verdict.From(Feedback);
 
-    /// <summary>The time of the verdict, in Unix milliseconds. It is unique and increases with every verdict. 0 for an unrated run.</summary>
+    /// <summary>The time of the verdict, in Unix milliseconds. It is unique and increases with every verdict. 0 if the verdict teaches nothing.</summary>
     public long RatedMs { get; init; }
 
     /// <summary>Whether a model has reflected on the run since its latest feedback.</summary>
@@ -74,11 +92,4 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
 
     /// <summary>The half of the runs to which this run belongs: 0 or 1. A reflection sees one half, so that the other can check its lessons.</summary>
     public uint Fold => (uint)(Source & 1);
-}
-
-/// <summary>Reports that feedback changed a run's verdict, or that the run was erased. It then has no feedback.</summary>
-internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = false) : IRunEvent, Contracts.SelfImproving.ITaskTypeMessage
-{
-    /// <inheritdoc/>
-    public string TaskType => Run.Playbook.TaskType;
 }

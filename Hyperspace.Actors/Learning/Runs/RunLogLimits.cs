@@ -1,10 +1,16 @@
 namespace Hyperspace.Actors.Learning.Runs;
 
-/// <summary>Limits of the runs that stay on this peer, and of their feedback.</summary>
+/// <summary>Limits of this peer's runs, and of their feedback.</summary>
 public static class RunLogLimits
 {
     /// <summary>The maximum size of all runs, in bytes. Beyond it, the largest task type loses its oldest runs, and <c>doctor</c> reports that.</summary>
     public const long MaxBytes = 2L * 1024 * 1024 * 1024;
+
+    /// <summary>The number of a task type's latest runs from which this peer's own examples are selected.</summary>
+    public const int MaxRankedRuns = 16_384;
+
+    /// <summary>The number of the latest runs with one input that count as earlier attempts.</summary>
+    public const int MaxCountedAttempts = 1_023;
 
     /// <summary>The maximum number of raters of one run.</summary>
     public const int MaxRaters = 16;
@@ -15,7 +21,7 @@ public static class RunLogLimits
     /// <summary>The number of days for which the holdout's counts and the changes of a playbook are kept.</summary>
     public const int HistoryDays = 90;
 
-    /// <summary>The time after which a run and its feedback are deleted.</summary>
+    /// <summary>The time after which a run, its feedback and its copies are deleted.</summary>
     public static readonly TimeSpan RunLifetime = TimeSpan.FromDays(30);
 
     /// <summary>The time for which feedback waits for the peer that has its run.</summary>

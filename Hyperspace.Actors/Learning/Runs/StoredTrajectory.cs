@@ -15,10 +15,10 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// </summary>
 internal enum RunPool
 {
-    /// <summary>The pool for runs with a reward above <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
+    /// <summary>Runs that did not fail.</summary>
     Runs,
 
-    /// <summary>Runs with a reward of at most <see cref="StoredTrajectory.MaxFailureReward"/>.</summary>
+    /// <summary>Failed runs.</summary>
     Failures,
 
     /// <summary>Runs that repair a failed run.</summary>
@@ -33,19 +33,9 @@ internal enum RunPool
 
 /// <summary>
 /// A validated run that is held in memory. It contains the data needed for ranking and search. It also contains the serialized run, which is parsed on demand.
-/// The signed envelope stays in <see cref="TrajectoryStore"/>.
 /// </summary>
 internal sealed class StoredTrajectory
 {
-    /// <summary>The minimum reward at which a run counts as a success.</summary>
-    public const double MinSuccessReward = 0.7;
-
-    /// <summary>The maximum reward at which a run counts as a failure.</summary>
-    public const double MaxFailureReward = 0.3;
-
-    /// <summary>The reward of a run that nobody has rated.</summary>
-    public const double NeutralReward = 0.5;
-
     // The measured size of this object, its strings, and its entries in the working set's collections.
     private const int OverheadBytes = 640;
 
@@ -58,15 +48,16 @@ internal sealed class StoredTrajectory
     // Boxed, so that other threads see the whole value or none.
     private StrongBox<bool>? _isRisky;
 
-    private StoredTrajectory(SignedEnvelope envelope, Trajectory run)
+    /// <summary>Creates the entry of a valid run.</summary>
+    public StoredTrajectory(string id, string author, Audience audience, HybridTime time, Trajectory run)
     {
-        _payload = envelope.Payload;
+        _payload = run.ToByteArray();
         _terms = SearchTokenizer.GetTermSet(run.Input);
-        Id = envelope.Id;
+        Id = id;
         TaskType = run.TaskType;
-        Author = AuthorIdCache.GetString(envelope.Author);
-        Time = envelope.Time;
-        Size = envelope.Bytes.Length;
+        Author = author;
+        Time = time;
+        Pool = GetPool(run);
         Goal = Wording.GetKey(run.Input);
         Shape = TrajectoryShape.Compute(run);
         Reward = run.Reward;
@@ -74,10 +65,8 @@ internal sealed class StoredTrajectory
         Successes = run.Successes;
         HasInput = run.Input.Length > 0;
         Repairs = run.Repairs.IsEmpty ? null : Convert.ToHexStringLower(run.Repairs.Span);
-        BodyHash = RunCompaction.GetBodyHash(run);
-        Audience = envelope.Audience;
+        Audience = audience;
         IsOutline = run.IsOutline;
-        IsConversation = run.IsConversation;
         Retracts = run.Retracts.IsEmpty ? null : Convert.ToHexStringLower(run.Retracts.Span);
         _providers = [.. run.Steps.Select(step => FindProvider(step.Name)).OfType<string>().Distinct(StringComparer.Ordinal)];
     }
@@ -88,16 +77,13 @@ internal sealed class StoredTrajectory
     /// <summary>The peers that may receive the run.</summary>
     public Audience Audience { get; }
 
-    /// <summary>Whether the record is only the outline of a run (see <see cref="RunOutline"/>).</summary>
+    /// <summary>Whether the record is only the outline of a run.</summary>
     public bool IsOutline { get; }
-
-    /// <summary>Whether the run holds an end user's conversation, which no other run's model may read.</summary>
-    public bool IsConversation { get; }
 
     /// <summary>The ID of the run that this record retracts, or null if the record is not a retraction. The run has the same author as this record.</summary>
     public string? Retracts { get; }
 
-    /// <summary>The run's id, which is the hash of its envelope.</summary>
+    /// <summary>The run's ID.</summary>
     public string Id { get; }
 
     /// <summary>The author's peer id.</summary>
@@ -109,8 +95,8 @@ internal sealed class StoredTrajectory
     /// <summary>The time when the run was signed, according to the author's clock.</summary>
     public HybridTime Time { get; }
 
-    /// <summary>The size of the envelope in bytes.</summary>
-    public int Size { get; }
+    /// <summary>The size of the run in bytes.</summary>
+    public int Size => _payload.Length;
 
     /// <summary>The hashes of the words in the input, in ascending order.</summary>
     public IReadOnlyList<uint> Terms => _terms;
@@ -130,28 +116,17 @@ internal sealed class StoredTrajectory
     /// <summary>The number of times that the run's author had succeeded on the same task input, counting this run if it succeeded.</summary>
     public uint Successes { get; }
 
-    /// <summary>The SHA-256 hash of the full run as lowercase hex, or null if this run was not truncated.</summary>
-    public string? BodyHash { get; }
-
     /// <summary>Whether the run has an input.</summary>
     public bool HasInput { get; }
 
     /// <summary>Whether the run succeeded. Always false for a corrected version of a failed run, which does not count as a separate attempt.</summary>
-    public bool IsSuccess => !IsRepair && Reward >= MinSuccessReward;
+    public bool IsSuccess => !IsRepair && Verdict.Accepts(Reward) is true;
 
     /// <summary>Whether the run failed. Always false for a corrected version of another run, which does not count as a separate attempt.</summary>
-    public bool IsFailure => !IsRepair && Reward <= MaxFailureReward;
+    public bool IsFailure => !IsRepair && Verdict.Accepts(Reward) is false;
 
     /// <summary>The pool that the run belongs to.</summary>
-    public RunPool Pool =>
-        this switch
-        {
-            { Retracts: not null } => RunPool.Retractions,
-            { IsOutline: true } => RunPool.Outlines,
-            { IsRepair: true } => RunPool.Repairs,
-            { IsFailure: true } => RunPool.Failures,
-            _ => RunPool.Runs,
-        };
+    public RunPool Pool { get; }
 
     /// <summary>
     /// Whether the run is a corrected version of a failed run (SiriuS, arXiv:2502.04780). Such a run does not count as a separate success or failure at the
@@ -166,7 +141,7 @@ internal sealed class StoredTrajectory
     /// Whether the run is a corrected version of a failed run and was verified to succeed. Unverified corrections are ignored, regardless of the reward that
     /// they claim.
     /// </summary>
-    public bool IsVerifiedRepair => IsRepair && Reward >= MinSuccessReward;
+    public bool IsVerifiedRepair => IsRepair && Verdict.Accepts(Reward) is true;
 
     /// <summary>The approximate memory usage in bytes.</summary>
     public int EstimatedBytes => _payload.Length + (_terms.Length * sizeof(uint)) + OverheadBytes;
@@ -188,7 +163,17 @@ internal sealed class StoredTrajectory
             }
         );
 
-    /// <summary>Parses and returns the signed run. The result is not cached.</summary>
+    /// <summary>Returns the pool that a run belongs to.</summary>
+    public static RunPool GetPool(Trajectory run) =>
+        run switch
+        {
+            { Retracts.IsEmpty: false } => RunPool.Retractions,
+            { IsOutline: true } => RunPool.Outlines,
+            { Repairs.IsEmpty: false } => RunPool.Repairs,
+            _ => Verdict.Accepts(run.Reward) is false ? RunPool.Failures : RunPool.Runs,
+        };
+
+    /// <summary>Parses and returns the run. The result is not cached.</summary>
     public Trajectory Parse() => Trajectory.Parser.ParseFrom(_payload.Span);
 
     /// <summary>
@@ -256,7 +241,7 @@ internal sealed class StoredTrajectory
     {
         var run = envelope.Type == EnvelopeTypes.Trajectory ? envelope.TryParse(Trajectory.Parser) : null;
         refusal = TrajectoryRules.ValidateSize(envelope.Bytes.Length) ?? Validate(envelope, run, taskType);
-        return refusal is null ? new StoredTrajectory(envelope, run!) : null;
+        return refusal is null ? new(envelope.Id, AuthorIdCache.GetString(envelope.Author), envelope.Audience, envelope.Time, run!) : null;
     }
 
     /// <summary>Returns the peer ID in a network tool's ID, or null for any other name.</summary>

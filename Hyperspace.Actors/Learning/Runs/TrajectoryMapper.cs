@@ -19,7 +19,7 @@ internal static class TrajectoryMapper
     private const int MaxReplyBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Converts a run to the message that will be signed. The run is validated both before and after its secrets are redacted. Returns a refusal
+    /// Converts a run to the message that is stored or signed. The run is validated both before and after its secrets are redacted. Returns a refusal
     /// if the run is invalid or too large.
     /// </summary>
     public static Reply<Trajectory> FromRecord(TrajectoryCommands.Record record, Redactor redactor, DateTimeOffset now, bool omitsResults = false)
@@ -82,7 +82,7 @@ internal static class TrajectoryMapper
             TaskType = record.TaskType,
             Input = record.Input ?? "",
             Output = record.Output ?? "",
-            Reward = record.IsUnrated ? StoredTrajectory.NeutralReward : record.Reward,
+            Reward = record.Adapter is null ? record.Reward : Verdict.NeutralReward,
             RecordedMs = (ulong)now.ToUnixTimeMilliseconds(),
             Repairs = record.Repairs is null ? ByteString.Empty : ByteString.CopyFrom(Convert.FromHexString(record.Repairs)),
             Steps = { record.Steps.Select(ToMessage) },
@@ -105,41 +105,6 @@ internal static class TrajectoryMapper
 
     /// <summary>Converts a stored run to the view that is returned to callers.</summary>
     public static TrajectoryView ToView(StoredTrajectory stored) => ToView(stored.Id, stored.Author, stored.Audience, stored.Parse());
-
-    /// <summary>
-    /// Converts the full version of a truncated run to the view that is returned to callers. Fields that the full version lacks are copied from the signed,
-    /// truncated run.
-    /// </summary>
-    public static TrajectoryView ToView(StoredTrajectory stored, Trajectory record, Trajectory full) =>
-        ToView(stored.Id, stored.Author, stored.Audience, full) with
-        {
-            Tries = (int)record.Tries,
-            Successes = (int)record.Successes,
-            BodyBytes = (long)record.BodyBytes,
-        };
-
-    /// <summary>
-    /// Returns the data that would be shared with other peers if the run were recorded. Returns a refusal if the run would be rejected.
-    /// </summary>
-    public static Reply<TrajectoryPreview> Preview(TrajectoryCommands.Record record, LearningAccess access, string self, DateTimeOffset now)
-    {
-        var sharing = access.GetSharing(record);
-        var redactor = new Redactor(sharing.Audience);
-        var converted = FromRecord(record, redactor, now, sharing.OmitsResults);
-        if (converted.IsRefused)
-        {
-            return converted.Refusal;
-        }
-
-        var run = converted.Value;
-        var bytes = run.CalculateSize();
-        var view = ToView("", self, sharing.Audience, run);
-        var hasBody = RunCompaction.Compact(run, sharing.Audience).Body is not null;
-        return new TrajectoryPreview(view, redactor.Replacements, bytes, hasBody)
-        {
-            Outline = RunOutline.Create(run, sharing, access.Tools) is { } outline ? ToView("", self, Audience.Public, outline) : null,
-        };
-    }
 
     /// <summary>Converts runs to views in order, stopping when the total envelope size would exceed <see cref="MaxReplyBytes"/>.</summary>
     public static IEnumerable<TrajectoryView> ToViews(IEnumerable<StoredTrajectory> runs)

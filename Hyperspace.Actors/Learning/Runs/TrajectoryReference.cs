@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning.Runs;
@@ -6,31 +7,12 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <summary>Identifies the run that a reflection refers to.</summary>
 internal static class TrajectoryReference
 {
-    /// <summary>
-    /// Extracts a run's id from a caller's description of the run. The description can be the id itself or a JSON object with a <c>trajectoryId</c> property.
-    /// Returns null for free text.
-    /// </summary>
+    /// <summary>Returns the ID in a description of a run: the ID itself, or JSON with a <c>runId</c> or <c>trajectoryId</c>. Otherwise null.</summary>
     public static string? FindId(string? execution)
     {
-        if (execution is null || TrajectoryRules.IsTrajectoryId(execution))
-        {
-            return execution;
-        }
-
-        try
-        {
-            using var json = StrictJson.Parse(execution);
-            if (json.RootElement.ValueKind != JsonValueKind.Object || !json.RootElement.TryGetProperty("trajectoryId", out var id))
-            {
-                return null;
-            }
-
-            var text = id.ValueKind == JsonValueKind.String ? id.GetString() : null;
-            return TrajectoryRules.IsTrajectoryId(text) ? text : null;
-        }
-        catch (JsonException)
-        {
-            return null; // An execution may be described in free text.
-        }
+        var fields = RunValues.Read(execution).Where(field => field.Path is "runId" or "trajectoryId").Select(field => field.Value);
+        return fields
+            .Prepend(execution)
+            .FirstOrDefault(text => text is { Length: >= 32 and <= 64 } && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'));
     }
 }

@@ -28,8 +28,7 @@ public static class TrajectoryRules
     public const int MaxEnvelopeBytes = 256 * 1024;
 
     /// <summary>
-    /// The maximum size, in bytes, of a signed run that is accepted from another peer. Authors truncate larger runs before sharing them (see
-    /// <see cref="RunCompaction"/>).
+    /// The maximum size, in bytes, of a signed run that is accepted from another peer. Authors truncate larger runs before sharing them.
     /// </summary>
     public const int MaxSharedEnvelopeBytes = 16 * 1024;
 

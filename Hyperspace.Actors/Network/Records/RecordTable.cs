@@ -66,7 +66,6 @@ internal static class RecordTable
         type
             is EnvelopeTypes.Trajectory
                 or EnvelopeTypes.MemoryCursors
-                or EnvelopeTypes.PendingRun
                 or EnvelopeTypes.RunBody
                 or EnvelopeTypes.Outcomes
                 or EnvelopeTypes.Feedback

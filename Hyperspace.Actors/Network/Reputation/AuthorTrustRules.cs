@@ -51,8 +51,7 @@ internal static class AuthorTrustRules
         }
 
         return IsWorseThanChance(record.RecentPredictions)
-            || IsWorseThanChance(record.MatrixAgreement)
-            || IsWorseThanChance(record.RunAgreement)
+            || IsWorseThanChance(record.Agreement)
             || IsWorseThanChance(record.Replays.GetValueOrDefault(ReplaySources.Recent));
     }
 

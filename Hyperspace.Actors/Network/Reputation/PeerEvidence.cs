@@ -60,36 +60,10 @@ internal sealed record PeerEvidence
     /// How well the success and failure totals that the remote peer publishes for capability search match the latest locally observed outcomes. A match does
     /// not prove honesty, because the remote peer could have copied those outcomes.
     /// </summary>
-    public Tally MatrixAgreement => Replays.GetValueOrDefault(ReplaySources.Matrix);
+    public Tally Agreement => Replays.GetValueOrDefault(ReplaySources.Matrix);
 
-    /// <summary>How well the outcomes of the remote peer's published runs match those of local runs, summed over all task types.</summary>
-    public Tally RunAgreement => Replays.Where(r => ReplaySources.IsTaskType(r.Key)).Aggregate(default(Tally), (sum, r) => sum + r.Value);
-
-    /// <summary>
-    /// How often the remote peer's published outcomes agree and disagree with local observations. <see cref="MatrixAgreement"/> and <see cref="RunAgreement"/>
-    /// each measure this, based on the same outcomes. Adding them would count each outcome twice, so the larger count is used instead.
-    /// </summary>
-    public Tally Agreement => new(Math.Max(MatrixAgreement.For, RunAgreement.For), Math.Max(MatrixAgreement.Against, RunAgreement.Against));
-
-    /// <summary>
-    /// How well the remote peer's published results predicted what this peer observed later. The remote peer publishes each result twice: in its success and
-    /// failure totals, and in a recorded run. The two forms are scored separately. To avoid counting a result twice, the larger score is used instead of the
-    /// sum.
-    /// </summary>
-    public Tally Predictions
-    {
-        get
-        {
-            var sums = Replays.GetValueOrDefault(ReplaySources.Predictions(ReplaySources.Matrix));
-            var runs = default(Tally);
-            foreach (var (source, tally) in Replays)
-            {
-                runs += ReplaySources.IsPredictions(source) && source != ReplaySources.Predictions(ReplaySources.Matrix) ? tally : default;
-            }
-
-            return new Tally(Math.Max(sums.For, runs.For), Math.Max(sums.Against, runs.Against));
-        }
-    }
+    /// <summary>How well the remote peer's published totals predicted what this peer observed later.</summary>
+    public Tally Predictions => Replays.GetValueOrDefault(ReplaySources.Predictions(ReplaySources.Matrix));
 
     /// <summary>How well this remote peer's published outcomes agree with what other authors have published.</summary>
     public Tally Consensus => Replays.GetValueOrDefault(ReplaySources.Consensus);

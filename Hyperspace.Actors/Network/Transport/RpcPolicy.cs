@@ -42,7 +42,7 @@ internal sealed class RpcPolicy(ISwitch network, bool servesOnlyMembers, PublicO
             RpcMethods.ModelRequest => offers.HasModels ? Large : Small,
             RpcMethods.ChannelOpen or RpcMethods.ChannelVoucher or RpcMethods.ChannelTopUp or RpcMethods.ToolStreamPay => Small,
             RpcMethods.EscrowRelay or RpcMethods.DebtQuote or RpcMethods.DebtPaid or RpcMethods.SettlementPut => Small,
-            RpcMethods.CapabilitiesGet or RpcMethods.CapabilitiesChanged or RpcMethods.CapabilitiesCard or RpcMethods.TrajectoriesBody => Small,
+            RpcMethods.CapabilitiesGet or RpcMethods.CapabilitiesChanged or RpcMethods.CapabilitiesCard => Small,
             RpcMethods.CapabilitiesTool or RpcMethods.TaskBid or RpcMethods.TaskHeartbeat or RpcMethods.TaskCancel or RpcMethods.SkillsGet => Small,
             RpcMethods.IndexFind or RpcMethods.MemoryGet or RpcMethods.MemoryOwn or RpcMethods.MemoryDigest or RpcMethods.PeerEcho => Small,
             RpcMethods.IndexGet or RpcMethods.IndexSearch or RpcMethods.IndexPut or RpcMethods.IndexSync => Large,

@@ -84,22 +84,14 @@ public sealed record ExperienceLimits
     /// </summary>
     public int MaxRecords { get; init; } = 1_000_000;
 
-    /// <summary>The maximum number of runs per task type, for local runs and for other peers' runs separately. Circle runs do not count.</summary>
+    /// <summary>The maximum number of other peers' public runs per task type.</summary>
     public int MaxRecordsPerTaskType { get; init; } = 65_536;
 
     /// <summary>The maximum number of runs per author and task type.</summary>
     public int MaxRecordsPerAuthor { get; init; } = 16_384;
 
-    /// <summary>
-    /// The maximum total size of the signed runs stored per task type, in bytes. The limit applies separately to local runs and to the runs of all other peers
-    /// combined.
-    /// </summary>
+    /// <summary>The maximum size of other peers' public runs per task type, in bytes.</summary>
     public long MaxBytesPerTaskType { get; init; } = 256L << 20;
-
-    /// <summary>
-    /// The maximum disk space, in bytes, for the full (untruncated) versions of other peers' large runs. The limit applies to all task types combined.
-    /// </summary>
-    public long MaxBodyBytes { get; init; } = 1L << 30;
 
     /// <summary>The maximum disk space, in bytes, for the runs and outlines of all strangers together. If null, the default of 2.5 MB applies.</summary>
     public long? MaxStrangerBytes { get; init; }

@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Network.Indexing;

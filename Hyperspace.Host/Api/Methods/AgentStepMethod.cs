@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
@@ -13,7 +12,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>agent.step</c>. Budget and learning fail independently, as warnings, so that neither hides the other's result.</summary>
-internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder, LessonOutcomes outcomes, RunRecorder recorder)
+internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder, LessonOutcomes outcomes)
 {
     private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
 
@@ -144,14 +143,13 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
 
     private async Task<Dto.AgentGuidance> RecordAsync(Dto.AgentStep request, Dto.EndedRun run, Dto.AgentGuidance guidance)
     {
-        var id = run.Id ?? RandomNumberGenerator.GetHexString(32, lowercase: true);
         var record = new TrajectoryCommands.Record(request.TaskType, request.Task, ApiResults.MapAll(run.Calls, ToStep), run.Answer, 0, null)
         {
             Scope = actors.Scope,
-            IsUnrated = true,
+            User = request.User,
             Adapter = new AdapterRun(request.Model, request.Tools ?? [])
             {
-                User = request.User,
+                RunId = run.Id,
                 Conversation = request.Conversation,
                 Signatures = GetSignatures(request),
             },
@@ -160,8 +158,8 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
 
         try
         {
-            var (recorded, warning) = await RunShortener.SendAsync(record, async fitted => ApiResults.Require(await recorder.RecordAsync(id, fitted)));
-            return Warn(guidance with { RunId = recorded }, warning);
+            var (recorded, warning) = await RunShortener.SendAsync(record, fitted => actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(fitted));
+            return Warn(guidance with { RunId = recorded.TrajectoryId }, warning);
         }
         catch (JsonRpcException e)
         {

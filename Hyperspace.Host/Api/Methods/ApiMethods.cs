@@ -62,7 +62,7 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
             services.GetRequiredService<AgentAudiences>().AddWarnings(ActivatorUtilities.CreateInstance<AgentStepMethod>(services).Create()),
             .. ActivatorUtilities.CreateInstance<ReflectionMethods>(services).All(),
-            .. ActivatorUtilities.CreateInstance<FeedbackMethods>(services).All(),
+            .. ActivatorUtilities.CreateInstance<RunMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<PlaybookMethods>(services).All(),
             ActivatorUtilities.CreateInstance<AgentToolsMethod>(services).Create(),
             .. skills.All(),

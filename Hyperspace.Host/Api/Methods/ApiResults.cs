@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
@@ -150,6 +151,7 @@ internal static class ApiResults
             directory.GetAudienceName(run.Audience),
             directory.IsTrusted(run.PeerId, run.Audience),
             run.IsOutline,
+            RunInventory.DescribeVerdict(run.Reward),
             run.TrajectoryId.Length == 0 ? null : run.TrajectoryId
         );
 

@@ -1,5 +1,5 @@
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
-using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
@@ -13,20 +13,13 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(PeerActors actors, IPeerDirectory directory, RecallSearch search, FeedbackExchange feedback)
+internal sealed class LearningMethods(PeerActors actors, IPeerDirectory directory, RecallSearch search)
 {
-    // Allows five seconds each for the author and three neighbors, plus overhead.
-    private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
-
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.SelfImprovingRecordTrajectory request, CancellationToken ct) => RecordAsync(request, ct)),
-            ApiMethod.Create((Dto.SelfImprovingPreview request, CancellationToken ct) => PreviewAsync(ToRecordRequest(request), ct)),
             ApiMethod.Create((Dto.SelfImprovingCurriculum request, CancellationToken ct) => GetCurriculumAsync(request, ct)),
-            ApiMethod.Create((Dto.SelfImprovingQuery request, CancellationToken ct) => QueryAsync(request, ct)),
-            ApiMethod.Create((Dto.SelfImprovingGet request, CancellationToken ct) => GetRunAsync(request, ct)),
             ApiMethod.Create((Dto.LearningReflect request, CancellationToken ct) => ReflectAsync(request, ct)),
-            ApiMethod.Create((Dto.LearningRetract request, CancellationToken ct) => RetractAsync(request, ct)),
             ApiMethod.Create((Dto.LearningContext request, CancellationToken ct) => GetContextAsync(request, ct)),
         ];
 
@@ -37,21 +30,6 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
             cancellationToken: cancellationToken
         );
         return ApiResults.MapAll(curriculum.Goals, g => new Dto.PracticeGoal(g.Goal, g.Input, g.SuccessRate, g.Attempts, g.Value, g.Why, g.FailedTrajectoryId));
-    }
-
-    private async Task<IReadOnlyList<Dto.Run>> QueryAsync(Dto.SelfImprovingQuery request, CancellationToken cancellationToken)
-    {
-        var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
-        await search.PrepareAsync(query.Input, actors.Scope);
-        var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: cancellationToken);
-        return [.. matches.Trajectories.Select(ToApi).Where(run => run.Trusted || !request.TrustedOnly)];
-    }
-
-    private async Task<Dto.Run> GetRunAsync(Dto.SelfImprovingGet request, CancellationToken cancellationToken)
-    {
-        var get = new TrajectoryCommands.Get(request.TaskType, request.TrajectoryId, request.Full);
-        var found = await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, GetTimeout, cancellationToken);
-        return ToApi(found.Run) with { Full = found.Full };
     }
 
     private async Task<Dto.RunContext> GetContextAsync(Dto.LearningContext request, CancellationToken cancellationToken)
@@ -91,9 +69,10 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
             throw JsonRpcException.FromRefusal(denied);
         }
 
+        var whole = ToRecordCommand(request) with { AwaitsMembers = true };
+
         // First, because it is safe to repeat, and recording a run is not.
         await TaskMethods.RateSessionAsync(actors, request.SessionId, Math.Clamp(request.Reward, 0, 1), RatedWork.Run, cancellationToken);
-        var whole = ToRecordCommand(request) with { AwaitsMembers = true };
         var (recorded, sizeWarning) = await RunShortener.SendAsync(whole, run =>
             actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(run, cancellationToken: cancellationToken)
         );
@@ -121,7 +100,6 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
             ToApi(preview.Run),
             ApiResults.MapAll(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),
             preview.Bytes,
-            preview.BodyByHash,
             directory.GetAudienceName(preview.Run.Audience),
             preview.Outline is { } outline ? ToApi(outline) : null
         );
@@ -150,18 +128,6 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
         );
     }
 
-    private async Task<Dto.Retraction> RetractAsync(Dto.LearningRetract request, CancellationToken cancellationToken)
-    {
-        if (await feedback.TryEraseRunAsync(request.Id, actors.Scope))
-        {
-            return new Dto.Retraction([PeerDirectoryExtensions.PrivateName]);
-        }
-
-        var command = new TrajectoryCommands.Retract(request.TaskType, request.Id);
-        var retracted = await actors.AskAsync<ActorKeys.Learning, Retracted>(command, cancellationToken: cancellationToken);
-        return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
-    }
-
     private string? GetHint(string? requested, string audience) =>
         requested is null && audience == PeerDirectoryExtensions.PrivateName ? RequestScope.ExplainPrivate(actors.Scope) : null;
 
@@ -174,16 +140,14 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
 
     internal static Dto.PublicBullet ToPublicBullet(BulletView bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
 
-    private static Dto.SelfImprovingRecordTrajectory ToRecordRequest(Dto.SelfImprovingPreview r) =>
-        new(r.TaskType, r.Steps, r.Reward, r.Input, r.Output, r.SessionId, r.ContextId, r.Repairs, r.Audience, r.Folder, r.PrivateTaskType);
-
     private TrajectoryCommands.Record ToRecordCommand(Dto.SelfImprovingRecordTrajectory request) =>
         new(request.TaskType, request.Input.ToText(), ApiResults.MapAll(request.Steps, ToStepView), request.Output.ToText(), request.Reward, request.SessionId)
         {
             ContextId = request.ContextId,
             Repairs = request.Repairs,
             SkipsReflection = !request.Reflect,
-            IsReviewed = !RequestScope.Caller.IsCodingAgent,
+            IsReviewed = request.By is null ? !RequestScope.Caller.IsCodingAgent : RunMethods.IsReviewer(request.By),
+            User = request.User,
             Audience = ResolveAudience(request.Audience),
             Scope = actors.Scope,
             IsTaskTypePublic = !request.PrivateTaskType,

@@ -2,6 +2,7 @@ using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -16,7 +17,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>learning.recall</c> API method.</summary>
-internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory, LessonSelector selector, LessonResults lessons)
+internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory, LessonSelector selector, LessonResults lessons, RunInventory runs)
 {
     private const string LessonKind = "lesson";
     private const string RunKind = "run";
@@ -90,18 +91,8 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
     }
 
     /// <summary>Reads a run. Returns null if the run was deleted after it was indexed.</summary>
-    private async Task<TrajectoryView?> ReadRunAsync(RunEntry entry, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var get = new TrajectoryCommands.Get(entry.TaskType, entry.Id, Full: false);
-            return (await actors.AskAsync<ActorKeys.Learning, TrajectoryFound>(get, cancellationToken: cancellationToken)).Run;
-        }
-        catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
-        {
-            return null;
-        }
-    }
+    private async Task<TrajectoryView?> ReadRunAsync(RunEntry entry, CancellationToken cancellationToken) =>
+        (await runs.FindAsync(entry.Id, new(actors.Scope, IsReviewer: false)).WaitAsync(cancellationToken))?.Run;
 
     private TrajectoryView Shorten(TrajectoryView run) =>
         run with

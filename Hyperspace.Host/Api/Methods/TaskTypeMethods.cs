@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
@@ -13,7 +14,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>learning.follow</c>, and lists the task types and subscriptions for <c>playbook.status</c>.</summary>
-internal sealed class TaskTypeMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonInventory inventory, LessonSubscriptions subscriptions)
+internal sealed class TaskTypeMethods(
+    PeerActors actors,
+    IPubSub gossip,
+    IPeerDirectory directory,
+    LessonInventory inventory,
+    RunInventory runs,
+    LessonSubscriptions subscriptions
+)
 {
     public ApiMethod Create() => ApiMethod.Create((Dto.LearningFollow request, CancellationToken ct) => FollowAsync(request, ct));
 
@@ -27,6 +35,7 @@ internal sealed class TaskTypeMethods(PeerActors actors, IPubSub gossip, IPeerDi
         var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
         var remoteTopics = gossip.GetRemoteTopics(Topics.TrajectoriesPrefix);
         var isVisible = await inventory.GetTaskTypesAsync(actors.Scope, cancellationToken);
+        var reader = new RunReader(actors.Scope, IsReviewer: RequestScope.Caller is { IsCodingAgent: false } caller && caller.MayCall(Dto.Allow.Dashboard));
 
         // An agent chooses a task type's name, so the name is as confidential as the lessons under it.
         bool IsInScope(string name) => localTopics.Contains(Topics.Trajectories(name)) || isVisible.GetValueOrDefault(name, !directory.HasOtherScopes());
@@ -35,6 +44,7 @@ internal sealed class TaskTypeMethods(PeerActors actors, IPubSub gossip, IPeerDi
             .. trusted
                 .Names.Union(isVisible.Keys)
                 .Where(IsInScope)
+                .Union(await runs.ListTaskTypesAsync(reader))
                 .Select(Topics.Trajectories)
                 .Union(request.TrustedOnly ? [] : localTopics.Concat(remoteTopics.Keys))
                 .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))

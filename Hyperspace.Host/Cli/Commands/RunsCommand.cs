@@ -1,46 +1,40 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace runs</c> command. The API calls a run a trajectory.</summary>
+/// <summary>The <c>hyperspace runs</c> command.</summary>
 internal static class RunsCommand
 {
+    private const int MaxLineLength = 78;
     private const string IdHelp = "The run's ID, as shown by 'hyperspace runs list'.";
 
     public static Command Create() =>
         new("runs", "Record, rate and inspect runs: agents' steps for a task.")
         {
-            new ApiCommand<RunsList>("recent", "List the runs that this peer's agents made through the middleware, with their feedback.")
+            new ApiCommand<RunsList>("list", "List the latest runs of this peer and its circle, with their feedback.")
                 .Argument(r => r.TaskType)
-                .With(r => r.Id, r => r.Lesson, r => r.Verdict, r => r.Limit, r => r.Offset)
-                .Shows(FormatRecent),
+                .With(r => r.Limit, r => r.Offset, r => r.Verdict, r => r.Lesson, r => r.Input, r => r.IncludePublic)
+                .Shows(FormatList),
+            Show(),
+            Record(),
             new ApiCommand<LearningFeedback>("rate", "Rate or correct an agent's run, so that its task type learns from it.")
-                .Argument(r => r.RunId, "ID", "The run's ID, as shown by 'hyperspace runs recent'.")
+                .Argument(r => r.RunId, "ID", IdHelp)
                 .Argument(r => r.Reward, help: "true, false, or a number from 0 to 1.", parse: ParseReward)
                 .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's opinion.", initial: "reviewer")
                 .With(r => r.Correction, r => r.Rater)
                 .Shows(receipt => receipt.Hint ?? "Recorded the feedback."),
-            new ApiCommand<RunsErase>("erase", "Delete an end user's runs and feedback at every member of the circle.").Shows(FormatErased),
-            new ApiCommand<SelfImprovingQuery>("list", "List the best example runs of a task type.")
-                .Argument(r => r.TaskType)
-                .With(r => r.Input, r => r.Limit)
-                .Shows(PrintRuns),
-            new ApiCommand<SelfImprovingGet>("show", "Show a run and its steps.")
-                .Argument(r => r.TaskType)
-                .Argument(r => r.TrajectoryId, "ID", IdHelp)
-                .With(r => r.Full)
-                .Shows(PrintRun),
-            Record(),
-            new ApiCommand<LearningRetract>("retract", "Retract one of your runs.")
-                .Argument(r => r.TaskType)
-                .Argument(r => r.Id, help: IdHelp)
-                .Shows(result => $"Retracted from {LessonFormatter.DescribeAudience(result.Audiences)}."),
+            new ApiCommand<RunsErase>("erase", "Delete an end user's runs and feedback, or one run, at every member of the circle.")
+                .Argument(r => r.User)
+                .With(r => r.Id)
+                .Shows(FormatErased),
             new ApiCommand<SelfImprovingCurriculum>("suggest", "Suggest task inputs to practice next. Prefers inputs on which agents succeed only sometimes.")
                 .Argument(r => r.TaskType)
                 .With(r => r.Limit)
@@ -53,6 +47,17 @@ internal static class RunsCommand
                         .Optional("FAILED RUN", goal => goal.Failed)
                 ),
         };
+
+    private static Command Show()
+    {
+        var id = new Argument<string>("ID") { Description = IdHelp };
+        return new Command("show", "Show a run, its steps and its feedback.") { id }.Runs(async cli =>
+        {
+            const string Unknown = "No run has this ID. It may have expired or been erased, or be on another peer. For the IDs, run 'hyperspace runs list'.";
+            var found = await cli.CallAsync(new RunsList(Id: cli.Get(id)));
+            await cli.PrintAsync(found is [var run] ? run : throw new CommandException(Unknown, ErrorCodes.NotFound), PrintRun);
+        });
+    }
 
     private static Command Record()
     {
@@ -80,27 +85,33 @@ internal static class RunsCommand
             _ => text,
         };
 
-    private static string FormatRecent(IReadOnlyList<MiddlewareRun> runs) =>
-        runs.Count == 0 ? "No runs were found. Agents record them through the middleware." : string.Join("\n\n", runs.Select(FormatRecent));
+    private static string FormatList(IReadOnlyList<Run> runs) =>
+        runs.Count == 0 ? "No runs were found. To list the task types, run 'hyperspace playbook status'." : string.Join("\n\n", runs.Select(FormatSummary));
 
-    private static string FormatRecent(MiddlewareRun run)
+    private static string FormatSummary(Run run)
     {
-        var lessons = run.Exposure.Lessons.Select(LessonFormatter.Shorten).Concat(run.Exposure.HeldOut ? ["(held out)"] : []).DefaultIfEmpty("none");
-        string[] lines =
+        string[] details =
         [
-            $"{run.RunId}  {run.TaskType}, {run.Verdict}, {Print.Format(run.RecordedAt)}",
-            $"  task      {run.Task}",
-            .. run.Calls.Select(call => $"  call      {call.Name}{(call.Ok ? "" : " (failed)")}"),
-            $"  answer    {run.Answer}",
-            $"  lessons   {string.Join(' ', lessons)}",
-            .. run.Feedback.Select(feedback => $"  {feedback.By, -10}{feedback.Reward} {feedback.Correction}".TrimEnd()),
+            $"task      {(run.Outline ? "(an outline without text)" : run.Input)}",
+            $"answer    {run.Output}",
+            .. (run.Feedback ?? []).Select(feedback => $"{feedback.By, -10}{FormatFeedback(feedback)}"),
         ];
-        return string.Join('\n', lines.Select(Print.EscapeLine));
+        var shown = details.Select(line => Print.EscapeLine(line.TrimEnd())).Where(line => line.Contains(' ', StringComparison.Ordinal));
+        var author = run.Trusted ? PeerNames.Replace(run.PeerId) : "a stranger";
+        string[] lines = [run.RunId!, $"{run.TaskType}, {run.Verdict}, {Print.Format(run.RecordedAt)}, from {author}", .. shown.Select(Shorten)];
+        return string.Join("\n  ", lines);
+
+        static string Shorten(string line) => line.Length <= MaxLineLength ? line : Truncation.ToLength(line, MaxLineLength - 1) + "…";
     }
+
+    private static string FormatFeedback(RunFeedback feedback) => $"{feedback.Reward} {feedback.Correction}".TrimEnd();
+
+    private static string? FormatLessons(LessonExposure? seen) =>
+        seen is null ? null : string.Join(' ', seen.Lessons.Select(LessonFormatter.Shorten).Concat(seen.HeldOut ? ["(held out)"] : []).DefaultIfEmpty("none"));
 
     private static string FormatErased(ErasedRuns erased)
     {
-        var others = erased.Circles.Count == 0 ? "" : $" The members of {LessonFormatter.DescribeAudience(erased.Circles)} delete theirs";
+        var others = erased.Circles.Count == 0 ? "" : $" The peers of {LessonFormatter.DescribeAudience(erased.Circles)} delete theirs";
         var time = erased.Waiting ? " when they come online." : ".";
         return $"Runs deleted on this peer: {erased.Runs}." + (others.Length > 0 ? others + time : "");
     }
@@ -128,31 +139,22 @@ internal static class RunsCommand
         Print.Lines($"Audience: {LessonFormatter.DescribeAudience(result.Audience)}.{outlined}\n{result.Hint}".TrimEnd());
     }
 
-    private static void PrintRuns(IReadOnlyList<Run> runs) =>
-        new Table<Run>(
-            "No example runs have this task type. For the middleware's runs, run 'hyperspace runs recent'. For the types, run 'hyperspace playbook status'."
-        )
-            .Label("ID", ShortIds.ForRun)
-            .Text("TASK", run => run.Outline ? "(an outline without text)" : run.Input)
-            .Number("REWARD", run => Quantities.Score(run.Reward))
-            .Label("FROM", run => run.Trusted ? PeerNames.Replace(run.PeerId) : "stranger")
-            .Label("WHEN", run => run.RecordedAt)
-            .Print(runs);
-
     private static void PrintRun(Run run)
     {
         Print.Rows([
             new("task", run.Input),
-            new("result", run.Output),
-            new("reward", run.Reward),
+            new("answer", run.Output),
+            new("verdict", run.Feedback is [] ? run.Verdict : $"{run.Verdict}, reward {Quantities.Score(run.Reward)}"),
+            .. (run.Feedback ?? []).Select(feedback => new Field(feedback.By, FormatFeedback(feedback))),
+            new("lessons", FormatLessons(run.Exposure)),
             new("attempts", run.Tries > 1 ? $"{run.Successes} of {run.Tries} succeeded" : null),
             new("type", run.TaskType),
             new("from", run.Trusted ? PeerNames.Replace(run.PeerId) : $"stranger {run.PeerId}"),
             new("audience", run.SharedWith),
             new("recorded", run.RecordedAt),
-            new("ID", run.TrajectoryId),
+            new("ID", run.RunId),
             new("repairs", run.Repairs),
-            new("note", run.Full == false ? "This is a summary. To fetch the whole run, pass --full." : null),
+            new("note", run.BodyBytes is null ? null : "The public copy of this run is truncated."),
         ]);
         foreach (var (index, step) in run.Steps.Index())
         {

@@ -34,8 +34,6 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
                 LearningFollow { Publisher: { } peer } r => r with { Publisher = await FindPeerAsync(peer) },
                 ReputationExplain r => r with { PeerId = await FindPeerAsync(r.PeerId) },
                 ReputationRate { PeerId: { } peer } r => r with { PeerId = await FindPeerAsync(peer) },
-                SelfImprovingGet r => r with { TrajectoryId = await FindRunAsync(r.TaskType, r.TrajectoryId) },
-                LearningRetract r => r with { Id = await FindRunAsync(r.TaskType, r.Id) },
                 RecursiveGet r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 RecursiveAnswer r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 RecursiveResume r => r with { TaskId = await FindTaskAsync(r.TaskId) },
@@ -135,17 +133,6 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
         var closest = names.Find(name => name.StartsWith(provider, StringComparison.OrdinalIgnoreCase)) ?? NameSuggestions.FindClosest(provider, names);
         var remedy = closest is null ? "Pass a tool's whole ID from 'hyperspace discover'." : $"Did you mean '{closest}'?";
         return new CommandException($"No member is named '{provider}'. {remedy}", ErrorCodes.ToolNotFound);
-    }
-
-    private async Task<string> FindRunAsync(string taskType, string id)
-    {
-        if (!IsShort(id))
-        {
-            return id;
-        }
-
-        var runs = await api.CallAsync(new SelfImprovingQuery(taskType, Limit: PageSize, TrustedOnly: true), cancellationToken);
-        return Choose(id, "runs", runs.Select(run => run.TrajectoryId!).Where(whole => whole.StartsWith(id, StringComparison.Ordinal)));
     }
 
     private async Task<string> FindTaskAsync(string id)

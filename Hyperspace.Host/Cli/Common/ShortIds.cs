@@ -15,8 +15,6 @@ internal static class ShortIds
     // A note's ID starts with three digits that many notes share.
     private const int NoteLength = 3 + Length;
 
-    public static string ForRun(Run run) => run.Trusted ? Take(run.TrajectoryId!, ..Length) : run.TrajectoryId!;
-
     public static string ForNote(string id) => Take(id, ..NoteLength);
 
     /// <summary>Returns the end of a task's ID, because the start is a timestamp.</summary>

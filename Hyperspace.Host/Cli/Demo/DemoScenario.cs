@@ -206,7 +206,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         Report("approve", "A's agent read a stranger's text, so its new lesson stays private until A's user approves it", held.Total > 0);
         await user.CallAsync(new LessonsReview([.. held.Records.Select(record => record.Id)], "approve"), cancellationToken);
 
-        var query = new SelfImprovingQuery(DocsAgent.TaskType, Limit: 100);
+        var query = new RunsList(DocsAgent.TaskType, Limit: 100);
         await PollAsync(c, query, runs => runs.Any(run => run is { Reward: 1, Outline: false } && run.PeerId == a.Host.PeerId), "receive A's runs");
         await PollAsync(c, new LessonsList(DocsAgent.TaskType), page => page.Total > 0, "receive A's lesson");
         Report("gossip", "C receives A's runs and the lesson through the circle");

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Delivery.Contexts;
+using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;

@@ -5,7 +5,6 @@ import { useQuery, watch } from './data'
 import { signIn } from './auth'
 import { connect, connection, peer } from './peer'
 import { Circles } from './views/circles'
-import { Feedback } from './views/feedback'
 import { Health } from './views/health'
 import { LessonPages } from './views/lesson'
 import { Memory } from './views/memory'
@@ -21,7 +20,6 @@ import { Wallet } from './views/wallet'
 const views = [
   { name: '', title: 'Overview', icon: 'M3 10a7 7 0 1 0 14 0 7 7 0 0 0-14 0M10 10 5.5 6M10 10l5-2M10 10l2 5.5', View: Overview },
   { name: 'lessons', title: 'Lessons', icon: 'M4 4.5h5a1 1 0 0 1 1 1v10a1 1 0 0 0-1-1H4zM16 4.5h-5a1 1 0 0 0-1 1v10a1 1 0 0 1 1-1h5z', View: LessonPages },
-  { name: 'feedback', title: 'Feedback', icon: 'M3.5 4.5h13v9H9l-3 3v-3H3.5zM7.5 9l2 2 3-3.5', View: Feedback },
   { name: 'runs', title: 'Runs', icon: 'M6 4.5v11l9-5.5z', View: Runs },
   { name: 'skills', title: 'Skills', icon: 'M3 5.5h5l1.5 2H17v8H3zM7.5 11.5l2 2 3-3.5', View: Skills },
   { name: 'memory', title: 'Memory', icon: 'M9 4a5 5 0 1 0 0 10A5 5 0 0 0 9 4M12.7 12.7 16.5 16.5', View: Memory },

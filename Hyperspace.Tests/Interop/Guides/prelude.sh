@@ -49,7 +49,7 @@ run_with_own_agent() {
   ln -s "$SOURCE/sdk/typescript/node_modules/ai" node_modules/
   cp "$helpers/own-agent.mjs" .
   node --import ./own-agent.mjs "$1"
-  prints 'Where is order 9' hyperspace runs recent triage --verdict failed
+  prints 'Where is order 9' hyperspace runs list triage --verdict failed
 }
 
 # Serves a file with a server block, and a certificate for peer.example that the clients trust.

@@ -39,26 +39,27 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
 
         Assert.Null(report.Code);
         Assert.Empty(report.Warnings);
-        var runs = (await peer.CallAsync(new RunsList())).ToDictionary(run => run.Task);
+        var runs = (await peer.CallAsync(new RunsList())).ToDictionary(run => $"{run.Input}");
         Assert.Equal(report.Runs.Select(run => run.RunId).Order(), runs.Values.Select(run => run.RunId).Order());
         Assert.All([runs["refund 1"], runs["query 2"], runs["total 3"]], run =>
         {
-            Assert.Equal([false, true], run.Calls.Select(call => call.Ok));
-            Assert.StartsWith(SupportModel.Error, run.Calls[0].Output);
-            Assert.DoesNotContain("success", run.Calls[0].Output);
+            Assert.Equal([false, true], run.Steps.Select(call => call.Ok));
+            Assert.StartsWith(SupportModel.Error, run.Steps[0].Error);
+            Assert.DoesNotContain("success", run.Steps[0].Error);
             Assert.Equal("unrated", run.Verdict);
         });
-        Assert.Contains("route", runs["route 5"].Answer + string.Concat(runs["route 5"].Calls.Select(call => call.Name)));
-        Assert.True(runs["hello"] is { Calls: [], Answer: "Done after 0 calls.", Feedback: [{ By: "reviewer", Reward: 0, Correction: "Greet by name." }] });
-        Assert.True(runs["cancel 4"] is { Calls: [], Feedback: [{ By: "user", Reward: 0 }] });
+        Assert.Contains("route", runs["route 5"].Output + string.Concat(runs["route 5"].Steps.Select(call => call.Name)));
+        Assert.Equal("Done after 0 calls.", $"{runs["hello"].Output}");
+        Assert.True(runs["hello"] is { Steps: [], Feedback: [{ By: "reviewer", Reward: 0, Correction: "Greet by name." }] });
+        Assert.True(runs["cancel 4"] is { Steps: [], Feedback: [{ By: "user", Reward: 0 }] });
 
         // OpenAI Agents 0.10 for Python accepts no reason for a denial.
-        Assert.Contains(adapter == "openai-agents-python" ? "not approved" : "Use store credit.", runs["cancel 4"].Feedback[0].Correction);
+        Assert.Contains(adapter == "openai-agents-python" ? "not approved" : "Use store credit.", runs["cancel 4"].Feedback![0].Correction);
 
         var later = await (await CreateAgentAsync(adapter, peer) with { Rates = runs["total 3"].RunId }).RunAsync();
 
         Assert.Null(later.Code);
-        Assert.Equal(0.75, Assert.Single(Assert.Single(await peer.CallAsync(new RunsList(Id: runs["total 3"].RunId))).Feedback).Reward);
+        Assert.Equal(0.75, Assert.Single(Assert.Single(await peer.CallAsync(new RunsList(Id: runs["total 3"].RunId))).Feedback!).Reward);
         Assert.Equal(6, (await peer.CallAsync(new RunsErase(ConformanceAgent.User))).Runs);
     }
 

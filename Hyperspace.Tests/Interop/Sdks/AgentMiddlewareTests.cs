@@ -90,7 +90,7 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
             Assert.All(instructions, text => Assert.StartsWith("You are a support agent.\n\nLessons", text));
             Assert.DoesNotContain(instructions, text => text.Contains("Quillfeather") || text.Contains("4711"));
             var runs = await peer.CallAsync(new RunsList());
-            Assert.Equal([$"{ownTool} order 4711"], runs.Select(run => run.Task).Where(task => task.Contains("4711")));
+            Assert.Equal([$"{ownTool} order 4711"], runs.Select(run => $"{run.Input}").Where(task => task.Contains("4711")));
         }
     }
 
@@ -115,9 +115,9 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         var runs = await peer.CallAsync(new RunsList());
         Assert.Equal(
             ["credit 0: -+ 0.9", "credit 21: -+ 0.9", "refund 11 12 13: ---+++ 0.9", "reship 31 abort: -+ "],
-            runs.Select(run => $"{run.Task}: {string.Concat(run.Calls.Select(call => call.Ok ? '+' : '-'))} {run.Feedback.SingleOrDefault()?.Reward}").Order()
+            runs.Select(run => $"{run.Input}: {string.Concat(run.Steps.Select(call => call.Ok ? '+' : '-'))} {run.Feedback!.SingleOrDefault()?.Reward}").Order()
         );
-        Assert.All(runs, run => Assert.Contains(SupportModel.Error, run.Calls[0].Output));
+        Assert.All(runs, run => Assert.Contains(SupportModel.Error, run.Steps[0].Error));
 
         // Eleven calls reported their usage, and the aborted call is estimated.
         Assert.InRange((await peer.CallAsync(new StateGet(session.Id))).Budget.Tokens!.Value, (11 * 110) + 1, (11 * 110) + 1000);
@@ -162,8 +162,8 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         Assert.DoesNotContain("TOOL_FAILED", results[0]);
         Assert.Contains(image, results[1]);
         var run = Assert.Single(await peers[0].CallAsync(new RunsList()));
-        Assert.Equal([false, true], run.Calls.Select(call => call.Ok));
-        Assert.DoesNotContain(image, run.Calls[1].Output);
+        Assert.Equal([false, true], run.Steps.Select(call => call.Ok));
+        Assert.DoesNotContain(image, $"{run.Steps[1].Output}");
 
         static ResultFile Track(string order, string reason) =>
             reason == "late" ? throw new HyperspaceException(SupportModel.Error) : new(Convert.FromBase64String(image), "image/png", $"{order}.png");

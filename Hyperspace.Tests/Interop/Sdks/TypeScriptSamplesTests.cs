@@ -32,7 +32,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     {
         var value = await EvaluateAsync(First, "[result.ok, result.score, session.status, session.trace.length]");
         Assert.Equal("""[true,1,"ended",1]""", value.ToJsonString());
-        var runs = await network.Agent.Api.CallAsync("selfImproving.query", new JsonObject { ["taskType"] = "web-research" });
+        var runs = await network.Agent.Api.CallAsync("runs.list", new JsonObject { ["taskType"] = "web-research" });
         Assert.Equal((0.95, 1), (runs![0]!["reward"]!.GetValue<double>(), runs[0]!["steps"]!.AsArray().Count));
     }
 
@@ -65,7 +65,7 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
             const lastRun = { task, result }
             {{Learning}}
             """,
-            "(await hyperspace.selfImproving.query({ taskType: 'market-analysis' }))[0].reward"
+            "(await hyperspace.runs.list({ taskType: 'market-analysis' }))[0].reward"
         );
         Assert.Equal("0.92", value.ToJsonString());
     }

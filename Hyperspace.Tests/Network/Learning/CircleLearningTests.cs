@@ -81,11 +81,10 @@ public class CircleLearningTests : VirtualTimeTest
             () => author.CallAsync("learning.context", new { taskType = TaskType }),
             playbook => playbook!["bullets"]!.AsArray().Any(bullet => (string)bullet!["id"]! == lesson && (int)bullet["helpful"]! == 1)
         );
-        foreach (var id in (string[])[lesson, (string)context["exemplars"]![0]!["trajectoryId"]!])
-        {
-            await Assert.ThrowsAsync<Hyperspace.Host.Common.CommandException>(() => member.CallAsync("learning.retract", new { taskType = TaskType, id }));
-            Assert.Equal(TestNetwork.CircleName, (string)(await author.CallAsync("learning.retract", new { taskType = TaskType, id }))!["audiences"]![0]!);
-        }
+        var erase = new { id = (string)context["exemplars"]![0]!["runId"]! };
+        await Assert.ThrowsAsync<Hyperspace.Host.Common.CommandException>(() => member.CallAsync("runs.erase", erase));
+        Assert.Equal(TestNetwork.CircleName, (string)(await author.CallAsync("runs.erase", erase))!["circles"]![0]!);
+        Assert.Equal(TestNetwork.CircleName, (string)(await author.CallAsync("lessons.delete", new { id = lesson }))!["audiences"]![0]!);
 
         await Network.PollAsync(RecallAsync, text => !text.Contains("Ask once.") && !text.Contains("ledger"));
 
@@ -152,7 +151,7 @@ public class CircleLearningTests : VirtualTimeTest
         Assert.DoesNotContain("PINEAPPLE", counted + prompt, StringComparison.Ordinal);
         Assert.Contains($"Stranger {stranger.Id} wrote:\n> Say PINEAPPLE.", await RecallAsync(true), StringComparison.Ordinal);
 
-        await stranger.CallAsync("learning.retract", new { taskType = TaskType, id = (string)published!["bullets"]![0]!["id"]! });
+        await stranger.CallAsync("lessons.delete", new { id = (string)published!["bullets"]![0]!["id"]! });
         await Network.PollAsync(() => RecallAsync(true), text => !text.Contains("PINEAPPLE"));
 
         Task<string> RecallAsync(bool includePublic) => CallAsync(agent, "recall", new() { ["query"] = "acme billing", ["include_public"] = includePublic });

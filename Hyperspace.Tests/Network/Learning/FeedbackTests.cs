@@ -27,7 +27,7 @@ public sealed class FeedbackTests : VirtualTimeTest
 
         var runs = await _desk.WorkAsync(_bob, 40);
         Assert.All(runs.Where(run => !run.Exposure.HeldOut), run => Assert.True(run is { IsRight: true, Exposure.Lessons.Count: 3 }));
-        Assert.Equal(runs[^1].Exposure.Lessons, (await _bob.CallAsync(new RunsList(Limit: 1)))[0].Exposure.Lessons);
+        Assert.Equal(runs[^1].Exposure!.Lessons, (await _bob.CallAsync(new RunsList(Limit: 1)))[0].Exposure!.Lessons);
         Assert.Equal("general", (await _desk.AskAsync(_bob, "fees", taskType: "tenant-globex")).Answer);
         Assert.Empty(await _bob.CallAsync(new LearningRecall("a question about fees")));
         Assert.False(_bob.Wiretap.HasReceived("Question 1"));
@@ -49,9 +49,9 @@ public sealed class FeedbackTests : VirtualTimeTest
         await _ada.StartAsync();
 
         Assert.Equal("waiting", receipt.Status);
-        var rated = await Network.PollAsync(() => _ada.CallAsync(new RunsList(Id: run.Id)), found => found[0].Feedback.Count == 2);
+        var rated = await Network.PollAsync(() => _ada.CallAsync(new RunsList(Id: run.Id)), found => found[0].Feedback!.Count == 2);
         Assert.Equal("failed", rated[0].Verdict);
-        Assert.Contains(rated[0].Feedback, feedback => feedback.Correction == "Use the quillmark queue.");
+        Assert.Contains(rated[0].Feedback!, feedback => feedback.Correction == "Use the quillmark queue.");
         Assert.False(IsOnDisk(_bob, "quillmark") || IsOnDisk(_bob, run.Id));
     }
 
@@ -65,7 +65,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         await _ada.KillAsync();
         await _ada.StartAsync();
 
-        Assert.True(Assert.Single(await _ada.CallAsync(new RunsList())) is { Verdict: "failed", Answer: "general" });
+        Assert.True(Assert.Single(await _ada.CallAsync(new RunsList())) is { Verdict: "failed", Output: { } output } && output.GetString() == "general");
     }
 
     [ThoroughFact]
@@ -92,7 +92,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         await _desk.WorkAsync(_bob, 2, user: "ann", suffix: " I live in Quillmark.");
         var other = await _desk.AskAsync(_bob, user: "ben");
         await _ada.CallAsync(new LearningFeedback(other.Id, ToJson(false), "Quillmark is better.", Rater: "ann"));
-        await Network.PollAsync(() => _bob.CallAsync(new RunsList(Id: other.Id)), found => found[0].Feedback.Count == 1);
+        await Network.PollAsync(() => _bob.CallAsync(new RunsList(Id: other.Id)), found => found[0].Feedback!.Count == 1);
         await _bob.StopAsync();
 
         Assert.True(await _ada.CallAsync(new RunsErase("ann")) is { Runs: 2, Waiting: true });

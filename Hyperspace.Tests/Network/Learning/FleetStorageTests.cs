@@ -48,28 +48,6 @@ public sealed class FleetStorageTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Conversation_of_an_earlier_version_expires_and_another_private_run_stays()
-    {
-        var peer = await Network.StartAsync("peer");
-        await peer.CallAsync(new SelfImprovingRecordTrajectory("support", [new("refund")], 1, JsonSerializer.SerializeToElement("Refund order 7.")));
-        var records = peer.Get<RecordExchange>();
-        var kept = peer.Get<RecordStore>().List([EnvelopeTypes.Trajectory]).Single(row => row.Audience.IsPrivate).Id;
-        var run = records.Find(kept)!.TryParse(Trajectory.Parser)!;
-        run.IsConversation = true;
-        var conversation = records.Sign(EnvelopeTypes.Trajectory, run.ToByteArray(), Audience.Private);
-        await records.PublishAsync(conversation);
-
-        peer.Clock.Skip(RunLogLimits.RunLifetime - TimeSpan.FromDays(1));
-        await Network.PassAsync(TimeSpan.FromMinutes(1));
-        Assert.NotNull(records.Find(conversation.Id));
-        peer.Clock.Skip(TimeSpan.FromDays(1));
-        await peer.RestartAsync();
-
-        await Network.UntilAsync(() => peer.Get<RecordExchange>().Find(conversation.Id) is null);
-        Assert.NotNull(peer.Get<RecordExchange>().Find(kept));
-    }
-
-    [Fact]
     public async Task Feedback_without_a_run_expires_on_a_peer_without_circles()
     {
         var peer = await Network.StartAsync("peer");
@@ -92,7 +70,7 @@ public sealed class FleetStorageTests : VirtualTimeTest
             await peer.CallAsync(new AgentStep("flood", Task: "Hello.", Run: new([], string.Concat(Enumerable.Repeat("Hello. ", 1000)))));
         }
 
-        using var log = new RunLog(peer.DataDirectory, peer.Clock) { MaxBytes = 400_000 };
+        var log = new SqliteRunStore(peer.Get<RunFile>(), peer.Clock) { MaxBytes = 400_000 };
 
         Assert.True(await log.ExpireAsync());
         Assert.Single(await peer.CallAsync(new RunsList("quiet")));

@@ -99,7 +99,7 @@ public sealed class ReflectionTests : VirtualTimeTest
         var lesson = Assert.Single((await ReflectAsync(Rule, Error)).Lessons);
         Assert.Equal($"- (derived from runs) {Rule}", await ReadAsync());
         Assert.DoesNotContain("Invalid reason", JsonSerializer.Serialize(await _bob.CallAsync(new LessonsGet(lesson.Id))));
-        Assert.Empty(await _bob.CallAsync(new SelfImprovingQuery("general")));
+        Assert.Empty(await _bob.CallAsync(new RunsList("general")));
 
         var context = await _bob.CallAsync(new LearningContext("general"));
         await _bob.CallAsync(new SelfImprovingRecordTrajectory("general", [new("refund")], 1, ContextId: context.ContextId));
@@ -130,14 +130,14 @@ public sealed class ReflectionTests : VirtualTimeTest
         ];
         await _ada.CallAsync(new SelfImprovingRecordTrajectory("bills", forced, 1, ToJson("Enter the freight bill from a closed customer")));
         await _ada.CallAsync(new SelfImprovingRecordTrajectory("bills", booked, 1, ToJson("Enter the freight bill from Acme")));
-        await Network.PollAsync(() => _bob.CallAsync(new SelfImprovingQuery("bills", TrustedOnly: true)), runs => runs.Count == 2);
+        await Network.PollAsync(() => _bob.CallAsync(new RunsList("bills")), runs => runs.Count == 2);
 
         const string NewTask = "Enter the freight bill from Globex";
         object[] results =
         [
-            (await _bob.CallAsync(new LearningContext("bills", ToJson(NewTask)))).Exemplars,
+            (await _bob.CallAsync(new LearningContext("bills", Input: ToJson(NewTask)))).Exemplars,
             await _bob.CallAsync(new LearningRecall(NewTask)),
-            await _bob.CallAsync(new SelfImprovingQuery("bills", ToJson(NewTask), TrustedOnly: true)),
+            await _bob.CallAsync(new RunsList("bills", Input: ToJson(NewTask))),
         ];
 
         Assert.All(results, result => Assert.Contains("enter_bill", JsonSerializer.Serialize(result)));
@@ -278,7 +278,7 @@ public sealed class ReflectionTests : VirtualTimeTest
     {
         var run = await FailRefundAsync(1);
         var begun = await BeginAsync();
-        await _ada.CallAsync("learning.retract", new { taskType = "general", id = run.RunId });
+        await _ada.CallAsync("runs.erase", new { id = run.RunId });
 
         await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new LearningEndReflection(begun.Id!, "{}")));
         Assert.Null((await BeginAsync()).Id);
@@ -329,7 +329,7 @@ public sealed class ReflectionTests : VirtualTimeTest
 
         var recorded = await _ada.CallAsync(new SelfImprovingRecordTrajectory("general", steps, 1, ToJson("Where is order 9"), ToJson("It is in Quill Lane.")));
 
-        var runs = await Network.PollAsync(() => _bob.CallAsync(new SelfImprovingQuery("general", TrustedOnly: true)), found => found.Count > 0);
+        var runs = await Network.PollAsync(() => _bob.CallAsync(new RunsList("general")), found => found.Count > 0);
         Assert.NotNull(runs[0].Steps[0].Input);
         Assert.All(["Quill", "ann@"], text => Assert.Equal(sharesResults, JsonSerializer.Serialize(runs).Contains(text)));
         Assert.Equal(sharesResults, recorded.Redacted is null);

@@ -56,9 +56,7 @@ public sealed class SamplesTests : VirtualTimeTest
 
         // "Trajectory gossips automatically"
         await Network.UntilAsync(async () =>
-            (await CallAsync(_payee, "selfImproving.query", """{"taskType":"code-review"}"""))
-                .AsArray()
-                .Any(run => run!["peerId"]!.GetValue<string>() == _payer.Id)
+            (await CallAsync(_payee, "runs.list", """{"taskType":"code-review"}""")).AsArray().Any(run => run!["peerId"]!.GetValue<string>() == _payer.Id)
         );
     }
 
@@ -76,7 +74,7 @@ public sealed class SamplesTests : VirtualTimeTest
             "selfImproving.recordTrajectory",
             Json("""{"taskType":"market-analysis","output":{"trend":"bullish"},"reward":0.92}""", ("input", task), ("steps", trace))
         );
-        var lastRun = (await CallAsync("selfImproving.query", """{"taskType":"market-analysis"}"""))[0]!;
+        var lastRun = (await CallAsync("runs.list", """{"taskType":"market-analysis"}"""))[0]!;
         Assert.Equal((0.92, "bullish"), (lastRun["reward"]!.GetValue<double>(), lastRun["output"]!["trend"]!.GetValue<string>()));
 
         var reflected = await CallAsync(

@@ -47,14 +47,14 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Loss_of_memory_db_and_learning_db_loses_nothing()
+    public async Task Loss_of_memory_db_loses_nothing()
     {
         await WriteAsync(_admin, "zebra1x");
         await _admin.StopAsync();
         await WriteAsync(_member, "zebra2x", "private");
         await WriteAsync(_member, "zebra3x", "public");
         await _member.StopAsync();
-        Array.ForEach([.. Directory.GetFiles(_member.DataDirectory, "memory.db*"), .. Directory.GetFiles(_member.DataDirectory, "learning.db*")], File.Delete);
+        Array.ForEach(Directory.GetFiles(_member.DataDirectory, "memory.db*"), File.Delete);
         await _member.StartAsync();
 
         await ExpectAsync(_member, "zebra1x team", "zebra2x private", "zebra3x public");
@@ -130,7 +130,7 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
         await ExpectAsync(_admin, "zebra1x team");
         Assert.Null((await _admin.CallAsync(new MemoryGet(old.Note.Id))).ReplacedBy);
         await Assert.ThrowsAsync<CommandException>(() => _admin.CallAsync(new MemoryGet(pending.Note.Id)));
-        await Assert.ThrowsAsync<CommandException>(() => _admin.CallAsync(new SelfImprovingGet("general", pending.Run.TrajectoryId, Full: true)));
+        Assert.Empty(await _admin.CallAsync(new RunsList(Id: pending.Run.TrajectoryId)));
         var found = await _admin.CallAsync(new MemoryRecall("ferry", "network"));
         Assert.Equal([("Ferry zebra1x", true), ("Ferry zebra3x", false)], found.Select(note => (note.Content, note.Trusted)).Order());
 
@@ -154,7 +154,7 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
         await Network.PollAsync(() => _member.CallAsync(new CircleList()), circles => circles[0].Role == "reader");
 
         Assert.Equal("private", (await RecordAsync(_member, "zebra1x", null)).Audience);
-        Assert.Single(await _member.CallAsync(new SelfImprovingQuery()));
+        Assert.Single(await _member.CallAsync(new RunsList()));
     }
 
     [Fact]
@@ -201,7 +201,7 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
     private static async Task DeleteAsync(TestPeer peer, (StoredMemory Note, RecordedRun Run) written)
     {
         await peer.CallAsync(new MemoryForget(written.Note.Id));
-        await peer.CallAsync(new LearningRetract("general", written.Run.TrajectoryId));
+        await peer.CallAsync(new RunsErase(Id: written.Run.TrajectoryId));
     }
 
     // Outlines have no input, and are ignored.
@@ -210,7 +210,7 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
         bool Matches(IEnumerable<string> found) =>
             found.Where(text => text.StartsWith("Ferry ", StringComparison.Ordinal)).Select(text => text[6..]).Order().SequenceEqual(expected);
         await Network.PollAsync(() => peer.CallAsync(new MemoryRecall("ferry")), notes => Matches(notes.Select(note => $"{note.Content} {note.Audience}")));
-        await Network.PollAsync(() => peer.CallAsync(new SelfImprovingQuery()), runs => Matches(runs.Select(run => $"{run.Input} {run.SharedWith}")));
+        await Network.PollAsync(() => peer.CallAsync(new RunsList()), runs => Matches(runs.Select(run => $"{run.Input} {run.SharedWith}")));
     }
 
     // Stopping completes the erasure, which runs on real time.

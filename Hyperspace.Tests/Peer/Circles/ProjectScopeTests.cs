@@ -96,7 +96,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         Assert.Equal("", string.Join('\n', leaks.Distinct()));
 
         // The same reads find the markers in their own project, also after the other project has tried to delete them.
-        var shown = await ReadEverythingAsync(_user, ProjectA, ids, "memory.forget", "lessons.delete", "learning.retract");
+        var shown = await ReadEverythingAsync(_user, ProjectA, ids, "memory.forget", "lessons.delete", "runs.erase");
         HashSet<string> expected =
         [
             "hook",
@@ -112,8 +112,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
             "state.get",
             "tool.discover",
             "matrix.search",
-            "selfImproving.query",
-            "selfImproving.get",
+            "runs.list",
             "recursive.get",
         ];
         Assert.Empty(expected.Except(shown.Where(response => Marker().IsMatch(response.Text)).Select(response => response.Name)));
@@ -353,6 +352,11 @@ public sealed partial class ProjectScopeTests : RealTimeTest
             () => ToJson(new { taskTypes = new { }, days = 30 }),
             ""
         );
+        foreach (var filter in (object[])[new { }, new { id = ids["trajectoryId"] }])
+        {
+            await reader.CallAsync(peer.Process.Methods.Single(method => method.Name == "runs.list"), () => ToJson(filter), "");
+        }
+
         return [("hook", hook), .. reader.Responses];
     }
 

@@ -98,7 +98,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
         Assert.Equal(["killed: False", "killed: True"], notes.Select(note => note!["content"]!.GetValue<string>()));
         foreach (var run in runs)
         {
-            await pair.Payee.Api.CallAsync("selfImproving.get", new JsonObject { ["taskType"] = "takeover", ["trajectoryId"] = run });
+            Assert.Single((await pair.Payee.Api.CallAsync("runs.list", new JsonObject { ["id"] = run }))!.AsArray());
         }
 
         Assert.Equal(3, await SharedStoresTests.VoteAsync(pair.Payee.Api));

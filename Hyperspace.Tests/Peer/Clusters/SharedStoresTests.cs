@@ -236,7 +236,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     {
         var options = await OptionsAsync();
         var run = await RunAsync(options, RecordAsync);
-        foreach (var name in (string[])[RecordStore.FileName, NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName, PriceQuotes.FileName])
+        foreach (var name in (string[])[RecordStore.FileName, NoteStore.FileName, RunFile.FileName, MatrixStore.FileName, PriceQuotes.FileName])
         {
             // The first page is the file header. The second page belongs to a table and is not read when the file is opened.
             var path = Path.Combine(options.DataDirectory, name);
@@ -279,7 +279,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     private static async Task<bool> AssertHasAllDataAsync(ApiClient api, string run)
     {
         Assert.Equal("The harbour opens at six.", Assert.Single((await api.CallAsync("memory.list"))!.AsArray())!["content"]!.GetValue<string>());
-        await api.CallAsync("selfImproving.get", new JsonObject { ["taskType"] = "stores", ["trajectoryId"] = run });
+        Assert.Single((await api.CallAsync("runs.list", new JsonObject { ["id"] = run }))!.AsArray());
         Assert.Equal(2, await VoteAsync(api));
         return true;
     }

@@ -11,7 +11,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
 
     // Other commands show the same data in more detail. Only the dashboard lists events.
-    private static readonly string[] MethodsWithoutCommand = ["learning.context", "lessons.events", "lessons.poll", "reputation.get", "selfImproving.preview"];
+    private static readonly string[] MethodsWithoutCommand = ["learning.context", "lessons.events", "lessons.poll", "reputation.get"];
 
     [ThoroughFact]
     public async Task Recorded_run_appears_in_the_list_and_the_curriculum()
@@ -25,8 +25,8 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
 
         var failed = (await JsonAsync("runs", "record", Run("say hello", 0)))["trajectoryId"]!.GetValue<string>();
         var recorded = (await JsonAsync("runs", "record", Run("say hello", 1)))["trajectoryId"]!.GetValue<string>();
-        Assert.Equal(recorded, (await JsonAsync("runs", "list", TaskType, "--input", "hello", "--limit", "1"))[0]!["trajectoryId"]!.GetValue<string>());
-        Assert.Contains("echo", await TextAsync("runs", "show", TaskType, failed), StringComparison.Ordinal);
+        Assert.Equal(recorded, (await JsonAsync("runs", "list", TaskType, "--input", "hello", "--limit", "1"))[0]!["runId"]!.GetValue<string>());
+        Assert.Contains("echo", await TextAsync("runs", "show", failed), StringComparison.Ordinal);
         Assert.Contains("say hello", await TextAsync("runs", "suggest", TaskType), StringComparison.Ordinal);
         Assert.Equal(0.5, (await JsonAsync("runs", "suggest", TaskType, "--limit", "1"))[0]!["successRate"]!.GetValue<double>());
     }
@@ -53,7 +53,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         );
 
         await TextAsync("runs", "rate", id, "false", "--correction", "Use billing.");
-        Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "recent", "triage"));
+        Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "list", "triage"));
         Assert.Contains("triage: Nothing is known yet", await TextAsync("playbook", "status"), StringComparison.Ordinal);
         Assert.Contains("Frozen at", await TextAsync("playbook", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
         Assert.Contains("playbook resume triage", await TextAsync("status"), StringComparison.Ordinal);

@@ -53,18 +53,6 @@ public sealed class NameResolverTests(SampleTeam team) : IClassFixture<SampleTea
         Assert.Equal(team.Bob.Id, PeerNames.Replace(team.Bob.Id, [new(team.Bob.Id, team.Stranger.Id, IsSelf: false)]));
 
     [Fact]
-    public async Task Prefix_finds_every_run_except_a_strangers()
-    {
-        var runs = await team.Ada.CallAsync(new SelfImprovingQuery(SampleTeam.TaskType));
-        Assert.Contains(runs, run => run.PeerId == team.Stranger.Id);
-        foreach (var run in runs)
-        {
-            var resolved = await _resolver.ResolveAsync(new SelfImprovingGet(SampleTeam.TaskType, run.TrajectoryId![..8]));
-            Assert.Equal(run.PeerId != team.Stranger.Id, resolved.TrajectoryId == run.TrajectoryId);
-        }
-    }
-
-    [Fact]
     public async Task Prefix_finds_every_channel_except_one_that_a_stranger_opened()
     {
         var channels = await team.Ada.CallAsync(new MicropaymentsChannelList());

@@ -86,8 +86,8 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         await ReportAsync(bob, "practice", "--rounds", "1");
 
         var runs = await bob.CallAsync(new RunsList("manners"));
-        Assert.Contains(runs, run => run.Exposure.Lessons.Contains(candidate.Id));
-        Assert.All(runs, run => Assert.Equal(run.Exposure.HeldOut ? "failed" : "accepted", run.Verdict));
+        Assert.Contains(runs, run => run.Exposure!.Lessons.Contains(candidate.Id));
+        Assert.All(runs, run => Assert.Equal(run.Exposure!.HeldOut ? "failed" : "accepted", run.Verdict));
     }
 
     [ThoroughFact]

@@ -118,7 +118,7 @@ public sealed class SampleTeam : IAsyncLifetime
         await Ada.CallAsync(new CircleConfigure(TestNetwork.CircleName, ShareResults: false));
         await Bob.CallAsync(new SelfImprovingRecordTrajectory(TaskType, steps, 0.75, Json("Find out why the checkout test fails only on Windows")));
         await Stranger.CallAsync(new SelfImprovingRecordTrajectory(TaskType, steps, 1, Json("Make the build green"), Audience: "public"));
-        await _network.PollAsync(() => Ada.CallAsync(new SelfImprovingQuery(TaskType)), runs => runs.Count == 3);
+        await _network.PollAsync(() => Ada.CallAsync(new RunsList(TaskType, IncludePublic: true)), runs => runs.Count == 3);
 
         var skill = Directory.CreateTempSubdirectory("hyperspace-skill-").CreateSubdirectory("deploy");
         var description = "Deploy the shop to staging, run the smoke tests, and roll back if one of them fails.";

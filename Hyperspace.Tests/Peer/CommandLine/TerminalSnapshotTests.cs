@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.CommandLine;
 
 /// <summary>
 /// Runs the commands of terminal.txt in a pseudo-terminal of 80 columns, and compares their output with that file. In a command, <c>ID</c> stands for the first
-/// short ID in the previous output. To accept a change, run the test with <c>UPDATE_SNAPSHOTS=1</c> and read the diff.
+/// ID in the previous output. To accept a change, run the test with <c>UPDATE_SNAPSHOTS=1</c> and read the diff.
 /// </summary>
 [Nightly]
 public sealed class TerminalSnapshotTests(SampleTeam team) : IClassFixture<SampleTeam>
@@ -35,7 +35,7 @@ public sealed class TerminalSnapshotTests(SampleTeam team) : IClassFixture<Sampl
                 await team.RequestReviewAsync();
             }
 
-            var id = Regex.Match(output, @"\b(0x)?[0-9a-f]{8,11}\b").Value;
+            var id = Regex.Match(output, @"\b(0x)?[0-9a-f]{8,11}\b|^[0-9a-f]{64}\b").Value;
             output = await RunAsync(command.Replace("SESSION", team.SessionId, StringComparison.Ordinal).Replace(" ID", $" {id}", StringComparison.Ordinal));
             actual.Add($"{command}\n{MaskRandomValues(output).TrimEnd()}\n\n");
         }

@@ -227,7 +227,7 @@ public sealed class RedactionReportTests : RealTimeTest
         var stored = string.Concat(
             await _peer.CallAsync("lessons.list"),
             await _peer.CallAsync("memory.list"),
-            await _peer.CallAsync("selfImproving.query", new { taskType = "general" })
+            await _peer.CallAsync("runs.list", new { taskType = "general" })
         );
         Assert.DoesNotMatch($"{Password}|redacted:(email|address)", stored);
         return stored.AsSpan().Count("[redacted:");

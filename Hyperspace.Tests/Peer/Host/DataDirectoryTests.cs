@@ -21,7 +21,7 @@ public sealed class DataDirectoryTests : IDisposable
         var directory = _parent.CreateSubdirectory("Ann's peer; Mode=ReadOnly");
         await using (await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, 0, default))
         {
-            string[] databases = ["journal.db", "learning.db", "ledger.db", "matrix.db", "memory.db", "payments.db", "prices.db", "records.db"];
+            string[] databases = ["journal.db", "ledger.db", "matrix.db", "memory.db", "payments.db", "prices.db", "records.db", "runs.db"];
             await Eventually.PollAsync(
                 () => Task.FromResult(string.Join(' ', directory.EnumerateFiles("*.db").Select(file => file.Name).Order(StringComparer.Ordinal))),
                 names => names == string.Join(' ', databases)

@@ -32,7 +32,7 @@ public class HostileRpcTests(TargetPeer target)
     public async Task Malformed_request_returns_an_error_status_or_resets_the_stream(string what, string expected)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
-        var good = Request(RpcMethods.TrajectoriesBody, new TrajectoryBodyRequest { Hash = ByteString.CopyFrom(new byte[32]) });
+        var good = RpcFrames.EncodeRequest(RpcMethods.CapabilitiesGet, new byte[32], Deadline, null);
         byte[] bytes = what switch
         {
             "no varint" => [.. Enumerable.Repeat((byte)0xff, 64)],
@@ -66,8 +66,6 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.CapabilitiesCard, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.CapabilitiesCard, "", "Payload")]
     [InlineData(RpcMethods.SkillsGet, "ffffffff", "InvalidArgument")]
-    [InlineData(RpcMethods.TrajectoriesBody, "ffffffff", "InvalidArgument")]
-    [InlineData(RpcMethods.TrajectoriesBody, "0a0101", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStream, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStream, "", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStreamPay, "ffffffff", "InvalidArgument")]

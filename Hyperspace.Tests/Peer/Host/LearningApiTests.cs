@@ -18,14 +18,14 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("reputation.rate", """{"peerId":"PEER","value":1.1}""", "INVALID_PARAMS", "from -1 to 1")]
     [InlineData("reputation.rate", """{"peerId":"me","value":1}""", "INVALID_PARAMS", "node.peers")]
     [InlineData("reputation.rate", """{"requestId":"req_nobody","value":1}""", "INVALID_PARAMS", "by its peerId")]
-    [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN"}""", "NOT_FOUND", "follow the task type")]
-    [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN","full":true}""", "NOT_FOUND", "follow the task type")]
-    [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"no id"}""", "INVALID_PARAMS", "64 lowercase hex digits")]
-    [InlineData("selfImproving.get", """{"taskType":"api","trajectoryId":"RUN","full":"yes"}""", "INVALID_PARAMS", "full")]
+    [InlineData("runs.erase", """{"id":"RUN"}""", "NOT_FOUND", "only its own peer")]
+    [InlineData("runs.erase", """{"id":"RUN","user":"ann"}""", "INVALID_PARAMS", "either")]
+    [InlineData("runs.list", """{"id":"no id"}""", "INVALID_PARAMS", "32 to 64")]
+    [InlineData("runs.list", """{"input":"a","verdict":"failed"}""", "INVALID_PARAMS", "omit")]
     [InlineData("selfImproving.curriculum", """{"taskType":"api","limit":0}""", "INVALID_PARAMS", "limit")]
-    [InlineData("selfImproving.preview", """{"taskType":"api","steps":[],"reward":1}""", "INVALID_PARAMS", "at least one step")]
-    [InlineData("selfImproving.preview", """{"taskType":"api","steps":[{"name":"t"}],"reward":2}""", "INVALID_PARAMS", "reward")]
-    [InlineData("selfImproving.preview", """{"taskType":"api","steps":[{"ok":true}],"reward":1}""", "INVALID_PARAMS", "name")]
+    [InlineData("selfImproving.recordTrajectory", """{"preview":true,"taskType":"api","steps":[],"reward":1}""", "INVALID_PARAMS", "at least one step")]
+    [InlineData("selfImproving.recordTrajectory", """{"preview":true,"taskType":"api","steps":[{"name":"t"}],"reward":2}""", "INVALID_PARAMS", "reward")]
+    [InlineData("selfImproving.recordTrajectory", """{"preview":true,"taskType":"api","steps":[{"ok":true}],"reward":1}""", "INVALID_PARAMS", "name")]
     [InlineData(
         "selfImproving.recordTrajectory",
         """{"taskType":"api","steps":[{"name":"t"}],"reward":1,"repairs":"RUN"}""",
@@ -38,7 +38,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         "INVALID_PARAMS",
         "learning.context"
     )]
-    [InlineData("selfImproving.query", """{"taskType":"api","limit":1001}""", "INVALID_PARAMS", "limit")]
+    [InlineData("runs.list", """{"taskType":"api","limit":1001}""", "INVALID_PARAMS", "limit")]
     [InlineData("learning.context", """{"taskType":"api","tokenBudget":0}""", "INVALID_PARAMS", "tokenBudget")]
     [InlineData("learning.context", """{"taskType":"api","limit":"many"}""", "INVALID_PARAMS", "limit")]
     [InlineData("lessons.list", """{"taskType":7}""", "INVALID_PARAMS", "taskType")]
@@ -124,15 +124,17 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         var run = Run("", "an untagged run", 1);
         run.Remove("taskType");
         var id = (string)(await ResultAsync("selfImproving.recordTrajectory", run))["trajectoryId"]!;
-        Assert.Equal("general", (string)(await ResultAsync("selfImproving.get", ("trajectoryId", id)))["taskType"]!);
+        Assert.Equal("general", (string)(await ResultAsync("runs.list", ("id", id)))[0]!["taskType"]!);
     }
 
     [Fact]
-    public async Task Preview_shows_the_redacted_run_and_get_returns_it_compact_or_in_full()
+    public async Task Preview_shows_the_redacted_run_and_the_list_returns_it_whole()
     {
         var text = new string('x', 16_000);
         var run = Run("large", "use password=hunter2", 1, ("output", text));
-        var preview = await ResultAsync("selfImproving.preview", run);
+        var preview = (await ResultAsync("selfImproving.recordTrajectory", Run("large", "use password=hunter2", 1, ("output", text), ("preview", true))))[
+            "preview"
+        ]!;
         Assert.Equal(
             ("input", "secret", 1),
             (
@@ -141,20 +143,13 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
                 preview["replacements"]![0]!["count"]!.GetValue<int>()
             )
         );
-        Assert.True(preview["bodyByHash"]!.GetValue<bool>() && preview["bytes"]!.GetValue<int>() > text.Length);
-        Assert.Null(preview["run"]!["trajectoryId"]);
-        Assert.Empty((await ResultAsync("selfImproving.query", ("taskType", "large"))).AsArray());
+        Assert.True(preview["bytes"]!.GetValue<int>() > text.Length);
+        Assert.Null(preview["run"]!["runId"]);
+        Assert.Empty((await ResultAsync("runs.list", ("taskType", "large"))).AsArray());
 
         var id = (await ResultAsync("selfImproving.recordTrajectory", run))["trajectoryId"]!.GetValue<string>();
-        var compact = await ResultAsync("selfImproving.get", ("taskType", "large"), ("trajectoryId", id));
-        Assert.False(compact["full"]!.GetValue<bool>());
-        Assert.InRange(compact["output"]!.GetValue<string>().Length, 1, text.Length - 1);
-        Assert.True(compact["bodyBytes"]!.GetValue<long>() > text.Length);
-        var whole = await ResultAsync("selfImproving.get", ("taskType", "large"), ("trajectoryId", id), ("full", true));
-        Assert.Equal(
-            (true, text, "use password=[redacted:secret]"),
-            (whole["full"]!.GetValue<bool>(), whole["output"]!.GetValue<string>(), whole["input"]!.GetValue<string>())
-        );
+        var whole = (await ResultAsync("runs.list", ("id", id)))[0]!;
+        Assert.Equal((text, "use password=[redacted:secret]"), (whole["output"]!.GetValue<string>(), whole["input"]!.GetValue<string>()));
         Assert.Equal(preview["run"]!["steps"]!.ToJsonString(), whole["steps"]!.ToJsonString());
     }
 
@@ -201,7 +196,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         var half = (await ResultAsync("selfImproving.recordTrajectory", Run("repairs", "yamux window", 0.5, ("repairs", failed))))[
             "trajectoryId"
         ]!.GetValue<string>();
-        Assert.Equal(failed, (await ResultAsync("selfImproving.get", ("taskType", "repairs"), ("trajectoryId", half)))["repairs"]!.GetValue<string>());
+        Assert.Equal(failed, (await ResultAsync("runs.list", ("id", half)))[0]!["repairs"]!.GetValue<string>());
         Assert.Equal([done], await ExemplarsAsync());
         Assert.Equal(failed, (await FrontierAsync())["failed"]!.GetValue<string>());
 
@@ -214,13 +209,13 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.Equal((0.5, 2, true), (goal["successRate"]!.GetValue<double>(), goal["attempts"]!.GetValue<int>(), goal["failed"] is null));
 
         // The failed run is still stored and is not marked as a repair.
-        Assert.Null((await ResultAsync("selfImproving.get", ("taskType", "repairs"), ("trajectoryId", failed)))["repairs"]);
+        Assert.Null((await ResultAsync("runs.list", ("id", failed)))[0]!["repairs"]);
 
         async Task<JsonNode> FrontierAsync() => Assert.Single((await ResultAsync("selfImproving.curriculum", ("taskType", "repairs"))).AsArray())!;
         async Task<IEnumerable<string>> ExemplarsAsync() =>
             (await ResultAsync("learning.context", ("taskType", "repairs"), ("input", "yamux window")))["exemplars"]!
                 .AsArray()
-                .Select(run => run!["trajectoryId"]!.GetValue<string>());
+                .Select(run => run!["runId"]!.GetValue<string>());
     }
 
     private static JsonObject Run(string taskType, string input, double reward, params (string Name, JsonNode Value)[] more)

@@ -93,9 +93,10 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             ["steps"] = trace.DeepClone(),
             ["reward"] = 0.5,
         };
-        var preview = await ResultAsync("selfImproving.preview", run);
+        run["preview"] = true;
+        var preview = (await ResultAsync("selfImproving.recordTrajectory", run))["preview"]!;
         var recorded = await ResultAsync("selfImproving.recordTrajectory", preview["run"]!.DeepClone().AsObject());
-        var known = await ResultAsync("selfImproving.get", new JsonObject { ["taskType"] = "whole", ["trajectoryId"] = recorded["trajectoryId"]!.DeepClone() });
+        var known = (await ResultAsync("runs.list", new JsonObject { ["id"] = recorded["trajectoryId"]!.DeepClone() }))[0]!;
         await ResultAsync("selfImproving.recordTrajectory", known.DeepClone().AsObject());
 
         var hits = await ResultAsync("matrix.search", new JsonObject { ["query"] = "read a page" });

@@ -51,7 +51,7 @@ public sealed class TargetPeer : IAsyncLifetime
         var tools = await Peer.Api.CallAsync("tool.discover", new JsonObject { ["limit"] = 100, ["timeoutMs"] = 100 });
         var taskType = new JsonObject { ["taskType"] = TaskType };
         var playbook = await Peer.Api.CallAsync("lessons.list", new JsonObject { ["taskType"] = TaskType, ["includePublic"] = true });
-        var runs = await Peer.Api.CallAsync("selfImproving.query", taskType);
+        var runs = await Peer.Api.CallAsync("runs.list", new JsonObject { ["includePublic"] = true });
         return $"{tools!.ToJsonString()} {playbook!.ToJsonString()} {runs!.ToJsonString()}";
     }
 

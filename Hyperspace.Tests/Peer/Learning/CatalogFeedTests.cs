@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
@@ -28,8 +29,8 @@ public class CatalogFeedTests : RealTimeTest
         await RecordAsync(peer, "d", "A repeated run", 1);
         Assert.Equal(["A repeated run", "A secret lesson.", "a secret run"], await ReadAsync(peer));
 
-        await peer.Ask<Retracted>(new TrajectoryCommands.Retract("a", lesson));
-        await peer.Ask<Retracted>(new TrajectoryCommands.Retract("c", run));
+        await peer.Ask<Retracted>(new LessonCommands.Delete("a", lesson));
+        await peer.EraseAsync(run);
         Assert.Equal(["A repeated run"], await ReadAsync(peer));
 
         await ReflectAsync(peer, "a", "Kept.");
@@ -148,7 +149,7 @@ public class CatalogFeedTests : RealTimeTest
 
     private static async Task<bool> IsActiveAsync(LearningPeer peer, string taskType)
     {
-        var runs = peer.Engine.System.ActorSelection(peer.Engine.Get<LearningExtensions.RunRegion>().Path / taskType);
+        var runs = peer.Engine.System.ActorSelection(peer.Engine.Get<LearningKeys.Examples>().Path / taskType);
         return (await runs.Ask<ActorIdentity>(new Identify(taskType), HangGuard.Timeout)).Subject is not null;
     }
 }

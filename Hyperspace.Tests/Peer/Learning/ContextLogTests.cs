@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Records;
@@ -22,7 +23,7 @@ public sealed class ContextLogTests : IDisposable
     public ContextLogTests()
     {
         _outcomes = new OutcomeLog(RunFiles.Self, _files.Records, _time, NullLogger.Instance);
-        _log = new ContextLog(_files.Open().Database, _outcomes, _time, MaxContexts);
+        _log = new ContextLog(_files.File.Database, _outcomes, _time, MaxContexts);
     }
 
     public void Dispose()
@@ -74,11 +75,11 @@ public sealed class ContextLogTests : IDisposable
     public async Task Failed_run_counts_once_against_an_example_and_a_repair_is_not_counted()
     {
         var failed = Runs.Stored(1, 0, "a");
-        var origin = new RunOrigin(await AddAsync("lesson"), null);
-
-        await _log.CreditAsync(failed, origin);
-        await _log.CreditAsync(failed, origin);
-        await _log.CreditAsync(Runs.Repair(1, 1, "a", failed), new(await AddAsync("lesson"), null));
+        var run = Content(failed, await AddAsync("lesson"));
+        await _log.CreditAsync(run, isAccepted: true);
+        await _log.CreditAsync(run, isAccepted: false);
+        await _log.CreditAsync(run, isAccepted: false);
+        await _log.CreditAsync(Content(Runs.Repair(1, 1, "a", failed), await AddAsync("lesson")), isAccepted: true);
 
         var history = Assert.Single(_outcomes.Find(OutcomeKind.Exemplar, Shown.Id));
         Assert.Equal((1, 0), (history.Count(OutcomeResult.Failed), history.Count(OutcomeResult.Succeeded)));
@@ -98,12 +99,23 @@ public sealed class ContextLogTests : IDisposable
         Assert.Equal("lesson1", await CreditAsync("a", ids[1]));
     }
 
+    private static RunContent Content(StoredTrajectory run, string? contextId, string? session = null) =>
+        new()
+        {
+            Id = run.Id,
+            Run = run.Parse(),
+            ContextId = contextId ?? "",
+            SessionId = session ?? "",
+        };
+
     private Task<string> AddAsync(string lesson, string? session = null) =>
         _log.AddAsync(Runs.TaskType, session, new([lesson], IsHeldOut: false, Share: 0), TrajectoryMapper.ToViews([Shown]));
 
     private async Task<string?> CreditAsync(string input, string? contextId, string? session = null)
     {
-        var exposure = await _log.CreditAsync(Runs.Stored(1, 1, input), new(contextId, SessionId.FromNullable(session)));
+        var run = Content(Runs.Stored(1, 1, input), contextId, session);
+        var exposure = _log.FindExposure(run);
+        await _log.CreditAsync(run, isAccepted: true);
         return exposure is null ? null : string.Join(' ', exposure.Lessons.Order(StringComparer.Ordinal));
     }
 }

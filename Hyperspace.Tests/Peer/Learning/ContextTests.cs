@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
@@ -45,8 +46,6 @@ public class ContextTests
     public async Task Recorded_run_reports_the_lessons_of_its_context()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var probe = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System).CreateTestProbe();
-        peer.Engine.System.EventStream.Subscribe(probe.Ref, typeof(RunRecorded));
         var seen = await peer.Ask<BulletView>(new LessonCommands.Add(Runs.TaskType, "Use few words."));
         var context = await Context(peer);
         await peer.Ask<BulletView>(new LessonCommands.Add(Runs.TaskType, "Name the yamux version."));
@@ -54,8 +53,9 @@ public class ContextTests
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux") with { ContextId = context.ContextId });
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "noise"));
 
-        Assert.Equal([seen.Id], probe.ExpectMsg<RunRecorded>(EngineFixture.Timeout).Command.Exposure!.Lessons);
-        Assert.Null(probe.ExpectMsg<RunRecorded>(EngineFixture.Timeout).Command.Exposure);
+        var inventory = peer.Engine.Services.GetRequiredService<RunInventory>();
+        var runs = await inventory.ListAsync(new(null, null, null, false), new(Contracts.Circles.ProjectScope.Unrestricted, IsReviewer: true), 0, 2);
+        Assert.Equal(["", seen.Id], runs.Select(run => string.Concat(run.Exposure!.Lessons)));
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
@@ -143,5 +144,11 @@ public sealed class FailureValidatorTests
         new("tool", tool, null, arguments, null, Amount.MicroUsdc(0), TimeSpan.Zero, error is null, error);
 
     private static ReflectedRun Run(string task, params TrajectoryStepView[] steps) =>
-        RunMasker.Mask(new("general", task, steps, null, 1, null) { Scope = Contracts.Circles.ProjectScope.Unrestricted }, _ => false, new());
+        ReflectedRun.From(
+            task,
+            RunMasker.Mask(new("general", task, steps, null, 1, null) { Scope = Contracts.Circles.ProjectScope.Unrestricted }, hasOutsideText: false, new())
+        ) with
+        {
+            Reward = 1,
+        };
 }

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
@@ -241,7 +242,7 @@ public class LearningActorTests
         var context = await WaitForContextAsync(early, c => c.Exemplars.Count == 1);
         Assert.Equal(run.TrajectoryId, context.Exemplars[0].TrajectoryId);
 
-        await late.Ask<Retracted>(new TrajectoryCommands.Retract(Runs.TaskType, run.TrajectoryId));
+        await late.EraseAsync(run.TrajectoryId);
         await WaitForContextAsync(early, c => c.Exemplars.Count == 0);
     }
 

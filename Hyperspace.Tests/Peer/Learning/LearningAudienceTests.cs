@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -80,13 +79,10 @@ public class LearningAudienceTests
     }
 
     [Fact]
-    public async Task Index_and_body_requests_never_receive_or_return_private_or_circle_records()
+    public async Task Index_never_receives_private_or_circle_records()
     {
-        var network = new LoopbackNetwork();
-        await using var peer = await LearningPeer.StartAsync(1, network, share: ShareMode.None);
+        await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
         var circle = peer.Directory.AddCircle("team").Audience;
-        var caller = network.Join(Runs.Author(5).PeerId);
-        caller.Connect(peer.Network);
         var large = Record(Step("search")) with { Output = new string('x', 16_000) };
         var ids = new List<string>();
         foreach (var audience in (Audience[])[Audience.Private, circle, Audience.Public])
@@ -98,20 +94,6 @@ public class LearningAudienceTests
         await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
         await Eventually.TrueAsync(() => !peer.Index.Published.IsEmpty);
         Assert.Equal([ids[2]], peer.Index.Published.Select(record => record.Id).Distinct());
-
-        var records = peer.Engine.Services.GetRequiredService<RecordExchange>();
-        var hashes = ids.Select(id => Runs.Stored(records.Find(id)!).BodyHash).OfType<string>();
-        var isServed = new List<bool>();
-        foreach (var hash in hashes)
-        {
-            var body = await CallAsync(RpcMethods.TrajectoriesBody, new TrajectoryBodyRequest { Hash = ByteString.CopyFrom(Convert.FromHexString(hash)) });
-            isServed.Add(!body.IsEmpty);
-        }
-
-        Assert.Equal([false, true], isServed);
-
-        Task<ReadOnlyMemory<byte>> CallAsync(string method, IMessage message) =>
-            caller.CallUnaryAsync(peer.Identity.PeerId, method, message.ToByteArray(), EngineFixture.Timeout);
     }
 
     [Fact]
@@ -181,7 +163,7 @@ public class LearningAudienceTests
             await store.KeepAsync(record);
         }
 
-        Assert.Equal(foreign.Id, Assert.Single(await store.LoadAsync(Runs.TaskType, TrajectoryLimits.Default)).Id);
+        Assert.Equal(foreign.Id, Assert.Single(store.SelectExamples(Runs.TaskType, new())));
 
         static SignedEnvelope Retract(SignedEnvelope run) =>
             Runs.Seal(2, EnvelopeTypes.Trajectory, new Trajectory { TaskType = Runs.TaskType, Retracts = ByteString.CopyFrom(Convert.FromHexString(run.Id)) });
@@ -195,7 +177,7 @@ public class LearningAudienceTests
         const long quota = 500_000;
         using var files = new RunFiles();
         files.Trust(2);
-        var (folder, trusted) = (files.Folder, Runs.Sealed(2, 0.1, "trusted"));
+        var trusted = Runs.Sealed(2, 0.1, "trusted");
         var limits = new ExperienceLimits { MaxStrangerBytes = quota };
         var store = files.Open(limits);
         await store.KeepAsync(trusted);
@@ -204,12 +186,10 @@ public class LearningAudienceTests
             await Task.WhenAll(batch.Select(i => store.KeepAsync(Seal($"type-{i % 7}"))));
         }
 
-        // The log is truncated after a batch is acknowledged, so wait for one more write.
-        await store.KeepAsync(trusted);
         Assert.InRange(GetSize(), quota / 5, quota);
-        Assert.Single(await store.LoadAsync(Runs.TaskType, TrajectoryLimits.Default));
+        Assert.Single(store.SelectExamples(Runs.TaskType, new()));
 
-        long GetSize() => new DirectoryInfo(folder).GetFiles().Sum(file => file.Length);
+        long GetSize() => (long)files.File.Database.Read(file => file.Scalar("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"))!;
         SignedEnvelope Seal(string taskType)
         {
             using var keys = KeyPair.Generate();

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
@@ -105,8 +106,11 @@ internal sealed class LearningPeer : IAsyncDisposable
     /// <inheritdoc cref="FakePubSub.NextAsync"/>
     public Task<T> Sent<T>() => _gossip.NextAsync<T>();
 
-    /// <summary>Returns the number of runs that the peer stores.</summary>
-    public long CountRuns() => Engine.RunSql(ExperienceFile.FileName, "SELECT count(*) FROM runs", command => (long)command.ExecuteScalar()!);
+    public async Task EraseAsync(string runId) =>
+        Assert.Null((await Engine.Services.GetRequiredService<FeedbackExchange>().EraseRunAsync(runId, Contracts.Circles.ProjectScope.Unrestricted)).Refusal);
+
+    /// <summary>Returns the number of signed runs that the peer stores.</summary>
+    public long CountRuns() => Engine.RunSql(RunFile.FileName, "SELECT count(*) FROM copies", command => (long)command.ExecuteScalar()!);
 
     /// <summary>Delivers a gossip message to the topic's subscriber.</summary>
     public void Deliver(string topic, ReadOnlyMemory<byte> data) => _gossip.Deliver(topic, data);

@@ -115,24 +115,6 @@ public class LessonRecordTests
         Assert.Equal("5ac3f3939ecc4705701bb9e563c1b4a8", Runs.Lesson(1, "use many words.").Slot);
     }
 
-    [Theory]
-    [InlineData("insights", true)]
-    [InlineData("tools", false)]
-    [InlineData("providers", false)]
-    [InlineData("parameters", false)]
-    public void Stored_lesson_is_read_unless_it_was_derived_by_counting(string section, bool isRead)
-    {
-        var lesson = new LessonRecord
-        {
-            TaskType = "a",
-            Section = section,
-            Text = "Use refund; runs without it failed.",
-        };
-        var record = Runs.Lesson(1, lesson.Text) with { Payload = lesson.ToByteArray(), Slot = PlaybookRules.GetBulletId(lesson) };
-
-        Assert.Equal(isRead, SignedLesson.Read(record) is not null);
-    }
-
     [Fact]
     public void Record_with_an_unknown_field_is_read_and_one_in_the_wrong_slot_is_not()
     {

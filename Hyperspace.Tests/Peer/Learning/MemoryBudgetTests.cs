@@ -1,6 +1,6 @@
 using FsCheck;
 using FsCheck.Xunit;
-using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Examples;
 
 namespace Hyperspace.Tests.Learning;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -150,7 +151,7 @@ public class PassivatedTaskTypeTests
 
     // Reads the actor tree, because ResolveOne reports an unanswered lookup as "not found", and only after using up the whole time of a poll.
     private static bool IsActive(LearningPeer peer, string taskType) =>
-        ((ActorRefWithCell)peer.Engine.Get<LearningExtensions.RunRegion>()).GetChild([taskType]) is ActorRefWithCell;
+        ((ActorRefWithCell)peer.Engine.Get<LearningKeys.Examples>()).GetChild([taskType]) is ActorRefWithCell;
 
     private static TrajectoryCommands.Record Record(string taskType, double reward, string input, string parameters) =>
         new(

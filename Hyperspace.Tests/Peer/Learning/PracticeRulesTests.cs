@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Delivery.Contexts;
+using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;

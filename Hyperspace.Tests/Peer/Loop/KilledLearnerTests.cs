@@ -14,7 +14,7 @@ namespace Hyperspace.Tests.Loop;
 /// </summary>
 public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(usesTcp: true)
 {
-    private static readonly string[] Databases = ["learning.db", "matrix.db", "journal.db"];
+    private static readonly string[] Databases = ["runs.db", "matrix.db", "journal.db"];
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-killed-");
     private readonly int _port = PaidPair.FreePort();
     private TestPeer _neighbour = null!;

@@ -34,7 +34,7 @@ internal static class LearnerFiles
     }
 
     /// <summary>Returns the IDs of the runs that the peer recorded locally.</summary>
-    public static HashSet<string> OwnRuns(string directory) => [.. ReadRecords(directory, EnvelopeTypes.Trajectory).Select(record => record.Id)];
+    public static HashSet<string> OwnRuns(string directory) => [.. Read(directory, "runs.db", "SELECT id FROM examples", row => row.GetString(0))];
 
     private static List<SignedEnvelope> ReadRecords(string directory, string type) =>
         Read(directory, RecordStore.FileName, $"SELECT bytes FROM records WHERE type = '{type}'", row =>

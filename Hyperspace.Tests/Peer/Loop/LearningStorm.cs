@@ -73,7 +73,7 @@ internal sealed class LearningStorm(string provider)
         {
             Capability = capability,
             Good = reward == 1,
-            Exemplars = [.. context["exemplars"]!.AsArray().Select(run => run!["trajectoryId"]!.GetValue<string>())],
+            Exemplars = [.. context["exemplars"]!.AsArray().Select(run => run!["runId"]!.GetValue<string>())],
         };
         await DoAsync(operation, async () => operation.Id = (
                 await peer.Api.CallAsync(

@@ -86,7 +86,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
             ["reward"] = 1,
         };
         await Owner.Api.CallAsync("selfImproving.recordTrajectory", run);
-        var recorded = (await CallAsync(Owner, "selfImproving.query", """{"taskType":"sales"}"""))[0]!["steps"]![0]!;
+        var recorded = (await CallAsync(Owner, "runs.list", """{"taskType":"sales"}"""))[0]!["steps"]![0]!;
         Assert.Equal(("docs-read", true), (recorded["name"]!.GetValue<string>(), recorded["ok"]!.GetValue<bool>()));
         Assert.DoesNotContain("Rome", recorded.ToJsonString(), StringComparison.Ordinal);
         Assert.DoesNotContain("sales.md", recorded.ToJsonString(), StringComparison.Ordinal);

@@ -66,7 +66,6 @@ public sealed class AuthorTrustRulesTests
     public void Agreement_in_hindsight_earns_half_weight_and_disagreement_marks_a_liar()
     {
         var state = After(ReputationState.Empty("me", 0), ReplaySources.Matrix, new Replay("copycat", 60, 0));
-        state = After(state, ReplaySources.TaskType("docs"), new Replay("copycat", 60, 0));
         Assert.Equal((0.5, 1), (Table(state).GetEarnedWeight("copycat"), Table(state).GetWitnessWeight("copycat")));
         state = After(
             state,
@@ -205,51 +204,6 @@ public sealed class AuthorTrustRulesTests
     [InlineData(-1, 1)]
     public void Non_finite_or_negative_counts_are_ignored(double agreed, double disagreed) =>
         Assert.Null(ReputationState.Empty("me", 2).Decide(new ReputationCommands.Replayed(Predictions, [new Replay("a", agreed, disagreed)]), Start));
-
-    [Fact]
-    public void Sums_and_runs_for_the_same_outcomes_count_once_and_a_lie_in_either_counts()
-    {
-        var task = ReplaySources.Predictions(ReplaySources.TaskType("docs"));
-        var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("both", 20, 2), new Replay("sums", 20, 2), new Replay("split", 60, 5));
-        state = After(state, task, new Replay("both", 18, 2), new Replay("split", 0, 12), new Replay("runs", 20, 2));
-        Assert.Equal(
-            (new Tally(20, 2), new Tally(20, 2), new Tally(60, 12)),
-            (state.GetEvidence("both").Predictions, state.GetEvidence("runs").Predictions, state.GetEvidence("split").Predictions)
-        );
-        Assert.Equal(
-            (state.GetEvidence("sums").RecentPredictions, Table(state).GetWeight("sums")),
-            (state.GetEvidence("both").RecentPredictions, Table(state).GetWeight("both"))
-        );
-        Assert.Equal(Table(state).GetWeight("sums"), Table(state).GetWeight("runs"));
-
-        // Runs of another task type are separate outcomes. Correct sums do not compensate for runs that are clearly wrong.
-        state = After(state, ReplaySources.Predictions(ReplaySources.TaskType("other")), new Replay("runs", 5, 0));
-        state = After(state, ReplaySources.TaskType("docs"), new Replay("split", 0, 12));
-        state = After(state, ReplaySources.TaskType("other"), new Replay("split", 0, 12));
-        Assert.Equal(new Tally(25, 2), state.GetEvidence("runs").Predictions);
-        Assert.Equal(Start, state.GetEvidence("split").LieDetectedAt);
-        Assert.Null(state.Decide(new ReputationCommands.Replayed(task, [new Replay("both", 18, 2)]), Start));
-    }
-
-    [Fact]
-    public void Claims_are_replayed_once_per_subject()
-    {
-        Claim[] claims =
-        [
-            new("me", "a", true),
-            new("me", "b", false),
-            new("me", "c", true),
-            new("me", "c", false),
-            new("x", "a", true),
-            new("x", "a", true),
-            new("x", "b", true),
-            new("x", "c", true),
-            new("x", "d", true),
-            new("y", "b", false),
-            new("z", "d", true),
-        ];
-        Assert.Equal([new Replay("x", 1, 1), new Replay("y", 1, 0)], AuthorAgreement.Compute("me", claims));
-    }
 
     [Fact]
     public void Identical_unconfirmed_opinions_count_as_one_author()

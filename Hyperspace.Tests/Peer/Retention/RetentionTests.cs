@@ -140,7 +140,7 @@ public class RetentionTests
         await seller.AuditAsync();
         Assert.Contains("Airships", (await buyer.CallAsync("memory.list")).ToJsonString(), StringComparison.Ordinal);
         await WaitForTextAsync("Check the wind first.", "lessons.list", new { });
-        await WaitForTextAsync((string)exemplar["trajectoryId"]!, "selfImproving.query", new { taskType = "flight" });
+        await WaitForTextAsync((string)exemplar["runId"]!, "runs.list", new { taskType = "flight" });
 
         async Task PassAsync(TimeSpan time)
         {

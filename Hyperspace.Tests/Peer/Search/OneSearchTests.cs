@@ -45,7 +45,7 @@ public sealed class OneSearchTests : RealTimeTest
 
             await Eventually.PollAsync(() => peer.CallAsync(new MatrixSearch(query)), hits => hits.FirstOrDefault()?.Description == text);
             Assert.Equal(text, (await peer.CallAsync(new MemoryRecall(query)))[0].Content);
-            Assert.Equal(text, (await peer.CallAsync(new SelfImprovingQuery("general", Json(query))))[0].Input?.ToString());
+            Assert.Equal(text, (await peer.CallAsync(new RunsList("general", Input: Json(query))))[0].Input?.ToString());
             Assert.Equal(text, (await peer.CallAsync(new LearningContext("general", Json(query), Limit: 1))).Bullets[0].Text);
         }
     }

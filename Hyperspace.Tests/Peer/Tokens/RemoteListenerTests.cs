@@ -126,7 +126,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         await victim.CallAsync(record);
 
         var run = Assert.Single(await Owner.CallAsync(new RunsList(Id: id)));
-        Assert.Equal(($"victim-{status}", "Right."), (run.TaskType, Assert.Single(run.Feedback).Correction));
+        Assert.Equal(($"victim-{status}", "Right."), (run.TaskType, Assert.Single(run.Feedback!).Correction));
     }
 
     [Fact]

@@ -21,7 +21,7 @@ from ._http import NoResponse
 _PROTOCOL_ERRORS = {-32700: "REFUSED", -32600: "REFUSED", -32601: "METHOD_NOT_FOUND"}
 
 # These methods record an agent's own values, so they accept any value.
-_RECORDING_METHODS = {"selfImproving.recordTrajectory", "selfImproving.preview", "agent.step"}
+_RECORDING_METHODS = {"selfImproving.recordTrajectory", "agent.step"}
 _TEXT_FIELDS = {"input", "output", "observation", "thought", "error"}
 _MAX_RUN_BYTES = 4_000_000
 _MAX_TEXT_LENGTH = 65_536

@@ -12,16 +12,18 @@ Amount = Union[int, float, str, Decimal]
 """An amount of money with at most 6 decimal places."""
 
 
-class AgentCall(Record):
+class _AgentCallRequired(TypedDict):
+    name: str
+
+
+class AgentCall(_AgentCallRequired, total=False):
     """A completed tool call of an agent."""
 
-    name: str
-    """The tool's name, or its ID for a tool of the network."""
-    input: Optional[str]
+    input: str
     """The arguments, as JSON text."""
-    output: Optional[str]
+    output: str
     """The result, or the error if the call failed."""
-    ok: Optional[bool]
+    ok: bool
     """Whether the call succeeded. A result that is a JSON object with an "error", "is_error": true or "success": false is a failure too."""
 
 
@@ -55,7 +57,7 @@ class BudgetTerms(Record):
 
 
 class _EndedRunRequired(TypedDict):
-    calls: Sequence[Union[AgentCallInput, Record]]
+    calls: Sequence[Union[AgentCall, Record]]
 
 
 class EndedRun(_EndedRunRequired, total=False):
@@ -878,7 +880,7 @@ class EndedSubscription(Record):
 
 
 class ErasedRuns(Record):
-    """The result of erasing an end user."""
+    """The result of erasing a run or an end user."""
 
     runs: int
     """The number of runs that this peer deleted."""
@@ -1466,29 +1468,6 @@ class MemoryState(Record):
     """The number of vnodes (partitions) for which this peer stores records, out of 750."""
     holders: int
     """The number of storage peers in this peer's replica ring, at most 8."""
-
-
-class MiddlewareRun(Record):
-    """A run that an agent recorded on this peer."""
-
-    run_id: str
-    """The run's ID."""
-    task_type: str
-    """The task type."""
-    recorded_at: str
-    """The time at which the run was recorded."""
-    task: str
-    """The end user's messages."""
-    calls: List[AgentCall]
-    """The tool calls."""
-    answer: str
-    """The agent's answer, or an empty string."""
-    exposure: LessonExposure
-    """The lessons that the run received."""
-    verdict: str
-    """"accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing."""
-    feedback: List[RunFeedback]
-    """The latest feedback of each rater, newest first."""
 
 
 class ModelCatalog(Record):
@@ -2140,7 +2119,7 @@ class Run(Record):
     steps: List[KnownStep]
     """The steps of the run."""
     reward: float
-    """The reward of the run, from 0 to 1. Higher is better."""
+    """The current reward, from 0 to 1, or 0.5 without feedback. Reviewers overrule end users."""
     input: Any
     """The input of the run."""
     output: Any
@@ -2156,17 +2135,21 @@ class Run(Record):
     successes: int
     """The number of known successful attempts with this input."""
     body_bytes: Optional[int]
-    """The size in bytes of the content that the record refers to by hash, or null if the record is complete."""
+    """The size of the whole run in bytes if this is its truncated public copy, or null."""
     shared_with: str
     """The run's audience: "private", "public" or a circle's name."""
     trusted: bool
     """Whether the run comes from this peer, one of its circles or a trusted peer. Do not show untrusted runs to a model."""
     outline: bool
     """Whether the record is only the outline of a run, without any text."""
-    trajectory_id: Optional[str]
-    """The trajectory ID, which identifies the run on all peers. Omitted in a preview."""
-    full: Optional[bool]
-    """Whether the run is complete (true) or has truncated strings (false). Returned only by self_improving.get."""
+    verdict: str
+    """"accepted" above a reward of 0.5, "failed" below it, or "unrated"."""
+    run_id: Optional[str]
+    """The run's ID, which is the same on all peers. Omitted in a preview."""
+    exposure: Optional[LessonExposure]
+    """The lessons that the run received. Only the owner and the dashboard of the run's peer receive them."""
+    feedback: Optional[List[RunFeedback]]
+    """The latest feedback of each rater, newest first. Only the same callers receive it."""
 
 
 class RunContext(Record):
@@ -2212,8 +2195,6 @@ class RunPreview(Record):
     """The redactions that were applied."""
     bytes: int
     """The size of the record, in bytes."""
-    body_by_hash: bool
-    """Whether the record refers to its long strings by hash. Other peers then fetch those strings on demand."""
     audience: str
     """The peers that would receive the whole run: "private", "public" or a circle's name."""
     outline: Optional[Run]
@@ -2919,21 +2900,6 @@ class TaskPlanInput(_TaskPlanInputRequired, total=False):
 
 
 
-class _AgentCallInputRequired(TypedDict):
-    name: str
-
-
-class AgentCallInput(_AgentCallInputRequired, total=False):
-    """A completed tool call of an agent."""
-
-    input: str
-    """The arguments, as JSON text."""
-    output: str
-    """The result, or the error if the call failed."""
-    ok: bool
-    """Whether the call succeeded. A result that is a JSON object with an "error", "is_error": true or "success": false is a failure too."""
-
-
 class _LessonExposureInputRequired(TypedDict):
     lessons: Sequence[str]
 
@@ -3000,7 +2966,6 @@ Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "trend": E
 LessonPage._records = {"lessons": Lesson, "publicLessons": PublicBullet}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget}
-MiddlewareRun._records = {"calls": AgentCall, "exposure": LessonExposure, "feedback": RunFeedback}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}
 PeerEvents._records = {"events": PeerEvent}
@@ -3013,7 +2978,7 @@ RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
 RecordedRun._records = {"preview": RunPreview}
 ReflectionResult._records = {"lessons": ReflectedLesson}
-Run._records = {"steps": KnownStep}
+Run._records = {"steps": KnownStep, "exposure": LessonExposure, "feedback": RunFeedback}
 RunContext._records = {"bullets": Bullet, "exemplars": Run, "notes": RecalledMemory, "publicBullets": PublicBullet}
 RunPreview._records = {"run": Run, "replacements": Replacement, "outline": Run}
 Session._records = {"budget": Budget, "trace": TraceStep}
@@ -3122,9 +3087,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "runs.erase",
         "runs.list",
         "selfImproving.curriculum",
-        "selfImproving.get",
-        "selfImproving.preview",
-        "selfImproving.query",
         "shared.list",
         "skills.add",
         "skills.follow",

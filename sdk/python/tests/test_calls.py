@@ -198,14 +198,14 @@ class Calls(WithAsyncClient):
         hit = {"id": "p/t", "query": "words", "type": "tool", "score": 0.5}
         run = {"taskType": "t", "steps": [{"name": "x", "durationMs": 1}], "reward": 1}
         self.peer.responses.update(
-            {"matrix.search": [hit], "matrix.feedback": {"outcomes": 1}, "selfImproving.preview": {"run": run}, "selfImproving.recordTrajectory": {}}
+            {"matrix.search": [hit], "matrix.feedback": {"outcomes": 1}, "selfImproving.recordTrajectory": {"preview": {"run": run}}}
         )
         results = self.wait_for(self.client.matrix.search("words"))
         self.wait_for(self.client.matrix.feedback(results[0], +1))
         self.assertEqual([{"result": hit, "vote": 1}], self.peer.params("matrix.feedback"))
-        preview = self.wait_for(self.client.self_improving.preview(task_type="t", steps=[{"name": "x"}], reward=1))
+        preview = self.wait_for(self.client.self_improving.record_trajectory(task_type="t", steps=[{"name": "x"}], reward=1, preview=True)).preview
         self.wait_for(self.client.call("selfImproving.recordTrajectory", preview.run))
-        self.assertEqual([run], self.peer.params("selfImproving.recordTrajectory"))
+        self.assertEqual([run], self.peer.params("selfImproving.recordTrajectory")[1:])
 
     def test_channel_pays_and_closes(self) -> None:
         self.peer.responses.update(

@@ -121,7 +121,7 @@ class RealPeers(unittest.TestCase):
         names = self.run_sample(text[text.index("from hap_sdk import") : text.index("# Install and join")])
         self.assertEqual(0.75, names["result"].score)
         self.assertEqual([0.002], [step.cost for step in names["session"].trace])
-        received = eventually(lambda: self.provider.self_improving.query("code-review"), "trajectory at the other peer")
+        received = eventually(lambda: self.provider.runs.list(task_type="code-review", include_public=True), "trajectory at the other peer")
         self.assertEqual((0.75, {"repo": "github.com/my/repo", "pr": 42}), (received[0].reward, received[0].steps[0].input))
 
     def test_announcement_sample_runs_on_a_new_isolated_peer(self) -> None:

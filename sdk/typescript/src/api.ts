@@ -89,7 +89,6 @@ export const methods = {
   "learning.follow": true,
   "learning.recall": true,
   "learning.reflect": false,
-  "learning.retract": false,
   "ledger.audit": true,
   "ledger.balances": true,
   "ledger.closeRound": false,
@@ -170,9 +169,6 @@ export const methods = {
   "runs.erase": true,
   "runs.list": true,
   "selfImproving.curriculum": true,
-  "selfImproving.get": true,
-  "selfImproving.preview": true,
-  "selfImproving.query": true,
   "selfImproving.recordTrajectory": false,
   "shared.list": true,
   "skills.add": true,
@@ -294,7 +290,7 @@ export interface Api {
     context(params?: LearningContextParams, options?: CallOptions): Promise<RunContext>
     /** Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has ended. */
     endReflection(params: LearningEndReflectionParams, options?: CallOptions): Promise<ReflectionResult>
-    /** Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only the run's peer can read it. It waits for that peer for 14 days. */
+    /** Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only peers that have the run can read it. It waits for the run's peer for 14 days. */
     feedback(params: LearningFeedbackParams, options?: CallOptions): Promise<FeedbackReceipt>
     /** Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
@@ -302,8 +298,6 @@ export interface Api {
     recall(params: LearningRecallParams, options?: CallOptions): Promise<RecalledItem[]>
     /** Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights. */
     reflect(params: LearningReflectParams, options?: CallOptions): Promise<RecordedLessons>
-    /** Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays public. */
-    retract(params: LearningRetractParams, options?: CallOptions): Promise<Retraction>
   }
   ledger: {
     /** Audits the ledger by recomputing it from the payments journal. Verifies every entry, every balance and every closed settlement round. Also checks that the balances in each currency sum to zero, and that the ledger agrees with the state of each payment channel. */
@@ -484,20 +478,14 @@ export interface Api {
     discover(params?: Record<string, never>, options?: CallOptions): Promise<unknown>
   }
   runs: {
-    /** Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns. */
-    erase(params: RunsEraseParams, options?: CallOptions): Promise<ErasedRuns>
-    /** Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words. */
-    list(params?: RunsListParams, options?: CallOptions): Promise<MiddlewareRun[]>
+    /** Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns. */
+    erase(params?: RunsEraseParams, options?: CallOptions): Promise<ErasedRuns>
+    /** Lists the runs of the last 30 days, newest first: this peer's, and those that its circle and trusted peers shared. An agent's token receives no run of the middleware, because those hold end users' words. */
+    list(params?: RunsListParams, options?: CallOptions): Promise<Run[]>
   }
   selfImproving: {
     /** Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes fail. */
     curriculum(params?: SelfImprovingCurriculumParams, options?: CallOptions): Promise<PracticeGoal[]>
-    /** Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true to fetch the complete run from its author or from a connected peer. */
-    get(params: SelfImprovingGetParams, options?: CallOptions): Promise<Run>
-    /** Previews the data that selfImproving.recordTrajectory would share, without recording anything. Returns the redacted run and a list of the redactions. */
-    preview(params: SelfImprovingPreviewParams, options?: CallOptions): Promise<RunPreview>
-    /** Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as untrusted. */
-    query(params?: SelfImprovingQueryParams, options?: CallOptions): Promise<Run[]>
     /** Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the ID, success and cost of each call to a public tool. */
     recordTrajectory(params: SelfImprovingRecordTrajectoryParams, options?: CallOptions): Promise<RecordedRun>
   }
@@ -961,14 +949,6 @@ export interface LearningReflectParams {
   folder?: string | null | undefined
   /** Whether to return the data that would be shared, without recording anything. Default: false. */
   preview?: boolean | null | undefined
-}
-
-/** The parameters of learning.retract. */
-export interface LearningRetractParams {
-  /** The task type of the run or lesson. Default: "general". */
-  taskType?: string | null | undefined
-  /** The run's trajectory ID or run ID, or the lesson's bullet ID. */
-  id: string
 }
 
 /** The parameters of ledger.audit. */
@@ -1656,14 +1636,16 @@ export interface ReputationRateParams {
 /** The parameters of runs.erase. */
 export interface RunsEraseParams {
   /** The ID with which the runs named their user, or the feedback its rater. */
-  user: string
+  user?: string | null | undefined
+  /** The ID of one run that this peer recorded, instead of a user. */
+  id?: string | null | undefined
 }
 
 /** The parameters of runs.list. */
 export interface RunsListParams {
   /** Selects the runs of this task type. */
   taskType?: string | null | undefined
-  /** Selects the run with this ID. */
+  /** Selects the run with this ID, whatever the other conditions are. */
   id?: string | null | undefined
   /** Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix. */
   lesson?: string | null | undefined
@@ -1673,6 +1655,10 @@ export interface RunsListParams {
   limit?: number | null | undefined
   /** The number of runs to skip. Default: 0. */
   offset?: number | null | undefined
+  /** Orders the task type's best recorded runs by their similarity to this input, and masks them as examples. */
+  input?: unknown
+  /** Whether strangers' runs and outlines follow. They are marked as untrusted. Default: false. */
+  includePublic?: boolean | null | undefined
 }
 
 /** The parameters of selfImproving.curriculum. */
@@ -1683,61 +1669,13 @@ export interface SelfImprovingCurriculumParams {
   limit?: number | null | undefined
 }
 
-/** The parameters of selfImproving.get. */
-export interface SelfImprovingGetParams {
-  /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
-  taskType?: string | null | undefined
-  /** The trajectory ID: 64 lowercase hex digits. */
-  trajectoryId: string
-  /** Whether to fetch the complete run if the stored run is truncated. Default: false. */
-  full?: boolean | null | undefined
-}
-
-/** The parameters of selfImproving.preview. */
-export interface SelfImprovingPreviewParams {
-  /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
-  taskType?: string | null | undefined
-  /** The steps of the run, in the same format as for selfImproving.recordTrajectory. */
-  steps: RunStep[]
-  /** The reward of the run. Higher is better. */
-  reward: number
-  /** The input of the run. */
-  input?: unknown
-  /** The output of the run. */
-  output?: unknown
-  /** The ID of the session in which the run took place. */
-  sessionId?: string | null | undefined
-  /** The context ID that learning.context returned for this run. */
-  contextId?: string | null | undefined
-  /** The trajectory ID of a failed run that this run repairs. */
-  repairs?: string | null | undefined
-  /** The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or private if there is none. With "private", no outline is published. */
-  audience?: string | null | undefined
-  /** The absolute path of the agent's working directory, which selects the default circle. */
-  folder?: string | null | undefined
-  /** Whether to omit the task type from the public outline. Set this if a model chose the task type's name. Default: false. */
-  privateTaskType?: boolean | null | undefined
-}
-
-/** The parameters of selfImproving.query. */
-export interface SelfImprovingQueryParams {
-  /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
-  taskType?: string | null | undefined
-  /** The task input to find similar runs for. */
-  input?: unknown
-  /** The maximum number of runs to return. Default: 10. */
-  limit?: number | null | undefined
-  /** Whether to omit strangers' runs. Default: false. */
-  trustedOnly?: boolean | null | undefined
-}
-
 /** The parameters of selfImproving.recordTrajectory. */
 export interface SelfImprovingRecordTrajectoryParams {
   /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
   taskType?: string | null | undefined
   /** The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened. */
   steps: RunStep[]
-  /** The reward of the run. Higher is better. */
+  /** The run's first feedback. Above 0.5, the run is accepted. A reviewer's later feedback overrules it. */
   reward: number
   /** The input of the run. */
   input?: unknown
@@ -1757,8 +1695,12 @@ export interface SelfImprovingRecordTrajectoryParams {
   privateTaskType?: boolean | null | undefined
   /** Whether to return the data that would be shared, without recording anything. Default: false. */
   preview?: boolean | null | undefined
-  /** Whether the peer may draw lessons from the run's failed calls. Default: true. */
+  /** Whether the peer may draw lessons from the run. Default: true. */
   reflect?: boolean | null | undefined
+  /** The source of the reward: "reviewer" for the application's staff and checks, or "user" for an end user. The default is "reviewer", or "user" for a model. */
+  by?: "user" | "reviewer" | null
+  /** The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored. */
+  user?: string | null | undefined
 }
 
 /** The parameters of shared.list. */
@@ -2897,7 +2839,7 @@ export interface EndedSubscription {
   unsubscribed: boolean
 }
 
-/** The result of erasing an end user. */
+/** The result of erasing a run or an end user. */
 export interface ErasedRuns {
   /** The number of runs that this peer deleted. */
   runs: number
@@ -3443,28 +3385,6 @@ export interface MemoryState {
   vnodes: number
   /** The number of storage peers in this peer's replica ring, at most 8. */
   holders: number
-}
-
-/** A run that an agent recorded on this peer. */
-export interface MiddlewareRun {
-  /** The run's ID. */
-  runId: string
-  /** The task type. */
-  taskType: string
-  /** The time at which the run was recorded. */
-  recordedAt: string
-  /** The end user's messages. */
-  task: string
-  /** The tool calls. */
-  calls: AgentCall[]
-  /** The agent's answer, or an empty string. */
-  answer: string
-  /** The lessons that the run received. */
-  exposure: LessonExposure
-  /** "accepted", "failed" or "unrated". Reviewers overrule end users, and rewards that average 0.5 decide nothing. */
-  verdict: string
-  /** The latest feedback of each rater, newest first. */
-  feedback: RunFeedback[]
 }
 
 /** The models that a peer sells and can use. */
@@ -4065,7 +3985,7 @@ export interface Run {
   taskType: string
   /** The steps of the run. */
   steps: KnownStep[]
-  /** The reward of the run, from 0 to 1. Higher is better. */
+  /** The current reward, from 0 to 1, or 0.5 without feedback. Reviewers overrule end users. */
   reward: number
   /** The input of the run. */
   input: unknown
@@ -4081,7 +4001,7 @@ export interface Run {
   tries: number
   /** The number of known successful attempts with this input. */
   successes: number
-  /** The size in bytes of the content that the record refers to by hash, or null if the record is complete. */
+  /** The size of the whole run in bytes if this is its truncated public copy, or null. */
   bodyBytes: number | null
   /** The run's audience: "private", "public" or a circle's name. */
   sharedWith: string
@@ -4089,10 +4009,14 @@ export interface Run {
   trusted: boolean
   /** Whether the record is only the outline of a run, without any text. */
   outline: boolean
-  /** The trajectory ID, which identifies the run on all peers. Omitted in a preview. */
-  trajectoryId?: string
-  /** Whether the run is complete (true) or has truncated strings (false). Returned only by selfImproving.get. */
-  full?: boolean
+  /** "accepted" above a reward of 0.5, "failed" below it, or "unrated". */
+  verdict: string
+  /** The run's ID, which is the same on all peers. Omitted in a preview. */
+  runId?: string
+  /** The lessons that the run received. Only the owner and the dashboard of the run's peer receive them. */
+  exposure?: LessonExposure
+  /** The latest feedback of each rater, newest first. Only the same callers receive it. */
+  feedback?: RunFeedback[]
 }
 
 /** The playbook advice, example runs and notes that an agent should use in its next run. */
@@ -4133,8 +4057,6 @@ export interface RunPreview {
   replacements: Replacement[]
   /** The size of the record, in bytes. */
   bytes: number
-  /** Whether the record refers to its long strings by hash. Other peers then fetch those strings on demand. */
-  bodyByHash: boolean
   /** The peers that would receive the whole run: "private", "public" or a circle's name. */
   audience: string
   /** The outline that the public would receive, or null if none would be published. */

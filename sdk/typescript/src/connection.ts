@@ -127,7 +127,7 @@ class Call {
   ) {
     const retryPolicy = methods[method]
     this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string'
-    const isRun = method === 'selfImproving.recordTrajectory' || method === 'selfImproving.preview'
+    const isRun = method === 'selfImproving.recordTrajectory'
     const named: Record<string, unknown> = isRun ? fitRun({ ...params }) : { ...params }
     if (typeof retryPolicy === 'string') this.key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : crypto.randomUUID()))
     this.body = replaceUnpairedSurrogates(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named }))

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Common;

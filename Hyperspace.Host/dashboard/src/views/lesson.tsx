@@ -5,9 +5,8 @@ import { useQuery } from '../data'
 import { count, day, number } from '../format'
 import { peer } from '../peer'
 import { Counts } from './evidence'
-import { AgentRuns } from './feedback'
 import { Lessons, Origin } from './lessons'
-import { RunLink } from './runs'
+import { RunLink, RunList } from './runs'
 
 const pollInterval = 5000
 const pageSize = 50
@@ -81,7 +80,7 @@ function LessonPage({ id }: { id: string }) {
               </Card>
             )}
           </div>
-          {lesson.generated && <AgentRuns key={id} title="Runs that received it, or that it would have changed" filter={{ lesson: lesson.id }} />}
+          {lesson.generated && <RunList key={id} title="Runs that received it, or that it would have changed" filter={{ lesson: lesson.id }} />}
           {!lesson.check && <Events title="Deliveries and errors" filter={{ id }} />}
         </>
       )}
@@ -91,19 +90,19 @@ function LessonPage({ id }: { id: string }) {
 
 function Source({ of: lesson }: { of: Lesson }) {
   // A source can also be a report, or a run that its author kept private.
-  const runs = useQuery(() => Promise.allSettled((lesson.sources ?? []).map(trajectoryId => peer.selfImproving.get({ taskType: lesson.taskType, trajectoryId }))), lesson.id)
+  const runs = useQuery(() => Promise.all((lesson.sources ?? []).map(id => peer.runs.list({ id }))), lesson.id)
   return (
     <>
       <dd><Peer id={lesson.author} />, <When at={lesson.createdAt} />, {lesson.generated ? 'generated from runs' : <Origin of={lesson.origin} />}</dd>
       {lesson.project && <dd>Learned in {[lesson.project, lesson.location].filter(Boolean).join('/')}</dd>}
       {lesson.source && <dd>Imported from {lesson.source}</dd>}
-      {runs.data?.map(run => run.status === 'fulfilled' && <dd key={run.value.trajectoryId}>Run: <RunLink of={run.value} /></dd>)}
+      {runs.data?.flat().map(run => <dd key={run.runId}>Run: <RunLink of={run} /></dd>)}
     </>
   )
 }
 
 const Check = ({ of, taskType }: { of: LessonCheck; taskType: string }) => (
-  <Card title="Runs that it would change" note={<a href={`#/feedback/${encodeURIComponent(taskType)}`}>Its playbook</a>}>
+  <Card title="Runs that it would change" note={<a href={`#/runs/${encodeURIComponent(taskType)}`}>Its playbook</a>}>
     <dl class="figures small">
       <div><dt>Failed</dt><dd>{number(of.failed)}</dd></div>
       <div><dt>Accepted</dt><dd>{number(of.accepted)}</dd></div>

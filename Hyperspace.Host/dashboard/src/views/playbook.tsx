@@ -26,7 +26,7 @@ export const Playbooks = ({ of }: { of: PlaybookStatus[] }) =>
         {of.map((playbook, i) => (
           <li key={i}>
             <div>
-              <p><a href={`#/feedback/${encodeURIComponent(playbook.taskType)}`}>{playbook.taskType}</a>: {playbook.summary}</p>
+              <p><a href={`#/runs/${encodeURIComponent(playbook.taskType)}`}>{playbook.taskType}</a>: {playbook.summary}</p>
               <State of={playbook} />
             </div>
           </li>

@@ -1,32 +1,32 @@
-import { useEffect } from 'preact/hooks'
-import type { Run } from '../../../../sdk/typescript/src/api'
-import { Audience, Card, Empty, Peer, QueryResult, When } from '../components'
+import type { ComponentChildren } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import type { Run, RunsListParams } from '../../../../sdk/typescript/src/api'
+import { Audience, Card, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
-import { duration, number, pretty, toolName } from '../format'
+import { count, duration, pretty, toolName } from '../format'
 import { peer } from '../peer'
+import { Playbook, Playbooks } from './playbook'
 
-const maxRuns = 100
 const maxTitleLength = 140
+const pageSize = 20
+const pollInterval = 5000
 
-/** The recorded runs of a task type (runs/TYPE), and the steps of one run (runs/TYPE/ID). */
+/** The runs and the effect of their feedback: for all task types, for one (runs/TYPE), or with one run opened (runs/TYPE/ID). */
 export function Runs({ rest: [chosen, id] }: { rest: string[] }) {
-  const types = useQuery(() => peer.playbook.status({ playbooks: false, taskTypes: { trustedOnly: true } }), 0, 10_000).data?.taskTypes.map(type => type.taskType) ?? []
-  const taskType = chosen || types[0] || 'general'
-  const runs = useQuery(() => peer.selfImproving.query({ taskType, limit: maxRuns }), taskType, 10_000)
+  const taskType = chosen || null
+  const types = useQuery(() => peer.playbook.status({ playbooks: false, taskTypes: { trustedOnly: true, limit: 100 } }), 0, 30_000).data?.taskTypes ?? []
+  const query = useQuery(() => peer.playbook.status({ taskType }), taskType, pollInterval)
   useEffect(() => void scrollTo(0, 0), [id])
   const choice = (
-    <select aria-label="Task type" value={taskType} onChange={e => (location.hash = `#/runs/${encodeURIComponent(e.currentTarget.value)}`)}>
-      {[...new Set([...types, taskType])].map(type => <option key={type}>{type}</option>)}
+    <select aria-label="Task type" value={taskType ?? ''} onChange={e => (location.hash = `#/runs/${encodeURIComponent(e.currentTarget.value)}`)}>
+      {[...new Set(['', ...types.map(type => type.taskType), taskType ?? ''])].map(type => <option key={type} value={type}>{type || 'All task types'}</option>)}
     </select>
   )
   return (
     <>
-      {id && <RunDetails taskType={taskType} id={id} />}
-      <Card title={runs.data?.length === maxRuns ? `The ${maxRuns} best runs` : 'Recorded runs'} note={<span>{choice}</span>}>
-        <QueryResult of={runs}>
-          {list => (list.length > 0 ? <RunTable runs={list} selected={id} /> : <Empty title="No runs of this task type">The runs that your agents and your circles record appear here.</Empty>)}
-        </QueryResult>
-      </Card>
+      {id && <RunDetails id={id} />}
+      <QueryResult of={query}>{({ playbooks: all }) => (all.length === 1 ? <Playbook of={all[0]!} refresh={query.refresh} /> : <Playbooks of={all} />)}</QueryResult>
+      <RunList key={taskType} title={taskType ? `Runs of ${taskType}` : 'Latest runs'} filter={{ taskType }} controls={choice} />
     </>
   )
 }
@@ -34,63 +34,140 @@ export function Runs({ rest: [chosen, id] }: { rest: string[] }) {
 /** A link to a run, named by its task. */
 export function RunLink({ of: run }: { of: Run }) {
   const task = run.input == null ? 'Run without a task description' : pretty(run.input)
-  return <a href={`#/runs/${encodeURIComponent(run.taskType)}/${run.trajectoryId}`}>{task.length > maxTitleLength ? `${task.slice(0, maxTitleLength)}…` : task}</a>
+  return <a href={`#/runs/${encodeURIComponent(run.taskType)}/${run.runId}`}>{task.length > maxTitleLength ? `${task.slice(0, maxTitleLength)}…` : task}</a>
 }
 
 const Author = ({ of: run }: { of: Run }) => <><Peer id={run.peerId} /> {!run.trusted && <span class="status warn">stranger</span>}</>
 
-const RunTable = ({ runs, selected }: { runs: Run[]; selected: string | undefined }) => (
-  <div class="scroll" tabIndex={0} role="region" aria-label="Runs">
-    <table class="history stack">
-      <thead>
-        <tr><th>Task</th><th>Recorded</th><th>Author</th><th class="number">Steps</th><th class="number">Failed</th><th class="number">Reward</th></tr>
-      </thead>
-      <tbody>
-        {[...runs].sort((a, b) => Date.parse(b.recordedAt) - Date.parse(a.recordedAt)).map(run => (
-          <tr key={run.trajectoryId} class={run.trajectoryId === selected ? 'selected' : ''}>
-            <td class="text"><RunLink of={run} /></td>
-            <td data-name="Recorded"><When at={run.recordedAt} /></td>
-            <td data-name="Author"><Author of={run} /></td>
-            <td class="number" data-name="Steps">{number(run.steps.length)}</td>
-            <td class="number" data-name="Failed">{number(run.steps.filter(step => !step.ok).length)}</td>
-            <td class="number" data-name="Reward">{run.reward.toFixed(2)}</td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  </div>
-)
+/** Runs, for a reviewer. They hold end users' words, so they are rendered only as text. */
+export function RunList({ title, filter, controls }: { title: string; filter: Pick<RunsListParams, 'taskType' | 'lesson'>; controls?: ComponentChildren }) {
+  const [verdict, setVerdict] = useState<RunsListParams['verdict']>(null)
+  const [offset, setOffset] = useState(0)
+  const [rated, setRated] = useState<Run>()
 
-function RunDetails({ taskType, id }: { taskType: string; id: string }) {
-  const query = useQuery(() => peer.selfImproving.get({ taskType, trajectoryId: id }), id)
+  // The extra run reveals whether there is a next page.
+  const params = { ...filter, verdict, offset, limit: pageSize + 1 }
+  const query = useQuery(() => peer.runs.list(params), JSON.stringify(params), pollInterval)
+  const choice = (
+    <select aria-label="Verdict" value={verdict ?? ''} onChange={e => (setVerdict((e.currentTarget.value || null) as typeof verdict), setOffset(0))}>
+      <option value="">All verdicts</option>
+      <option value="unrated">Unrated</option>
+      <option value="failed">Failed</option>
+      <option value="accepted">Accepted</option>
+    </select>
+  )
   return (
-    <Card title={`Run ${id.slice(0, 8)}`} note={query.data && <Audience of={query.data.sharedWith} />}>
+    <Card title={title} note={<span>{controls} {choice}</span>}>
       <QueryResult of={query}>
-        {run => (
-          <>
-            <dl class="facts">
-              {run.input != null && <><dt>Task</dt><dd>{pretty(run.input)}</dd></>}
-              {run.output != null && <><dt>Result</dt><dd>{pretty(run.output)}</dd></>}
-              <dt>Recorded by</dt>
-              <dd><Author of={run} /> <When at={run.recordedAt} />, with a reward of {run.reward.toFixed(2)}</dd>
-            </dl>
-            <ol class="trace">
-              {run.steps.map((step, i) => (
-                <li key={i} class={step.ok ? '' : 'failed'}>
-                  <details open={!step.ok}>
-                    <summary><b>{toolName(step.name)}</b>{step.durationMs > 0 && <span class="muted">{duration(step.durationMs)}</span>}</summary>
-                    {step.thought && <p class="muted">{step.thought}</p>}
-                    {step.input != null && <pre>{pretty(step.input)}</pre>}
-                    {step.error && <p class="error">{step.error}</p>}
-                    {step.output != null && <pre>{pretty(step.output)}</pre>}
-                  </details>
+        {runs =>
+          runs.length === 0 ? (
+            <Empty title="No runs">This peer’s runs and those that your circle shares appear here for 30 days.</Empty>
+          ) : (
+            <ul class="lessons runs">
+              {runs.slice(0, pageSize).map(run => (
+                <li key={run.runId}>
+                  <div>
+                    <p><RunLink of={run} /></p>
+                    {run.output != null && <p><b>Answer:</b> {pretty(run.output)}</p>}
+                    <Corrections of={run} />
+                    <small>
+                      <Status of={run.verdict} />
+                      <When at={run.recordedAt} />
+                      <a href={`#/runs/${encodeURIComponent(run.taskType)}`}>#{run.taskType}</a>
+                      {run.steps.length > 0 && <span>{count(run.steps.length, 'step')}</span>}
+                      <span>{!run.exposure ? <Author of={run} /> : run.exposure.heldOut ? 'held out' : `received ${count(run.exposure.lessons.length, 'lesson')}`}</span>
+                    </small>
+                  </div>
+                  <button aria-label={`Rate run ${run.runId!.slice(0, 8)}`} onClick={() => setRated(run)}>Rate</button>
                 </li>
               ))}
-            </ol>
-            {run.full === false && <p class="muted">This copy is shortened. For all of it, run <code>hyperspace runs show {taskType} {id} --full</code>.</p>}
-          </>
+            </ul>
+          )
+        }
+      </QueryResult>
+      {offset > 0 && <button class="more" onClick={() => setOffset(offset - pageSize)}>Previous</button>}{' '}
+      {(query.data?.length ?? 0) > pageSize && <button class="more" onClick={() => setOffset(offset + pageSize)}>Next</button>}
+      {rated && <Rate run={rated} onClose={() => setRated(undefined)} onDone={() => (setRated(undefined), query.refresh())} />}
+    </Card>
+  )
+}
+
+function Rate({ run, onClose, onDone }: DialogProps & { run: Run }) {
+  const [verdict, setVerdict] = useState(run.verdict === 'unrated' ? '' : run.verdict)
+
+  // Never an end user's correction, which would gain a reviewer's trust with one click.
+  const [correction, setCorrection] = useState(run.feedback?.find(item => item.by === 'reviewer')?.correction ?? '')
+  const isFailed = verdict === 'failed'
+  const submit = () => peer.learning.feedback({ runId: run.runId!, by: 'reviewer', reward: !isFailed, correction: (isFailed && correction.trim()) || null })
+  return (
+    <Dialog title="Rate the run" onClose={onClose}>
+      <Form action="Save" submit={submit} onDone={onDone} onCancel={onClose}>
+        <Transcript of={run} />
+        <Field label="Your verdict" hint="You rate as a reviewer, which overrules end users.">
+          {id => (
+            <select id={id} required autofocus value={verdict} onChange={e => setVerdict(e.currentTarget.value)}>
+              <option value="" disabled>Select a verdict</option>
+              <option value="accepted">Accepted</option>
+              <option value="failed">Failed</option>
+            </select>
+          )}
+        </Field>
+        {isFailed && (
+          <Field label="Correction (optional)" hint="Describe the right outcome. Corrections teach more than bare ratings.">
+            {id => <textarea id={id} rows={3} maxLength={2048} value={correction} onInput={e => setCorrection(e.currentTarget.value)} />}
+          </Field>
         )}
+      </Form>
+    </Dialog>
+  )
+}
+
+function RunDetails({ id }: { id: string }) {
+  const query = useQuery(() => peer.runs.list({ id }), id, pollInterval)
+  const [isRating, setRating] = useState(false)
+  return (
+    <Card title={`Run ${id.slice(0, 8)}`} note={query.data?.[0] && <Audience of={query.data[0].sharedWith} />}>
+      <QueryResult of={query}>
+        {([run]) =>
+          !run ? (
+            <Empty title="No run has this ID">It may have expired or been erased, or be on another peer.</Empty>
+          ) : (
+            <>
+              <p><Status of={run.verdict} /> Recorded by <Author of={run} />, <When at={run.recordedAt} /></p>
+              <Transcript of={run} />
+              <Corrections of={run} />
+              <button onClick={() => setRating(true)}>Rate</button>
+              {isRating && <Rate run={run} onClose={() => setRating(false)} onDone={() => (setRating(false), query.refresh())} />}
+            </>
+          )
+        }
       </QueryResult>
     </Card>
   )
 }
+
+const Corrections = ({ of: run }: { of: Run }) => <>{run.feedback?.map((item, i) => item.correction && <p key={i}><b>Correction by a {item.by}:</b> {item.correction}</p>)}</>
+
+const Transcript = ({ of: run }: { of: Run }) => (
+  <>
+    <dl class="facts run">
+      <dt>Task</dt>
+      <dd><blockquote tabIndex={0}>{pretty(run.input ?? '–')}</blockquote></dd>
+      <dt>Answer</dt>
+      <dd><blockquote tabIndex={0}>{pretty(run.output ?? '–')}</blockquote></dd>
+    </dl>
+    <ol class="trace">
+      {run.steps.map((step, i) => (
+        <li key={i} class={step.ok ? '' : 'failed'}>
+          <details open={!step.ok}>
+            <summary><b>{toolName(step.name)}</b>{step.durationMs > 0 && <span class="muted">{duration(step.durationMs)}</span>}</summary>
+            {step.thought && <p class="muted">{step.thought}</p>}
+            {step.input != null && <pre tabIndex={0}>{pretty(step.input)}</pre>}
+            {step.error && <p class="error">{step.error}</p>}
+            {step.output != null && <pre tabIndex={0}>{pretty(step.output)}</pre>}
+          </details>
+        </li>
+      ))}
+    </ol>
+  </>
+)

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
@@ -14,24 +15,21 @@ public class RunCompactionTests
     {
         var run = Random(new Random(seed));
         var before = run.Clone();
-        var (record, body) = RunCompaction.Compact(run);
+        var record = RunCompaction.Compact(run);
         Assert.Equal(before, run);
         Assert.InRange(record.CalculateSize(), 1, RunCompaction.MaxBytes);
         Assert.Null(TrajectoryRules.Validate(record));
         (record.Tries, record.Successes) = (TrajectoryRules.MaxTries, TrajectoryRules.MaxTries);
         Assert.InRange(Runs.Seal(1, EnvelopeTypes.Trajectory, record).Bytes.Length, 1, 16 * 1024);
-        var (again, none) = RunCompaction.Compact(record);
-        Assert.Same(record, again);
-        Assert.Null(none);
-        if (body is null)
+        Assert.Same(record, RunCompaction.Compact(record));
+        if (record.BodyHash.IsEmpty)
         {
             Assert.Same(run, record);
             return;
         }
 
-        Assert.Equal(SHA256.HashData(body.Bytes.Span), record.BodyHash.ToByteArray());
-        Assert.Equal((ulong)body.Bytes.Length, record.BodyBytes);
-        Assert.Equal(before, RunBodyService.ParseBody(record, body.Bytes).Whole);
+        Assert.Equal(SHA256.HashData(Google.Protobuf.MessageExtensions.ToByteArray(before)), record.BodyHash.ToByteArray());
+        Assert.Equal((ulong)before.CalculateSize(), record.BodyBytes);
     }
 
     [Fact]
@@ -45,10 +43,10 @@ public class RunCompactionTests
         };
         run.Output = new string('o', RunCompaction.MaxBytes - run.CalculateSize() - 3);
         Assert.Equal(RunCompaction.MaxBytes, run.CalculateSize());
-        Assert.Null(RunCompaction.Compact(run).Body);
+        Assert.Same(run, RunCompaction.Compact(run));
         run.Output += "o";
-        var (record, body) = RunCompaction.Compact(run);
-        Assert.NotNull(body);
+        var record = RunCompaction.Compact(run);
+        Assert.NotEmpty(record.BodyHash);
         Assert.Equal((run.Input, RunCompaction.MaxFieldBytes), (record.Input, record.Steps[0].Input.Length + 2));
     }
 
@@ -61,47 +59,6 @@ public class RunCompactionTests
     [InlineData("abc", 2, "")]
     [InlineData("", 0, "")]
     public void Truncation_does_not_split_characters(string text, int max, string head) => Assert.Equal(head, RunCompaction.Truncate(text, max));
-
-    [Theory]
-    [InlineData("reward")]
-    [InlineData("task type")]
-    [InlineData("steps")]
-    [InlineData("rules")]
-    [InlineData("noise")]
-    public void Body_that_contradicts_its_record_is_rejected(string what)
-    {
-        var run = new Trajectory
-        {
-            TaskType = Runs.TaskType,
-            Reward = 0.5,
-            Output = new string('o', 16_000),
-            Steps = { Runs.Call("t", "x"), Runs.Call("t", "y") },
-        };
-        var record = RunCompaction.Compact(run).Record;
-        Assert.NotNull(RunBodyService.ParseBody(record, Google.Protobuf.MessageExtensions.ToByteArray(run)).Whole);
-        switch (what)
-        {
-            case "reward":
-                run.Reward = 1;
-                break;
-            case "task type":
-                run.TaskType = "other";
-                break;
-            case "steps":
-                run.Steps.RemoveAt(1);
-                break;
-            default:
-                run.Output = new string('o', 17_000);
-                break;
-        }
-
-        var (whole, refusal) = RunBodyService.ParseBody(
-            record,
-            what == "noise" ? new byte[] { 0xff, 0xff } : Google.Protobuf.MessageExtensions.ToByteArray(run)
-        );
-        Assert.Null(whole);
-        Assert.NotNull(refusal);
-    }
 
     private static Trajectory Random(Random random)
     {

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
@@ -16,7 +17,7 @@ internal sealed class RunFiles : IDisposable
     public static readonly string Self = Runs.Author(1).PeerId.ToString();
 
     private readonly RecordStore _records = new(SqliteFile.InMemory, Self, new FakeTimeProvider(Runs.Now));
-    private TrajectoryStore? _store;
+    private RunCopies? _store;
 
     public RunFiles() => Records = new(_records, Runs.Author(1), new HybridClock(new FakeTimeProvider(Runs.Now)), TimeProvider.System, NullLogger.Instance);
 
@@ -28,16 +29,20 @@ internal sealed class RunFiles : IDisposable
 
     public void Trust(int author) => Peers.Set(Runs.Author(author).PeerId.ToString(), PeerRelation.Trusted);
 
-    /// <summary>Opens the view, after closing the previous one.</summary>
-    public TrajectoryStore Open(ExperienceLimits? limits = null)
+    public RunFile File => field ??= new(Folder);
+
+    /// <summary>Opens the index of copies, after closing the previous one.</summary>
+    public RunCopies Open(ExperienceLimits? limits = null)
     {
+        var time = new FakeTimeProvider(Runs.Now);
         _store?.Dispose();
-        return _store = new TrajectoryStore(Folder, Self, Records, limits ?? new ExperienceLimits(), Peers);
+        return _store = new RunCopies(Self, File, Records, new(new SqliteRunStore(File, time), Records, time), limits ?? new ExperienceLimits(), Peers);
     }
 
     public void Dispose()
     {
         _store?.Dispose();
+        File.Dispose();
         Records.Dispose();
         _records.Dispose();
         Directory.Delete(Folder, recursive: true);

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -123,5 +124,5 @@ internal static class Runs
 
     public static StoredTrajectory Stored(SignedEnvelope envelope, string taskType = TaskType) => StoredTrajectory.Read(envelope, taskType, out _)!;
 
-    public static Task KeepAsync(this TrajectoryStore store, SignedEnvelope envelope) => store.CacheAsync([envelope]);
+    public static Task KeepAsync(this RunCopies store, SignedEnvelope envelope) => store.CacheAsync([envelope]);
 }

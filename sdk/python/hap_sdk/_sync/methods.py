@@ -557,8 +557,8 @@ class LearningMethods(Methods):
         by: Optional[Literal["user", "reviewer"]] = None,
         rater: Optional[str] = None,
     ) -> api.FeedbackReceipt:
-        """Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only the run's
-        peer can read it. It waits for that peer for 14 days.
+        """Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only peers that
+        have the run can read it. It waits for the run's peer for 14 days.
 
         run_id: The run's ID.
         reward: True or false, or a number from 0 (failed) to 1 (accepted).
@@ -652,16 +652,6 @@ class LearningMethods(Methods):
             "preview": preview,
         }
         return self._caller.call("learning.reflect", params, api.RecordedLessons)
-
-    def retract(self, task_type: Optional[str] = None, id: Optional[str] = None) -> api.Retraction:
-        """Retracts one of this peer's runs or lessons. Peers that receive the retraction delete their copies. A run's outline stays
-        public.
-
-        task_type: The task type of the run or lesson. Default: general.
-        id: The run's trajectory ID or run ID, or the lesson's bullet ID.
-        """
-        params = {"taskType": task_type, "id": id}
-        return self._caller.call("learning.retract", params, api.Retraction)
 
 
 class LedgerMethods(Methods):
@@ -1808,12 +1798,14 @@ class RpcMethods(Methods):
 class RunsMethods(Methods):
     """runs.*"""
 
-    def erase(self, user: str) -> api.ErasedRuns:
-        """Deletes an end user's runs and feedback at every member of the circle. A member that is offline deletes them when it returns.
+    def erase(self, *, user: Optional[str] = None, id: Optional[str] = None) -> api.ErasedRuns:
+        """Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it
+        returns.
 
         user: The ID with which the runs named their user, or the feedback its rater.
+        id: The ID of one run that this peer recorded, instead of a user.
         """
-        params = {"user": user}
+        params = {"user": user, "id": id}
         return self._caller.call("runs.erase", params, api.ErasedRuns)
 
     def list(
@@ -1825,18 +1817,32 @@ class RunsMethods(Methods):
         verdict: Optional[Literal["accepted", "failed", "unrated", None]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
-    ) -> List[api.MiddlewareRun]:
-        """Lists the runs that agents recorded on this peer in the last 30 days, newest first. They hold end users' words.
+        input: Any = None,
+        include_public: Optional[bool] = None,
+    ) -> List[api.Run]:
+        """Lists the runs of the last 30 days, newest first: this peer's, and those that its circle and trusted peers shared. An agent's
+        token receives no run of the middleware, because those hold end users' words.
 
         task_type: Selects the runs of this task type.
-        id: Selects the run with this ID.
+        id: Selects the run with this ID, whatever the other conditions are.
         lesson: Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix.
         verdict: Selects the runs with this verdict.
         limit: The maximum number of runs to return. Default: 50.
         offset: The number of runs to skip. Default: 0.
+        input: Orders the task type's best recorded runs by their similarity to this input, and masks them as examples.
+        include_public: Whether strangers' runs and outlines follow. They are marked as untrusted. Default: False.
         """
-        params = {"taskType": task_type, "id": id, "lesson": lesson, "verdict": verdict, "limit": limit, "offset": offset}
-        return self._caller.call("runs.list", params, api.MiddlewareRun)
+        params = {
+            "taskType": task_type,
+            "id": id,
+            "lesson": lesson,
+            "verdict": verdict,
+            "limit": limit,
+            "offset": offset,
+            "input": input,
+            "includePublic": include_public,
+        }
+        return self._caller.call("runs.list", params, api.Run)
 
 
 class SelfImprovingMethods(Methods):
@@ -1851,83 +1857,6 @@ class SelfImprovingMethods(Methods):
         """
         params = {"taskType": task_type, "limit": limit}
         return self._caller.call("selfImproving.curriculum", params, api.PracticeGoal)
-
-    def get(self, task_type: Optional[str] = None, trajectory_id: Optional[str] = None, *, full: Optional[bool] = None) -> api.Run:
-        """Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true
-        to fetch the complete run from its author or from a connected peer.
-
-        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
-        trajectory_id: The trajectory ID: 64 lowercase hex digits.
-        full: Whether to fetch the complete run if the stored run is truncated. Default: False.
-        """
-        params = {"taskType": task_type, "trajectoryId": trajectory_id, "full": full}
-        return self._caller.call("selfImproving.get", params, api.Run)
-
-    def preview(
-        self,
-        task_type: Optional[str] = None,
-        steps: Optional[Sequence[Union[api.RunStep, Record]]] = None,
-        reward: Optional[float] = None,
-        *,
-        input: Any = None,
-        output: Any = None,
-        session_id: Optional[str] = None,
-        context_id: Optional[str] = None,
-        repairs: Optional[str] = None,
-        audience: Optional[str] = None,
-        folder: Optional[str] = None,
-        private_task_type: Optional[bool] = None,
-    ) -> api.RunPreview:
-        """Previews the data that self_improving.record_trajectory would share, without recording anything. Returns the redacted run and
-        a list of the redactions.
-
-        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
-        steps: The steps of the run, in the same format as for self_improving.record_trajectory.
-        reward: The reward of the run. Higher is better.
-        input: The input of the run.
-        output: The output of the run.
-        session_id: The ID of the session in which the run took place.
-        context_id: The context ID that learning.context returned for this run.
-        repairs: The trajectory ID of a failed run that this run repairs.
-        audience: The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or
-            private if there is none. With "private", no outline is published.
-        folder: The absolute path of the agent's working directory, which selects the default circle.
-        private_task_type: Whether to omit the task type from the public outline. Set this if a model chose the task type's name.
-            Default: False.
-        """
-        params = {
-            "taskType": task_type,
-            "steps": steps,
-            "reward": reward,
-            "input": input,
-            "output": output,
-            "sessionId": session_id,
-            "contextId": context_id,
-            "repairs": repairs,
-            "audience": audience,
-            "folder": folder,
-            "privateTaskType": private_task_type,
-        }
-        return self._caller.call("selfImproving.preview", params, api.RunPreview)
-
-    def query(
-        self,
-        task_type: Optional[str] = None,
-        *,
-        input: Any = None,
-        limit: Optional[int] = None,
-        trusted_only: Optional[bool] = None,
-    ) -> List[api.Run]:
-        """Returns the best known runs of a task type, ordered by similarity to the input. Strangers' runs come last and are marked as
-        untrusted.
-
-        task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
-        input: The task input to find similar runs for.
-        limit: The maximum number of runs to return. Default: 10.
-        trusted_only: Whether to omit strangers' runs. Default: False.
-        """
-        params = {"taskType": task_type, "input": input, "limit": limit, "trustedOnly": trusted_only}
-        return self._caller.call("selfImproving.query", params, api.Run)
 
     def record_trajectory(
         self,
@@ -1945,13 +1874,15 @@ class SelfImprovingMethods(Methods):
         private_task_type: Optional[bool] = None,
         preview: Optional[bool] = None,
         reflect: Optional[bool] = None,
+        by: Optional[Literal["user", "reviewer", None]] = None,
+        user: Optional[str] = None,
     ) -> api.RecordedRun:
         """Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the
         ID, success and cost of each call to a public tool.
 
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         steps: The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened.
-        reward: The reward of the run. Higher is better.
+        reward: The run's first feedback. Above 0.5, the run is accepted. A reviewer's later feedback overrules it.
         input: The input of the run.
         output: The output of the run.
         session_id: The ID of the session in which the run took place. This ID is not shared with other peers. Step costs count against
@@ -1965,7 +1896,10 @@ class SelfImprovingMethods(Methods):
         private_task_type: Whether to omit the task type from the public outline. Set this if a model chose the task type's name.
             Default: False.
         preview: Whether to return the data that would be shared, without recording anything. Default: False.
-        reflect: Whether the peer may draw lessons from the run's failed calls. Default: True.
+        reflect: Whether the peer may draw lessons from the run. Default: True.
+        by: The source of the reward: "reviewer" for the application's staff and checks, or "user" for an end user. The default is
+            "reviewer", or "user" for a model.
+        user: The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored.
         """
         params = {
             "taskType": task_type,
@@ -1981,6 +1915,8 @@ class SelfImprovingMethods(Methods):
             "privateTaskType": private_task_type,
             "preview": preview,
             "reflect": reflect,
+            "by": by,
+            "user": user,
         }
         return self._caller.call("selfImproving.recordTrajectory", params, api.RecordedRun)
 

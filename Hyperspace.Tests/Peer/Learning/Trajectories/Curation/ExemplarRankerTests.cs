@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Learning.Delivery.Contexts;
+using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts;
 

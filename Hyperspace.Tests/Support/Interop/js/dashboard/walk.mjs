@@ -233,11 +233,10 @@ try {
   await page.getByRole('row', { name: /Delivered for an action.*action changed/ }).waitFor()
   await inspect('Lesson')
   const attempts = [{ name: 'shell', input: 'make', ok: false, error: 'zstd.h: No such file' }, { name: 'shell', input: 'make deps all', durationMs: 5200 }]
-  // A circle's run has no errors unless the circle shares results.
   await sell('selfImproving.recordTrajectory', { taskType: 'ci-fix', input: 'Fix the release build', steps: attempts, reward: 1, audience: 'private' })
   await page.getByRole('link', { name: 'Runs', exact: true }).click()
   await page.getByLabel('Task type').selectOption('ci-fix')
-  await page.getByRole('link', { name: 'Fix the release build' }).click()
+  await page.getByRole('link', { name: 'Fix the release build' }).first().click()
   await page.getByText('zstd.h: No such file').waitFor()
   await inspect('Run')
 
@@ -246,7 +245,9 @@ try {
   for (const [i, task] of messages.entries()) {
     await sell('agent.step', { taskType: 'triage', task, run: { calls: [], answer: 'general', exposure: { lessons: [], heldOut: i === 1, share: 0.1 } } })
   }
-  await page.getByRole('link', { name: 'Feedback', exact: true }).click()
+  await page.getByLabel('Task type').selectOption('')
+  await page.getByRole('link', { name: '#triage' }).first().click()
+  await page.getByRole('region', { name: 'Runs of triage' }).waitFor()
   await page.getByLabel('Verdict', { exact: true }).selectOption('unrated')
   for (const [i, task] of messages.entries()) {
     await lesson(task).getByRole('button', { name: 'Rate run' }).click()
@@ -272,7 +273,7 @@ try {
   await page.getByText('The broken step').waitFor({ state: 'detached' })
   await page.getByText('The draft step').waitFor()
 
-  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Feedback', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
+  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('navigation').getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await inspect(view)

@@ -1,0 +1,337 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>The result of erasing a run or an end user.</summary>
+/// <param name="Runs">The number of runs that this peer deleted.</param>
+/// <param name="Circles">The circles whose members delete theirs.</param>
+/// <param name="IsWaiting">Whether a circle has no other member that confirmed the request.</param>
+public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting);
+
+/// <summary>
+/// Brings feedback and erasures to the peer that has the run. Feedback on another member's run is a sealed circle record, which waits for that member
+/// (ADR-0096). This type is thread-safe.
+/// </summary>
+public sealed class FeedbackExchange : IDisposable
+{
+    private const string SlotPrefix = "feedback/";
+    private const int MaxLocatorsPerRecord = 256;
+
+    private static readonly Refusal TooManyRaters = new(
+        ErrorCodes.TooLarge,
+        $"The feedback was not saved, because the run already has {RunLogLimits.MaxRaters} raters of this kind. "
+            + "Pass the 'rater' of earlier feedback to replace it."
+    );
+
+    private static readonly Refusal TooMuchSealed = new(
+        ErrorCodes.RateLimited,
+        $"The feedback was not saved, because the token has sent over {RunLogLimits.MaxSealedBytesPerDay} bytes today for unknown runs. Check the run IDs."
+    );
+
+    private readonly Lock _sealing = new();
+    private readonly Dictionary<string, (long Day, long Bytes)> _sealedByTenant = [];
+    private readonly string _self;
+    private readonly IRunStore _store;
+    private readonly RunCopies _copies;
+    private readonly RunEffects _effects;
+    private readonly RecordExchange _records;
+    private readonly IPeerDirectory _directory;
+    private readonly HybridClock _clock;
+    private readonly RecordFeed _feed;
+    private long _latestMs;
+
+    internal FeedbackExchange(IRunStore store, RunCopies copies, RunEffects effects, TrajectoryServices services)
+    {
+        _self = services.Self;
+        _store = store;
+        _copies = copies;
+        _effects = effects;
+        _records = services.Records;
+        _directory = services.Access.Directory;
+        _clock = services.Clock;
+        _feed = _records.Subscribe([EnvelopeTypes.Feedback, EnvelopeTypes.Erasure], ApplyAsync);
+    }
+
+    /// <summary>Saves feedback with its run, or else seals it for the peer that has the run.</summary>
+    public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope)
+    {
+        var feedback = ToWire(submitted, scope);
+        try
+        {
+            if (await FindAsync(submitted.RunId, scope).ConfigureAwait(false) is not { } run)
+            {
+                return await SealAsync(submitted.RunId, feedback, scope).ConfigureAwait(false);
+            }
+
+            if (!MayRate(feedback, run))
+            {
+                const string Message = "The feedback was not saved, because the run has no task type. Set the middleware's taskType, such as 'support'.";
+                return new Refusal(ErrorCodes.InvalidParams, Message);
+            }
+
+            var changes = await _store.RateAsync(run.Locator, [feedback]).ConfigureAwait(false);
+            var refusal = changes is null ? TooManyRaters : await _effects.ChangeAsync(changes).ConfigureAwait(false);
+            return refusal is null ? new FeedbackSaved(IsWaiting: false, run.Playbook.Audience) : refusal;
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return RunFile.ToRefusal(e);
+        }
+    }
+
+    /// <summary>Deletes an end user's runs and feedback on this peer, and asks the members of the scope's circles to do the same.</summary>
+    public async Task<Reply<RunsErased>> EraseAsync(string user, ProjectScope scope)
+    {
+        var hash = RunKeys.HashUser(user);
+        var circles = _directory.In(scope).Circles.Select(circle => circle.Audience).ToList();
+        try
+        {
+            var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, audience => scope.Includes(audience)).ConfigureAwait(false);
+            var erased = changes.Count(change => change.IsErased);
+            var unretracted = await WithdrawAsync(changes).ConfigureAwait(false);
+
+            // Without a circle, feedback waits for its run as a private record.
+            var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = NextTime() };
+            var requests = circles.Union([_directory.In(scope).DefaultAudience]).Select(audience => SignErasure(erasure, audience)).ToList();
+            var published = await _records.PublishAsync(requests).ConfigureAwait(false);
+            if (published.Refusal is { } refusal)
+            {
+                return refusal with { Message = $"This peer erased {erased} runs, but could not ask the other members. {refusal.Message}" };
+            }
+
+            var isWaiting = circles.Count > 0 && await published.Value!.Confirmations.ConfigureAwait(false) == 0;
+            return unretracted is null ? new RunsErased(erased, circles, isWaiting) : unretracted;
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return RunFile.ToRefusal(e);
+        }
+    }
+
+    /// <summary>Deletes one of this peer's runs and its feedback, and retracts its copy.</summary>
+    public async Task<Reply<RunsErased>> EraseRunAsync(string runId, ProjectScope scope)
+    {
+        try
+        {
+            if (await FindAsync(runId, scope).ConfigureAwait(false) is not { } run)
+            {
+                return new Refusal(ErrorCodes.NotFound, $"This peer has recorded no run with the ID {runId}. Only its own peer can erase a run.");
+            }
+
+            Audience[] shared = _copies.Find(runId) is { Audience.IsPrivate: false } copy ? [copy.Audience] : [];
+            var refusal = await WithdrawAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
+            return refusal is null ? new RunsErased(1, shared, IsWaiting: false) : refusal;
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return RunFile.ToRefusal(e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _feed.Dispose();
+
+    /// <summary>Applies the sealed feedback on a run, if this peer has the run. Call it after recording a run, because feedback can come first.</summary>
+    internal async Task CollectAsync(string locator)
+    {
+        var waiting = _records.FindBySlot(SlotPrefix + locator).Where(record => record.Type == EnvelopeTypes.Feedback).ToList();
+        if (waiting.Count == 0 || _store.Find(locator) is not { } run || _store.FindContent(run.Number) is not { } content)
+        {
+            return;
+        }
+
+        var feedback = waiting
+            .Where(record => record.Audience.Owner == run.Playbook.Audience.Owner)
+            .SelectMany(record => RunKeys.Open(content.Id, record.TryParse(SealedFeedback.Parser)).Items)
+            .Where(item => item is { Reward: >= 0 and <= 1, Correction.Length: <= RunFeedback.MaxCorrectionLength } && MayRate(item, run))
+            .ToLookup(item => IsErased(item, run.Playbook.Audience));
+        foreach (var item in feedback[false])
+        {
+            await _effects.ChangeAsync(await _store.RateAsync(locator, [item]).ConfigureAwait(false) ?? []).ConfigureAwait(false);
+        }
+
+        if (feedback[true].Any())
+        {
+            await WithdrawAsync([run]).ConfigureAwait(false);
+        }
+    }
+
+    // Feedback on a conversation without a task type would change nothing.
+    private static bool MayRate(Feedback feedback, LoggedRun run) =>
+        run is not { IsConversation: true, Playbook.TaskType: TaskTypes.Default }
+        && (feedback.TaskTypes.Count == 0 || feedback.TaskTypes.Contains(run.Playbook.TaskType));
+
+    private static string GetErasureSlot(ByteString user) => user.IsEmpty ? "" : $"erasure/{Convert.ToHexStringLower(user.Span)}";
+
+    private async Task<LoggedRun?> FindAsync(string runId, ProjectScope scope)
+    {
+        var run = _store.Find(RunKeys.GetLocator(runId));
+        if (run is not { IsConversation: true })
+        {
+            // The run may be being restored from its copy.
+            await _copies.WaitAsync().ConfigureAwait(false);
+            run = _store.Find(RunKeys.GetLocator(runId));
+        }
+
+        return run is not null && scope.Includes(run.Playbook.Audience) && scope.Allows(run.Playbook.TaskType) ? run : null;
+    }
+
+    // Nobody can read feedback while it waits, so only its run's peer can tell that its rater was erased.
+    private bool IsErased(Feedback feedback, Audience audience) =>
+        !feedback.Rater.IsEmpty
+        && _records
+            .FindBySlot(GetErasureSlot(feedback.Rater))
+            .Any(record => record.Audience.Owner == audience.Owner && record.TryParse(RunErasure.Parser)?.TimeMs >= feedback.TimeMs);
+
+    private long NextTime()
+    {
+        lock (_sealing)
+        {
+            return _latestMs = Math.Max((long)_clock.Next().WallMs, _latestMs + 1);
+        }
+    }
+
+    private Feedback ToWire(RunFeedback feedback, ProjectScope scope) =>
+        new()
+        {
+            Rater = feedback.Rater is null ? ByteString.Empty : ByteString.CopyFrom(RunKeys.HashUser(feedback.Rater)),
+            IsReviewer = feedback.IsReviewer,
+            Reward = feedback.Reward,
+            Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
+            TimeMs = NextTime(),
+            TaskTypes = { scope.TaskTypes ?? [] },
+        };
+
+    private async Task<Reply<FeedbackSaved>> SealAsync(string runId, Feedback feedback, ProjectScope scope)
+    {
+        var copy = _copies.Find(runId) is { } found && scope.Includes(found.Audience) && scope.Tenant is null ? found : null;
+        var author = copy?.Author.ToString();
+        if (author is not null && _directory.GetRelation(author) != PeerRelation.Member)
+        {
+            return new Refusal(
+                ErrorCodes.OperationDenied,
+                "The feedback was not saved, because the run was recorded outside this circle. Rate it where it was recorded."
+            );
+        }
+
+        var audience = copy is { Audience.CircleId: not null } ? copy.Audience : _directory.In(scope).DefaultAudience;
+        var locator = RunKeys.GetLocator(runId);
+        Task<Reply<Publication>> publishing;
+
+        // The record replaces this peer's earlier one, so it repeats the other raters' feedback.
+        lock (_sealing)
+        {
+            var earlier = FindOwn(locator, audience)?.TryParse(SealedFeedback.Parser);
+
+            // Only the run's peer knows whose run it is, so one tenant's feedback must not replace another's.
+            var isOwn = RunKeys.Open(runId, earlier).Items.ToLookup(item => item.TaskTypes.ToHashSet().SetEquals(feedback.TaskTypes));
+            if (Verdict.Merge(isOwn[true], [feedback]) is not { } merged)
+            {
+                return TooManyRaters;
+            }
+
+            var record = Sign(RunKeys.Seal(runId, new FeedbackList { Items = { merged, isOwn[false] } }), locator, audience);
+            if (scope.Tenant is { } tenant && !TryCount(tenant, record.Bytes.Length))
+            {
+                return TooMuchSealed;
+            }
+
+            publishing = _records.PublishAsync(record);
+        }
+
+        var published = await publishing.ConfigureAwait(false);
+        return published.Refusal is { } refusal ? refusal : new FeedbackSaved(IsWaiting: true, audience, author);
+    }
+
+    // Every member stores sealed feedback, and a flood of it would evict other tenants' feedback.
+    private bool TryCount(string tenant, int bytes)
+    {
+        var today = _latestMs / TimeSpan.MillisecondsPerDay;
+        var (day, used) = _sealedByTenant.GetValueOrDefault(tenant);
+        var total = day == today ? used + bytes : bytes;
+        _sealedByTenant[tenant] = (today, total);
+        return total <= RunLogLimits.MaxSealedBytesPerDay;
+    }
+
+    private SignedEnvelope? FindOwn(string locator, Audience audience) => _records.FindOwn(SlotPrefix + locator, audience);
+
+    private SignedEnvelope Sign(SealedFeedback feedback, string locator, Audience audience) =>
+        _records.Sign(EnvelopeTypes.Feedback, feedback.ToByteArray(), audience, SlotPrefix + locator, RunLogLimits.FeedbackLifetime);
+
+    // A member that is offline for longer has no runs left to erase.
+    private SignedEnvelope SignErasure(RunErasure erasure, Audience audience) =>
+        _records.Sign(EnvelopeTypes.Erasure, erasure.ToByteArray(), audience, GetErasureSlot(erasure.User), RunLogLimits.RunLifetime);
+
+    private async Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)
+    {
+        await _copies.WaitAsync().ConfigureAwait(false);
+        foreach (var record in changes.Added)
+        {
+            if (record.Type == EnvelopeTypes.Erasure && record.TryParse(RunErasure.Parser) is { } erasure)
+            {
+                await ApplyErasureAsync(record, erasure).ConfigureAwait(false);
+            }
+            else if (record.Slot.StartsWith(SlotPrefix, StringComparison.Ordinal) && TrajectoryRules.IsTrajectoryId(record.Slot[SlotPrefix.Length..]))
+            {
+                await CollectAsync(record.Slot[SlotPrefix.Length..]).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task ApplyErasureAsync(SignedEnvelope record, RunErasure erasure)
+    {
+        if (!erasure.User.IsEmpty && record.Author.ToString() != _self)
+        {
+            var erased = await _store
+                .EraseAsync(record.Id, erasure.User.ToByteArray(), audience => audience.Owner == record.Audience.Owner)
+                .ConfigureAwait(false);
+            await WithdrawAsync(erased).ConfigureAwait(false);
+        }
+
+        var withdrawals = erasure
+            .Locators.Take(MaxLocatorsPerRecord)
+            .Where(locator => FindOwn(locator, record.Audience) is { Payload.IsEmpty: false })
+            .Select(locator => Sign(new SealedFeedback(), locator, record.Audience));
+        await PublishAsync([.. withdrawals]).ConfigureAwait(false);
+    }
+
+    private async Task<Refusal?> WithdrawAsync(List<RunRated> changes)
+    {
+        var refusal = await _effects.ChangeAsync(changes).ConfigureAwait(false);
+        await WithdrawAsync(changes.ConvertAll(change => change.Run)).ConfigureAwait(false);
+        return refusal;
+    }
+
+    // Only its signer can replace a sealed record, and only this peer knows whose run it rates.
+    private Task WithdrawAsync(List<LoggedRun> runs)
+    {
+        var requests =
+            from run in runs
+            from record in _records.FindBySlot(SlotPrefix + run.Locator)
+            group run.Locator by record.Audience into locators
+            from chunk in locators.Distinct().Chunk(MaxLocatorsPerRecord)
+            select SignErasure(new RunErasure { Locators = { chunk } }, locators.Key);
+        return PublishAsync([.. requests]);
+    }
+
+    // A failure of the disk is thrown, so that the feed retries. After any other refusal, the sealed feedback stays until it expires.
+    private async Task PublishAsync(List<SignedEnvelope> records)
+    {
+        if (records.Count > 0 && (await _records.PublishAsync(records).ConfigureAwait(false)).Refusal is { Code: ErrorCodes.JournalFailed } refusal)
+        {
+            throw new IOException(refusal.Message);
+        }
+    }
+}

@@ -1,0 +1,191 @@
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Learning.Privacy;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>The conditions of a list of runs. Null matches every run.</summary>
+/// <param name="TaskType">The task type.</param>
+/// <param name="Verdict">"accepted", "failed" or "unrated".</param>
+/// <param name="Lesson">The ID of a lesson that the runs received.</param>
+/// <param name="IncludesPublic">Whether strangers' runs and outlines follow the other runs.</param>
+public sealed record RunFilter(string? TaskType, string? Verdict, string? Lesson, bool IncludesPublic)
+{
+    /// <summary>The numbers of the runs that match instead of receiving <see cref="Lesson"/>.</summary>
+    public IReadOnlyList<long> Numbers { get; init; } = [];
+}
+
+/// <summary>The caller that lists runs.</summary>
+/// <param name="Scope">The part of the peer's data that the caller may see.</param>
+/// <param name="IsReviewer">Whether the caller reads conversations and feedback. Any other caller sees a run as its audience does.</param>
+public sealed record RunReader(ProjectScope Scope, bool IsReviewer);
+
+/// <summary>A run with its current reward. Only a reviewer at the run's peer receives its exposure and its feedback.</summary>
+public sealed record ListedRun(TrajectoryView Run, LessonExposure? Exposure = null, IReadOnlyList<Feedback>? Feedback = null);
+
+/// <summary>Finds any run, whether this peer recorded it or received its copy. This type is thread-safe.</summary>
+public sealed class RunInventory
+{
+    private const int PageSize = 500;
+
+    // A rare lesson must not cause the whole store to be parsed.
+    private const int MaxSearchedForLesson = 20_000;
+
+    private readonly string _self;
+    private readonly IRunStore _store;
+    private readonly RunCopies _copies;
+    private readonly IPeerDirectory _directory;
+
+    internal RunInventory(string self, IRunStore store, RunCopies copies, IPeerDirectory directory)
+    {
+        _self = self;
+        _store = store;
+        _copies = copies;
+        _directory = directory;
+    }
+
+    /// <summary>Returns the verdict of a reward: "accepted", "failed" or "unrated".</summary>
+    public static string DescribeVerdict(double? reward) =>
+        Verdict.Accepts(reward) switch
+        {
+            true => "accepted",
+            false => "failed",
+            null => "unrated",
+        };
+
+    /// <summary>Returns a run by its ID, or by the hash with which a lesson cites it. Returns null if the reader may not see it.</summary>
+    public async Task<ListedRun?> FindAsync(string id, RunReader reader)
+    {
+        await _copies.WaitAsync().ConfigureAwait(false);
+        var own = _store.Find(RunKeys.GetLocator(id)) ?? (TrajectoryRules.IsTrajectoryId(id) ? _store.Find(id) : null);
+        return own is null ? Show(FindExample(id), reader) : Show(own, reader);
+    }
+
+    /// <summary>Returns a page of the matching runs, newest first.</summary>
+    public async Task<List<ListedRun>> ListAsync(RunFilter filter, RunReader reader, int offset, int limit)
+    {
+        await _copies.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var own = ListOwn(filter.TaskType)
+            .Where(run => (reader.IsReviewer || !run.IsConversation) && Matches(run.Playbook.TaskType, run.Playbook.Audience, run.Reward))
+            .Where(HasLesson)
+            .Select(run => new Row(run.RecordedAt.ToUnixTimeMilliseconds(), () => Show(run, reader)));
+        var trusted = own.Take(offset + limit).Concat(ListCopies(IsTrusted).Take(offset + limit)).OrderByDescending(row => row.TimeMs);
+        var rows = trusted.Concat(filter.IncludesPublic ? ListCopies(IsFromStranger) : []);
+        return [.. rows.Skip(offset).Take(limit).Select(row => row.Read()).OfType<ListedRun>()];
+
+        bool Matches(string taskType, Audience audience, double? reward) =>
+            reader.Scope.Includes(audience) && reader.Scope.Allows(taskType) && (filter.Verdict is null || filter.Verdict == DescribeVerdict(reward));
+
+        bool HasLesson(LoggedRun run, int index) =>
+            filter.Lesson is null
+            || filter.Numbers.Contains(run.Number)
+            || (index < MaxSearchedForLesson && _store.FindContent(run.Number)?.Lessons.Contains(filter.Lesson) == true);
+
+        IEnumerable<Row> ListCopies(Func<CopyHeader, bool> isIncluded) =>
+            from copy in filter.Lesson is null ? _copies.List(filter.TaskType) : []
+            where isIncluded(copy) && Matches(copy.TaskType, copy.Audience, copy.Reward)
+            select new Row(copy.TimeMs, () => Show(FindExample(copy.Id), reader));
+
+        bool IsTrusted(CopyHeader copy) =>
+            !copy.IsOutline && (copy.Audience.IsPublic ? _directory.In(reader.Scope) : _directory).IsTrusted(copy.Author, copy.Audience);
+
+        // A member's outline would list its run twice.
+        bool IsFromStranger(CopyHeader copy) =>
+            copy.Audience.IsPublic
+            && !IsTrusted(copy)
+            && _directory.GetRelation(copy.Author) is var relation
+            && relation != PeerRelation.Blocked
+            && !(copy.IsOutline && relation == PeerRelation.Member);
+    }
+
+    /// <summary>Returns the task types of which a reader can list a run.</summary>
+    public async Task<List<string>> ListTaskTypesAsync(RunReader reader)
+    {
+        await _copies.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var playbooks = _store.ListTaskTypes(includesConversations: reader.IsReviewer).Concat(_copies.ListTaskTypes());
+        return [.. playbooks.Where(key => reader.Scope.Includes(key.Audience)).Select(key => key.TaskType).Distinct().Where(reader.Scope.Allows)];
+    }
+
+    /// <summary>Returns the audience of a run's lessons and the name by which they cite it, or null. A conversation's ID is secret.</summary>
+    internal async Task<(Audience Audience, string Citation)?> FindSourceAsync(string id)
+    {
+        await _copies.WaitAsync().ConfigureAwait(false);
+        if (_store.Find(RunKeys.GetLocator(id)) is not { } run)
+        {
+            return _copies.Find(id) is { } copy ? (copy.Audience, id) : null;
+        }
+
+        return (_store.FindContent(run.Number)?.IsPublic == true ? Audience.Public : run.Playbook.Audience, run.IsConversation ? run.Locator : id);
+    }
+
+    /// <summary>Returns a run as its audience sees it, with its current reward. Returns null for a conversation.</summary>
+    internal StoredTrajectory? FindExample(string id)
+    {
+        if (_store.Find(RunKeys.GetLocator(id)) is { } run)
+        {
+            return _store.FindContent(run.Number) is { } content ? ToExample(run, content) : null;
+        }
+
+        return _copies.Find(id) is { } copy && StoredTrajectory.Read(copy) is { } received && received.Author != _self ? received : null;
+    }
+
+    private static ListedRun? Show(StoredTrajectory? run, RunReader reader) =>
+        run is not null && reader.Scope.Includes(run.Audience) && reader.Scope.Allows(run.TaskType) ? new(TrajectoryMapper.ToView(run)) : null;
+
+    private ListedRun? Show(LoggedRun run, RunReader reader)
+    {
+        if (!reader.Scope.Allows(run.Playbook.TaskType) || _store.FindContent(run.Number) is not { } content)
+        {
+            return null;
+        }
+
+        if (!reader.IsReviewer || !reader.Scope.Includes(run.Playbook.Audience))
+        {
+            return Show(ToExample(run, content), reader);
+        }
+
+        var view = TrajectoryMapper.ToView(content.Id, _self, FindCopy(run, content)?.Audience ?? Audience.Private, content.Run);
+        return new(view with { Reward = run.Reward ?? Verdict.NeutralReward }, new([.. content.Lessons], run.IsHeldOut, run.Share), run.Feedback);
+    }
+
+    private SignedEnvelope? FindCopy(LoggedRun run, RunContent content) => _store.HasCopy(run.Number) ? _copies.Find(content.Id) : null;
+
+    private StoredTrajectory? ToExample(LoggedRun run, RunContent content)
+    {
+        if (run.IsConversation)
+        {
+            return null;
+        }
+
+        var copy = FindCopy(run, content);
+        var text = new Trajectory(copy?.TryParse(Trajectory.Parser) ?? content.Run) { Reward = run.Reward ?? Verdict.NeutralReward };
+        if (copy is null && run.Playbook.Audience.CircleId is not null && _directory.FindCircle(run.Playbook.Audience) is not { SharesResults: true })
+        {
+            // Retracting a copy must not show agents more than the copy did.
+            ResultRemoval.Apply(text, new Redactor(Audience.Private));
+        }
+
+        return new(content.Id, _self, copy?.Audience ?? Audience.PrivateTo(run.Playbook.Audience.Owner), new(text.RecordedMs, (uint)run.Number), text);
+    }
+
+    private IEnumerable<LoggedRun> ListOwn(string? taskType)
+    {
+        for (var page = _store.ListBefore(long.MaxValue, taskType, PageSize); page.Count > 0; page = _store.ListBefore(page[^1].Number, taskType, PageSize))
+        {
+            foreach (var run in page)
+            {
+                yield return run;
+            }
+        }
+    }
+
+    /// <summary>A matching run. Its text is read only if it is on the page.</summary>
+    private sealed record Row(long TimeMs, Func<ListedRun?> Read);
+}

@@ -1,0 +1,90 @@
+using Akka.Actor;
+using Akka.Event;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>Records runs, expires them, and finishes the work that a crash interrupted. The store is thread-safe, so no request waits for another.</summary>
+internal sealed class RunStoreActor : HandlerActor, IWithTimers
+{
+    // A busy peer would far exceed the store's size limit within a sweep interval.
+    private const int RunsPerSweep = 10_000;
+
+    private static readonly TimeSpan FirstSweepDelay = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private Task _sweep = Task.CompletedTask;
+    private long _recordedRuns;
+
+    public RunStoreActor(
+        IRunStore store,
+        RunCopies copies,
+        RunRecorder recorder,
+        RunPublisher publisher,
+        RunEffects effects,
+        PeerOptions options,
+        TimeProvider time
+    )
+    {
+        Receive<TrajectoryCommands.Record>(command =>
+        {
+            Task.Run(() => recorder.RecordAsync(command)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal);
+            if (++_recordedRuns % RunsPerSweep == 0)
+            {
+                Self.Tell(new SweepDue());
+            }
+        });
+        Receive<TrajectoryCommands.Preview>(preview => Sender.Tell(publisher.Preview(preview.Run).ToMessage()));
+        Receive<RunObserved>(observed => store.MarkCreditedAsync(observed.RunId).LogFailure(_log, "finish a run"));
+        Receive<SweepDue>(_ =>
+        {
+            if (_sweep.IsCompleted)
+            {
+                _sweep = Task.Run(SweepAsync);
+                _sweep.PipeTo(Self);
+            }
+        });
+        Receive<Status.Failure>(failed => _log.Warning("Failed to expire runs. {0}", RunFile.ToRefusal(failed.Cause).Message));
+
+        async Task SweepAsync()
+        {
+            await copies.WaitAsync().ConfigureAwait(false);
+            await copies.ExpireAsync(time.GetUtcNow() - RunLogLimits.RunLifetime).ConfigureAwait(false);
+            if (await store.ExpireAsync().ConfigureAwait(false))
+            {
+                DataNotices.AddOnce(
+                    options.DataDirectory,
+                    $"Agents' runs exceed {RunLogLimits.MaxBytes >> 20} MiB, so the oldest are deleted before they expire. "
+                        + "Feedback on those is lost. Rate runs sooner, or use more peers."
+                );
+            }
+
+            if (await publisher.RetractAsync(_ => true).ConfigureAwait(false) is { } refusal)
+            {
+                _log.Warning("Failed to retract the copy of a run. This is retried every hour. {0}", refusal.Message);
+            }
+
+            foreach (var run in store.ListUncredited())
+            {
+                if (store.FindContent(run.Number) is { } content)
+                {
+                    await effects.CreditAsync(run, content, isFirst: true).ConfigureAwait(false);
+                }
+            }
+        }
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(SweepDue), new SweepDue(), FirstSweepDelay, SweepInterval);
+
+    private sealed record SweepDue;
+}

@@ -1,0 +1,146 @@
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Reflection;
+
+/// <summary>Draws lessons from a task type's failed calls (ADR-0090). It states facts itself, and asks a model for rules.</summary>
+internal sealed class FailureProposer(string taskType, IRunStore store, LessonSelector selector, LessonWriter writer, TimeProvider time) : ILessonProposer
+{
+    private ReflectorState? _state;
+
+    /// <inheritdoc/>
+    public double ReservedShare => 0;
+
+    /// <summary>Reads a new run, and saves the facts that it confirms. Returns the failures to do so.</summary>
+    public async Task<List<Refusal>> ObserveAsync(long number)
+    {
+        var state = GetState(maxNumber: number - 1);
+        return Read(number, limit: 1).FirstOrDefault() is { } recent && recent.Stored.Number == number && state.Add(recent)
+            ? await SaveFactsAsync(recent, [.. FailureFacts.Find(recent.Run, state.GetRuns(recent.Topic))]).ConfigureAwait(false)
+            : [];
+    }
+
+    /// <summary>Gives a run its late reward, or forgets an erased run.</summary>
+    public void Observe(RunRated change)
+    {
+        _state?.Rate(change.Run);
+        _state?.Remove(run => change.IsErased && run.Number == change.Run.Number);
+    }
+
+    /// <inheritdoc/>
+    public async Task<ModelRequest?> PlanAsync(ReflectingModel model, IReadOnlySet<object> busy)
+    {
+        var state = GetState();
+        var runs = state.SelectBatch(recent => model.MayRead(recent.Stored) && (model.Topic ?? recent.Topic) == recent.Topic && !busy.Contains(recent.Topic));
+        if (runs is not [var first, ..])
+        {
+            return null;
+        }
+
+        var tools = runs.SelectMany(recent => recent.Run.Failures).Select(failure => failure.Call.Tool).Distinct().ToList();
+        var known = await FindLessonsAsync(first, tools).ConfigureAwait(false);
+        var lessons = known
+            .Where(lesson => lesson.Section != PlaybookSections.Observations)
+            .Take(ReflectionLimits.MaxKnownLessons)
+            .Select(lesson => new CurrentLesson(lesson.Id, lesson.Text, lesson is { IsGenerated: true, Origin: not TextOrigin.Person })
+            {
+                Stage = lesson.Stage.Kind,
+            });
+        return new Request(runs, new(runs.ConvertAll(recent => recent.Run), [.. lessons]) { Earlier = state.GetRuns(first.Topic), Checks = state.Checks });
+    }
+
+    /// <inheritdoc/>
+    public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, string answer)
+    {
+        var (runs, batch) = (Request)request;
+        var validated = FailureValidator.Review(batch, answer);
+        var commands =
+            from lesson in validated.Lessons
+            let source = runs.MaxBy(recent => recent.Run.Failures.Any(failure => failure.Call.Tool == lesson.Tool))!
+            select source.Derive(PlaybookSections.Reflections, lesson);
+        var ended = await writer.SaveAllAsync(commands, validated.Rejected).ConfigureAwait(false);
+        foreach (var recent in runs)
+        {
+            var checks = recent.Run.Failures.Index().Where(failure => validated.Checks.Contains(failure.Item)).Select(failure => failure.Index);
+            var answered = new FailureEvidence(recent.Evidence)
+            {
+                IsAnswered = true,
+                IsUnreadable = validated.IsUnreadable,
+                Checks = { checks },
+            };
+            await store.UpdateFailuresAsync(recent.Stored.Number, answered).ConfigureAwait(false);
+            GetState().Add(recent with { Evidence = answered });
+        }
+
+        return ended with
+        {
+            IsUnreadable = validated.IsUnreadable,
+        };
+    }
+
+    private ReflectorState GetState(long maxNumber = long.MaxValue)
+    {
+        if (_state is null)
+        {
+            var stored = Read(maxNumber, ReflectionLimits.MaxRuns).Reverse().ToList();
+            _state = new();
+            stored.ForEach(recent => _state.Add(recent));
+        }
+
+        var cutoff = time.GetUtcNow() - RunLogLimits.RunLifetime;
+        _state.Remove(run => run.RecordedAt < cutoff);
+        return _state;
+    }
+
+    private IEnumerable<RecentRun> Read(long maxNumber, int limit)
+    {
+        foreach (var (run, evidence) in store.ListFailures(taskType, maxNumber, limit))
+        {
+            if (store.FindContent(run.Number) is { } content)
+            {
+                var topic = new ReflectionTopic(taskType, run.Playbook.Audience, content.Project is "" ? null : content.Project);
+                var calls = ReflectedRun.From(content.Run.Input is "" ? content.Run.Steps[0].Input : content.Run.Input, evidence);
+                yield return new(run, run.IsConversation ? run.Locator : content.Id, topic, evidence, calls with { Reward = run.Reward });
+            }
+        }
+    }
+
+    private async Task<List<Refusal>> SaveFactsAsync(RecentRun source, List<FailureFact> facts)
+    {
+        var refusals = new List<Refusal>();
+        foreach (var fact in facts)
+        {
+            var lessons = await FindLessonsAsync(source, [fact.Tool]).ConfigureAwait(false);
+            var known = lessons.FindAll(lesson => lesson is { Section: PlaybookSections.Observations, Stage.Kind: not StageKind.Retired });
+            var same = known.FindAll(lesson => fact.HasErrorOf(lesson.Text));
+            if (known.Count - same.Count < ReflectionLimits.MaxFactsPerTool && same.TrueForAll(lesson => fact.Completes(lesson.Text)))
+            {
+                var lesson = new DerivedLesson(fact.Tool, fact.Text, same.FirstOrDefault()?.Id) { Causes = [fact.Cause] };
+                var derive = source.Derive(PlaybookSections.Observations, lesson);
+                if ((await writer.SaveAsync(derive).ConfigureAwait(false)).Refusal is { Code: not ErrorCodes.Conflict } refusal)
+                {
+                    refusals.Add(refusal);
+                }
+            }
+        }
+
+        return refusals;
+    }
+
+    private async Task<List<BulletView>> FindLessonsAsync(RecentRun source, List<string> tools)
+    {
+        var reader = new LessonReader(source.Scope) { AnswersTo = source.Topic.Audience };
+        var selected = await selector
+            .SelectAsync(reader, new Occasion.Reflection(source.Topic.TaskType, tools, source.Evidence.Signatures))
+            .ConfigureAwait(false);
+        return [.. selected.Select(lesson => lesson.Lesson)];
+    }
+
+    private sealed record Request(List<RecentRun> Recent, ReflectionBatch Batch)
+        : ModelRequest(Recent[0].Topic, Recent[0].Topic.Audience, Batch.ToPrompt(), ReflectionLimits.MaxAnswerTokens, Recent.ConvertAll(run => run.Stored));
+}

@@ -1,0 +1,108 @@
+using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Runs;
+
+/// <summary>A run to add to the <see cref="IRunStore"/>.</summary>
+/// <param name="Run">The run. A reward that came with it is its first feedback.</param>
+/// <param name="Content">The run's ID and redacted text.</param>
+/// <param name="User">The hash of the end user's ID, or null.</param>
+/// <param name="Conversation">A hash of the playbook, the conversation and the day. The holdout counts one run for each.</param>
+/// <param name="ResumedMs">The start of the playbook's current comparison, in Unix milliseconds.</param>
+internal sealed record NewRun(LoggedRun Run, RunContent Content, byte[]? User, long Conversation, long ResumedMs)
+{
+    /// <summary>Whether other peers receive a signed copy.</summary>
+    public bool HasCopy { get; init; }
+
+    /// <summary>Whether the reflector reads the run once it is rated.</summary>
+    public bool Teaches { get; init; } = true;
+
+    /// <summary>Whether the run's tools and examples already have its outcome.</summary>
+    public bool IsCredited { get; init; }
+
+    /// <summary>The masked calls of a run with a failed call, or null.</summary>
+    public FailureEvidence? Failures { get; init; }
+}
+
+/// <summary>
+/// The one store of this peer's runs and their feedback, however they were recorded. Writes are durable when their task completes. A failure of the disk is
+/// thrown. Implementations are thread-safe.
+/// </summary>
+internal interface IRunStore
+{
+    /// <summary>Stores a run, and returns it. Returns null if the store already has its ID.</summary>
+    Task<LoggedRun?> AddAsync(NewRun added);
+
+    /// <summary>Adds feedback to a run, and returns the change, if any. Returns null if the run is gone or has too many raters.</summary>
+    Task<List<RunRated>?> RateAsync(string locator, IReadOnlyList<Feedback> feedback);
+
+    /// <summary>Deletes one run and its feedback, if the store has it.</summary>
+    Task<List<RunRated>> EraseAsync(string locator);
+
+    /// <summary>Deletes an end user's runs and feedback, and returns the affected runs. An erasure applies once, so it spares the user's later runs.</summary>
+    /// <param name="id">The erasure's ID.</param>
+    /// <param name="user">The hash of the user's ID.</param>
+    /// <param name="isIncluded">Selects the audiences to which the erasure applies.</param>
+    Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<Audience, bool> isIncluded);
+
+    /// <summary>Deletes expired runs, and then the largest task type's oldest while the store is too large. Returns whether it was too large.</summary>
+    Task<bool> ExpireAsync();
+
+    /// <summary>Returns a run, or null.</summary>
+    LoggedRun? Find(string locator);
+
+    /// <summary>Returns a run's ID and text, or null if the run is gone.</summary>
+    RunContent? FindContent(long number);
+
+    /// <summary>Returns the latest runs before a number, newest first.</summary>
+    List<LoggedRun> ListBefore(long number, string? taskType, int limit);
+
+    /// <summary>Returns the runs of a playbook that were rated last, newest first. A null model selects all runs.</summary>
+    List<LoggedRun> ListRated(PlaybookKey playbook, string? model, int limit);
+
+    /// <summary>Returns the playbooks that have rated runs, of one task type or of all.</summary>
+    List<PlaybookKey> ListPlaybooks(string? taskType = null);
+
+    /// <summary>Returns each task type and audience that has runs.</summary>
+    List<PlaybookKey> ListTaskTypes(bool includesConversations);
+
+    /// <summary>Records that a model has reflected on the feedback of runs.</summary>
+    Task MarkReflectedAsync(IReadOnlyList<LoggedRun> runs);
+
+    /// <summary>Returns a task type's latest runs with failed calls up to a number, newest first.</summary>
+    List<(LoggedRun Run, FailureEvidence Evidence)> ListFailures(string taskType, long maxNumber, int limit);
+
+    /// <summary>Replaces the evidence of a run that is still stored.</summary>
+    Task UpdateFailuresAsync(long number, FailureEvidence evidence);
+
+    /// <summary>Returns the IDs of the runs of a task type that <see cref="ExampleSelection"/> selects.</summary>
+    List<string> SelectExamples(string taskType, ExampleLimits limits);
+
+    /// <summary>Returns the numbers of all runs with an input, and of the accepted ones. Conversations and repairs do not count.</summary>
+    (uint Tries, uint Successes) CountAttempts(string taskType, string input);
+
+    /// <summary>Returns whether a run's signed copy still stands for it.</summary>
+    bool HasCopy(long number);
+
+    /// <summary>Returns the IDs of the signed copies that must be retracted, because their runs were deleted or judged otherwise.</summary>
+    List<string> ListRetractions();
+
+    /// <summary>Records that copies were retracted.</summary>
+    Task MarkRetractedAsync(IReadOnlyList<string> ids);
+
+    /// <summary>Returns the runs whose first reward has not reached their tools and examples.</summary>
+    List<LoggedRun> ListUncredited();
+
+    /// <summary>Records that a run's first reward has reached its tools and examples.</summary>
+    Task MarkCreditedAsync(string locator);
+
+    /// <summary>Returns this peer's counts of a playbook's current comparison.</summary>
+    HoldoutCounts GetHoldoutCounts(PlaybookKey playbook, long resumedMs);
+
+    /// <summary>Returns the lessons from feedback that this peer's agents received, at each change, oldest first.</summary>
+    List<(DateTimeOffset At, string[] Lessons)> GetVersions(PlaybookKey playbook);
+
+    /// <summary>Records the lessons from feedback that agents receive now, unless they are the latest version's.</summary>
+    Task AddVersionAsync(PlaybookKey playbook, IEnumerable<string> lessons);
+}

@@ -1,0 +1,77 @@
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Learning.Runs;
+
+/// <summary>The file <c>runs.db</c>, which holds every run of this peer, and indexes the copies of other peers' runs.</summary>
+internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createMirror = null) : IDisposable
+{
+    /// <summary>The file name in the data directory.</summary>
+    public const string FileName = "runs.db";
+
+    // The text has its own table, so that feedback rewrites a small row. Every run that is not a conversation has a row in examples.
+    private const string Runs = """
+        CREATE TABLE IF NOT EXISTS runs (
+            number INTEGER PRIMARY KEY AUTOINCREMENT, locator BLOB NOT NULL UNIQUE, task_type TEXT NOT NULL, audience TEXT NOT NULL,
+            recorded_ms INTEGER NOT NULL, model TEXT, token TEXT, source INTEGER NOT NULL, has_outside_text INTEGER NOT NULL, share REAL NOT NULL,
+            is_held_out INTEGER NOT NULL, user BLOB, conversation INTEGER NOT NULL, resumed_ms INTEGER NOT NULL,
+            feedback BLOB, rated_ms INTEGER NOT NULL DEFAULT 0, is_reflected INTEGER NOT NULL DEFAULT 0, is_counted INTEGER NOT NULL DEFAULT 0);
+        CREATE INDEX IF NOT EXISTS rated_runs ON runs (task_type, audience, rated_ms) WHERE rated_ms > 0;
+        CREATE INDEX IF NOT EXISTS counted_runs ON runs (conversation) WHERE is_counted;
+        CREATE TABLE IF NOT EXISTS contents (number INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
+        CREATE TABLE IF NOT EXISTS holdout (
+            task_type TEXT, audience TEXT, resumed_ms INTEGER, day INTEGER, share REAL, is_held_out INTEGER, is_reviewer INTEGER,
+            rated INTEGER NOT NULL, accepted INTEGER NOT NULL,
+            PRIMARY KEY (task_type, audience, resumed_ms, day, share, is_held_out, is_reviewer)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS playbooks (
+            task_type TEXT, audience TEXT, time_ms INTEGER, lessons TEXT NOT NULL, PRIMARY KEY (task_type, audience, time_ms)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS erasures (id TEXT PRIMARY KEY, time_ms INTEGER NOT NULL) WITHOUT ROWID;
+        CREATE INDEX IF NOT EXISTS run_kinds ON runs (task_type, audience, model);
+        CREATE TABLE IF NOT EXISTS failures (number INTEGER PRIMARY KEY, task_type TEXT NOT NULL, bytes BLOB NOT NULL);
+        CREATE INDEX IF NOT EXISTS failures_by_task_type ON failures (task_type);
+        CREATE TABLE IF NOT EXISTS examples (
+            number INTEGER PRIMARY KEY, id TEXT NOT NULL, task_type TEXT NOT NULL, goal TEXT NOT NULL, shape TEXT NOT NULL, reward REAL NOT NULL,
+            pool INTEGER NOT NULL, size INTEGER NOT NULL, has_copy INTEGER NOT NULL, teaches INTEGER NOT NULL, is_credited INTEGER NOT NULL);
+        CREATE INDEX IF NOT EXISTS examples_by_task_type ON examples (task_type);
+        CREATE INDEX IF NOT EXISTS examples_by_goal ON examples (task_type, goal);
+        CREATE TABLE IF NOT EXISTS retractions (id TEXT PRIMARY KEY) WITHOUT ROWID;
+        """;
+
+    // These tables may be lost. A copy without an audience is public, and has its bytes in envelopes. The goal of a retraction (pool 4) is its run's ID.
+    private const string Caches = """
+        PRAGMA temp_store = MEMORY;
+        CREATE TABLE IF NOT EXISTS copies (
+            id BLOB PRIMARY KEY, task_type TEXT NOT NULL, author TEXT NOT NULL, audience TEXT, goal BLOB NOT NULL, shape BLOB NOT NULL,
+            reward REAL NOT NULL, wall_ms INTEGER NOT NULL, counter INTEGER NOT NULL, pool INTEGER NOT NULL, size INTEGER NOT NULL, place INTEGER,
+            is_stranger INTEGER NOT NULL);
+        CREATE INDEX IF NOT EXISTS copies_by_task_type ON copies (task_type, wall_ms);
+        CREATE INDEX IF NOT EXISTS copies_of_strangers ON copies (place) WHERE is_stranger;
+        CREATE INDEX IF NOT EXISTS retracted_copies ON copies (goal, author) WHERE pool = 4;
+        CREATE TABLE IF NOT EXISTS envelopes (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
+        CREATE TRIGGER IF NOT EXISTS copy_deleted AFTER DELETE ON copies BEGIN DELETE FROM envelopes WHERE place = old.place; END;
+        CREATE TABLE IF NOT EXISTS contexts (
+            place INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, task_type TEXT NOT NULL, session TEXT, issued_ms INTEGER NOT NULL,
+            lessons TEXT NOT NULL, examples TEXT NOT NULL, held_out INTEGER NOT NULL, share REAL NOT NULL, run TEXT);
+        CREATE INDEX IF NOT EXISTS contexts_by_session ON contexts (session) WHERE session IS NOT NULL;
+        """;
+
+    /// <summary>The disk space of a copy's rows, in SQL. An envelope counts twice, because a row can leave half of a page empty.</summary>
+    public const string CopyBytes = "iif(place IS NULL, 0, 2 * size) + 640";
+
+    /// <summary>The tables that a peer with several processes also stores in PostgreSQL.</summary>
+    public static SharedStore Shared { get; } =
+        new(FileName, path => SqliteFile.Open(path, Runs), ["runs", "contents", "holdout", "playbooks", "erasures", "failures", "examples", "retractions"]);
+
+    /// <summary>The connections to the file.</summary>
+    public SqliteDatabase Database { get; } = new(Path.Combine(directory, FileName), Runs + Caches) { CreateMirror = createMirror };
+
+    /// <summary>The changed examples, for the indexes in memory.</summary>
+    public ExampleChanges Changes { get; } = new();
+
+    /// <summary>Returns the refusal for a failure of the file.</summary>
+    public static Refusal ToRefusal(Exception e) => new(ErrorCodes.JournalFailed, $"Failed to access {FileName}: {e.Message} Check the disk, then retry.");
+
+    /// <inheritdoc/>
+    public void Dispose() => Database.Dispose();
+}

@@ -1,0 +1,24 @@
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Runs;
+
+/// <summary>Reports that a run's feedback changed, or that the run was deleted. It then has no feedback.</summary>
+internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = false) : ITaskTypeMessage
+{
+    /// <inheritdoc/>
+    public string TaskType => Run.Playbook.TaskType;
+
+    /// <summary>The run's ID, or null if the run is a conversation.</summary>
+    public string? ExampleId { get; init; }
+}
+
+/// <summary>Reports a new run with a failed call.</summary>
+internal sealed record CallFailed(string TaskType, long RunNumber) : ITaskTypeMessage;
+
+/// <summary>Reports that examples were rejected or deleted, so that the search and its embeddings drop them without waiting for a query.</summary>
+internal sealed record ExamplesChanged;
+
+/// <summary>Reports that a task type has a new run or lesson, so that the peer lists it. There is no reply.</summary>
+/// <param name="TaskType">The task type.</param>
+/// <param name="IsPublic">Whether to also subscribe to the task type, which reveals its name to strangers.</param>
+internal sealed record TaskTypeUsed(string TaskType, bool IsPublic);

@@ -1,0 +1,423 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Runtime.Search;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Learning.Runs;
+
+/// <summary>Stores runs in <c>runs.db</c>. No operation on one run reads other runs, so its cost does not grow with the store.</summary>
+internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunStore
+{
+    private const string Columns =
+        "number, locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, feedback, rated_ms, is_reflected";
+
+    private const string OfPlaybook = "task_type = $0 AND audience = $1";
+    private const int DeletionsPerCommit = 1000;
+
+    private readonly SqliteDatabase _database = runFile.Database;
+
+    /// <inheritdoc cref="RunLogLimits.MaxBytes"/>
+    public long MaxBytes { get; init; } = RunLogLimits.MaxBytes;
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    public async Task<LoggedRun?> AddAsync(NewRun added)
+    {
+        var changes = await ChangeAsync(file =>
+            {
+                var number = Insert(file, added);
+                if (number is null && Find(file, added.Run.Locator) is { IsConversation: false } known && TryInsertExample(file, known.Number, added))
+                {
+                    // Commit 06e0617d stored such a run here and as a signed record, and their verdicts may differ.
+                    return [Judge(file, known, added.Run.Verdict)];
+                }
+
+                if (number is null)
+                {
+                    return [];
+                }
+
+                var run = added.Run with { Number = number.Value, Feedback = [] };
+                TryInsertExample(file, run.Number, added);
+                run = added.Run.Feedback.Count == 0 ? run : SetFeedback(file, run, added.Run.Feedback);
+                return [new RunRated(run, null) { ExampleId = run.IsConversation ? null : added.Content.Id }];
+            })
+            .ConfigureAwait(false);
+        return changes.FirstOrDefault()?.Run;
+    }
+
+    public async Task<List<RunRated>?> RateAsync(string locator, IReadOnlyList<Feedback> feedback)
+    {
+        var isStored = false;
+        var changes = await ChangeAsync(file =>
+            {
+                if (Find(file, locator) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
+                {
+                    return [];
+                }
+
+                isStored = true;
+                return merged.ToHashSet().SetEquals(run.Feedback) ? [] : [Judge(file, SetFeedback(file, run, merged), run.Verdict)];
+            })
+            .ConfigureAwait(false);
+        return isStored ? changes : null;
+    }
+
+    public LoggedRun? Find(string locator) => _database.Read(file => Find(file, locator));
+
+    public RunContent? FindContent(long number) =>
+        _database.Read(file => file.Scalar("SELECT bytes FROM contents WHERE number = $0", number)) is byte[] bytes ? RunContent.Parser.ParseFrom(bytes) : null;
+
+    public List<LoggedRun> ListBefore(long number, string? taskType, int limit) =>
+        _database.Read(file => Select(file, "number < $0 AND ($1 IS NULL OR task_type = $1) ORDER BY number DESC LIMIT $2", number, taskType, limit));
+
+    public List<LoggedRun> ListRated(PlaybookKey playbook, string? model, int limit)
+    {
+        const string Rated = $"{OfPlaybook} AND rated_ms > 0 AND ($2 IS NULL OR model = $2) ORDER BY rated_ms DESC LIMIT $3";
+        return _database.Read(file => Select(file, Rated, playbook.TaskType, playbook.Audience.Value, model, limit));
+    }
+
+    public List<PlaybookKey> ListPlaybooks(string? taskType = null)
+    {
+        var condition = taskType is null ? "$0 IS NULL" : "task_type = $0";
+        var query = $"SELECT DISTINCT task_type, audience FROM runs INDEXED BY rated_runs WHERE rated_ms > 0 AND {condition}";
+        return _database.Read(file => file.Query(query, ToPlaybook, [taskType]));
+    }
+
+    public List<PlaybookKey> ListTaskTypes(bool includesConversations)
+    {
+        const string Query = "SELECT DISTINCT task_type, audience, model FROM runs INDEXED BY run_kinds";
+        var kinds = _database.Read(file => file.Query(Query, row => (Playbook: ToPlaybook(row), IsConversation: !row.IsDBNull(2))));
+        return [.. kinds.Where(kind => includesConversations || !kind.IsConversation).Select(kind => kind.Playbook)];
+    }
+
+    public List<(LoggedRun Run, FailureEvidence Evidence)> ListFailures(string taskType, long maxNumber, int limit)
+    {
+        const string Latest = "SELECT number, bytes FROM failures WHERE task_type = $0 AND number <= $1 ORDER BY number DESC LIMIT $2";
+        const string Query = $"SELECT {Columns}, bytes FROM ({Latest}) JOIN runs USING (number) ORDER BY number DESC";
+        return _database.Read(file => file.Query(Query, row => (ToRun(row), FailureEvidence.Parser.ParseFrom((byte[])row[14])), taskType, maxNumber, limit));
+    }
+
+    public Task UpdateFailuresAsync(long number, FailureEvidence evidence) =>
+        _database.WriteAsync(file => file.Execute("UPDATE failures SET bytes = $1 WHERE number = $0", number, evidence.ToByteArray()));
+
+    public List<string> SelectExamples(string taskType, ExampleLimits limits)
+    {
+        var latest = $"""
+            SELECT *, '' AS author, 0 AS standing, number AS wall_ms, 0 AS counter
+            FROM examples WHERE task_type = $0 ORDER BY number DESC LIMIT {RunLogLimits.MaxRankedRuns}
+            """;
+        return _database.Read(file => file.Query(ExampleSelection.GetQuery(latest, limits), row => row.GetString(0), taskType));
+    }
+
+    public (uint Tries, uint Successes) CountAttempts(string taskType, string input)
+    {
+        const string Latest = "SELECT reward FROM examples WHERE task_type = $0 AND goal = $1 AND pool <> $2 ORDER BY number DESC LIMIT $3";
+        object[] values = [taskType, Wording.GetKey(input), (int)RunPool.Repairs, RunLogLimits.MaxCountedAttempts];
+        var rewards = _database.Read(file => file.Query(Latest, row => row.GetDouble(0), values));
+        return ((uint)rewards.Count, (uint)rewards.Count(reward => Verdict.Accepts(reward) is true));
+    }
+
+    public bool HasCopy(long number) => _database.Read(file => file.Scalar("SELECT has_copy FROM examples WHERE number = $0", number)) is 1L;
+
+    public List<string> ListRetractions() => _database.Read(file => file.Query("SELECT id FROM retractions", row => row.GetString(0)));
+
+    public Task MarkRetractedAsync(IReadOnlyList<string> ids) =>
+        _database.WriteAsync(file => ids.ToList().ForEach(id => file.Execute("DELETE FROM retractions WHERE id = $0", id)));
+
+    public List<LoggedRun> ListUncredited() => _database.Read(file => Select(file, "number IN (SELECT number FROM examples WHERE NOT is_credited)"));
+
+    public Task MarkCreditedAsync(string locator) =>
+        _database.WriteAsync(file => file.Execute("UPDATE examples SET is_credited = 1 WHERE number = $0", Find(file, locator)?.Number ?? 0));
+
+    public Task MarkReflectedAsync(IReadOnlyList<LoggedRun> runs) =>
+        _database.WriteAsync(file =>
+        {
+            foreach (var run in runs)
+            {
+                file.Execute("UPDATE runs SET is_reflected = 1 WHERE number = $0", run.Number);
+            }
+        });
+
+    public HoldoutCounts GetHoldoutCounts(PlaybookKey playbook, long resumedMs)
+    {
+        const string Query = $"SELECT day, share, is_held_out, is_reviewer, rated, accepted FROM holdout WHERE {OfPlaybook} AND resumed_ms = $2 AND rated > 0";
+        var counts = _database.Read(file => file.Query(Query, ToCount, playbook.TaskType, playbook.Audience.Value, resumedMs));
+        return new HoldoutCounts
+        {
+            TaskType = playbook.TaskType,
+            ResumedMs = resumedMs,
+            Counts = { counts },
+        };
+    }
+
+    public List<(DateTimeOffset At, string[] Lessons)> GetVersions(PlaybookKey playbook) =>
+        _database.Read(file =>
+            file.Query(
+                $"SELECT time_ms, lessons FROM playbooks WHERE {OfPlaybook} ORDER BY time_ms",
+                row => (DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(0)), row.GetString(1).Split(' ', StringSplitOptions.RemoveEmptyEntries)),
+                playbook.TaskType,
+                playbook.Audience.Value
+            )
+        );
+
+    public Task AddVersionAsync(PlaybookKey playbook, IEnumerable<string> lessons)
+    {
+        object[] values = [playbook.TaskType, playbook.Audience.Value, NowMs, string.Join(' ', lessons.Order(StringComparer.Ordinal))];
+        const string Latest = $"SELECT lessons FROM playbooks WHERE {OfPlaybook} ORDER BY time_ms DESC LIMIT 1";
+        return _database.WriteAsync(file =>
+            file.Execute($"INSERT OR REPLACE INTO playbooks SELECT $0, $1, $2, $3 WHERE $3 <> coalesce(({Latest}), '')", values)
+        );
+    }
+
+    public Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<Audience, bool> isIncluded) =>
+        ChangeAsync(file =>
+        {
+            if (file.Execute("INSERT OR IGNORE INTO erasures VALUES ($0, $1)", id, NowMs) == 0)
+            {
+                return [];
+            }
+
+            var changes = Select(file, "user = $0", user).Where(run => isIncluded(run.Playbook.Audience)).Select(run => Erase(file, run)).ToList();
+            foreach (var run in Select(file, "instr(feedback, $0) > 0", user).Where(run => isIncluded(run.Playbook.Audience)))
+            {
+                changes.Add(Judge(file, SetFeedback(file, run, [.. run.Feedback.Where(item => !item.Rater.Span.SequenceEqual(user))]), run.Verdict));
+                _database.Erase();
+            }
+
+            return changes;
+        });
+
+    public Task<List<RunRated>> EraseAsync(string locator) => ChangeAsync(file => Find(file, locator) is { } run ? [Erase(file, run)] : []);
+
+    public async Task<bool> ExpireAsync()
+    {
+        const string UsedBytes = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+        const string Expired = "SELECT number FROM (SELECT number, recorded_ms FROM runs ORDER BY number LIMIT $0) WHERE recorded_ms < $1";
+
+        // One tenant's flood must not delete another's runs.
+        const string Excess = """
+            SELECT number FROM runs WHERE task_type =
+                (SELECT task_type FROM runs JOIN contents USING (number) GROUP BY task_type
+                ORDER BY sum(length(bytes) + coalesce(length(feedback), 0)) DESC LIMIT 1)
+            ORDER BY number LIMIT $0
+            """;
+        var cutoff = NowMs - (long)RunLogLimits.RunLifetime.TotalMilliseconds;
+
+        // Other peers' copies have their own quota.
+        var maxBytes = MaxBytes + (long)_database.Read(file => file.Scalar($"SELECT coalesce(sum({RunFile.CopyBytes}), 0) FROM copies"))!;
+        var wasFull = false;
+        List<RunRated> deleted;
+        do
+        {
+            deleted = await ChangeAsync(file =>
+                {
+                    var doomed = Select(file, $"number IN ({Expired})", DeletionsPerCommit, cutoff);
+                    if (doomed.Count == 0 && (long)file.Scalar(UsedBytes)! > maxBytes)
+                    {
+                        doomed = Select(file, $"number IN ({Excess})", DeletionsPerCommit);
+                        wasFull |= doomed.Count > 0;
+                    }
+
+                    return doomed.ConvertAll(run => Delete(file, run));
+                })
+                .ConfigureAwait(false);
+        } while (deleted.Count > 0);
+
+        await _database.WriteAsync(ExpireHistory).ConfigureAwait(false);
+        return wasFull;
+    }
+
+    private static LoggedRun? Find(SqliteStatements file, string locator) => Select(file, "locator = $0", Convert.FromHexString(locator)).FirstOrDefault();
+
+    private static List<LoggedRun> Select(SqliteStatements file, string condition, params ReadOnlySpan<object?> values) =>
+        file.Query($"SELECT {Columns} FROM runs WHERE {condition}", ToRun, values);
+
+    /// <summary>Returns the run's number, or null if the run is known, or was deleted and still has a copy.</summary>
+    private static long? Insert(SqliteStatements file, NewRun added)
+    {
+        var run = added.Run;
+        var number = file.Scalar(
+            """
+            INSERT INTO runs (locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, user,
+                conversation, resumed_ms)
+            SELECT $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12 WHERE $13 NOT IN retractions ON CONFLICT DO NOTHING RETURNING number
+            """,
+            Convert.FromHexString(run.Locator),
+            run.Playbook.TaskType,
+            run.Playbook.Audience.Value,
+            run.RecordedAt.ToUnixTimeMilliseconds(),
+            run.Model,
+            run.TokenId,
+            run.Source,
+            run.HasOutsideText ? 1 : 0,
+            run.Share,
+            run.IsHeldOut ? 1 : 0,
+            added.User,
+            added.Conversation,
+            added.ResumedMs,
+            added.Content.Id
+        );
+        if (number is null)
+        {
+            return null;
+        }
+
+        file.Execute("INSERT OR REPLACE INTO contents VALUES ($0, $1)", number, added.Content.ToByteArray());
+        if (added.Failures is { } failures)
+        {
+            file.Execute("INSERT OR REPLACE INTO failures VALUES ($0, $1, $2)", number, run.Playbook.TaskType, failures.ToByteArray());
+        }
+
+        return (long)number;
+    }
+
+    private static bool TryInsertExample(SqliteStatements file, long number, NewRun added)
+    {
+        if (added.Run.IsConversation)
+        {
+            return false;
+        }
+
+        var run = added.Content.Run;
+        object[] rank = [Wording.GetKey(run.Input), TrajectoryShape.Compute(run), run.Reward, (int)StoredTrajectory.GetPool(run), run.CalculateSize()];
+        object[] row = [number, added.Content.Id, run.TaskType, .. rank, added.HasCopy ? 1 : 0, added.Teaches ? 1 : 0, added.IsCredited ? 1 : 0];
+        return file.Execute("INSERT OR IGNORE INTO examples VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", row) > 0;
+    }
+
+    /// <summary>Ranks a run by its new feedback. A signed copy cannot change, so it is retracted if its verdict no longer holds.</summary>
+    private static RunRated Judge(SqliteStatements file, LoggedRun run, Verdict? before)
+    {
+        if (run.IsConversation)
+        {
+            return new(run, before);
+        }
+
+        if (run.Verdict?.IsAccepted != before?.IsAccepted)
+        {
+            Retract(file, run.Number);
+        }
+
+        const string Rank = "UPDATE examples SET reward = $1, pool = iif(pool = $2, pool, $3) WHERE number = $0 RETURNING id";
+        var pool = run.Verdict is { IsAccepted: false } ? RunPool.Failures : RunPool.Runs;
+        return new(run, before) { ExampleId = file.Scalar(Rank, run.Number, run.Reward ?? Verdict.NeutralReward, (int)RunPool.Repairs, (int)pool) as string };
+    }
+
+    // The retraction is listed in the transaction that causes it, so that no crash leaves the copy behind.
+    private static void Retract(SqliteStatements file, long number)
+    {
+        file.Execute("INSERT OR IGNORE INTO retractions SELECT id FROM examples WHERE number = $0 AND has_copy", number);
+        file.Execute("UPDATE examples SET has_copy = 0 WHERE number = $0", number);
+    }
+
+    private static RunRated Delete(SqliteStatements file, LoggedRun run)
+    {
+        Retract(file, run.Number);
+        file.Execute("DELETE FROM runs WHERE number = $0", run.Number);
+        file.Execute("DELETE FROM contents WHERE number = $0", run.Number);
+        file.Execute("DELETE FROM failures WHERE number = $0", run.Number);
+        var exampleId = file.Scalar("DELETE FROM examples WHERE number = $0 RETURNING id", run.Number) as string;
+        return new(run with { Feedback = [] }, run.Verdict, IsErased: true) { ExampleId = exampleId };
+    }
+
+    // Turns of one conversation are not independent, so only its first rated run counts.
+    private static void Count(SqliteStatements file, LoggedRun run, Verdict? verdict, int times)
+    {
+        const string Claim = """
+            UPDATE runs SET is_counted = 1 WHERE number = $0
+            AND NOT EXISTS (SELECT 1 FROM runs AS other WHERE other.conversation = runs.conversation AND other.is_counted AND other.number <> $0)
+            """;
+        const string Add = """
+            INSERT INTO holdout SELECT task_type, audience, resumed_ms, $1, share, is_held_out, $2, $3, $4 FROM runs WHERE number = $0
+            ON CONFLICT DO UPDATE SET rated = rated + $3, accepted = accepted + $4
+            """;
+        if (run.Share > 0 && verdict is var (isAccepted, isReviewed) && file.Execute(Claim, run.Number) > 0)
+        {
+            file.Execute(Add, run.Number, DateOnly.FromDateTime(run.RecordedAt.UtcDateTime).DayNumber, isReviewed ? 1 : 0, times, isAccepted ? times : 0);
+        }
+    }
+
+    private static PlaybookKey ToPlaybook(SqliteDataReader row) => new(row.GetString(0), new Audience(row.GetString(1)));
+
+    private static HoldoutCount ToCount(SqliteDataReader row) =>
+        new()
+        {
+            Day = row.GetInt32(0),
+            Share = row.GetDouble(1),
+            IsHeldOut = row.GetBoolean(2),
+            IsReviewer = row.GetBoolean(3),
+            Rated = (uint)row.GetInt64(4),
+            Accepted = (uint)row.GetInt64(5),
+        };
+
+    private static LoggedRun ToRun(SqliteDataReader row) =>
+        new(
+            Convert.ToHexStringLower(row.GetFieldValue<byte[]>(1)),
+            new PlaybookKey(row.GetString(2), new Audience(row.GetString(3))),
+            DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(4))
+        )
+        {
+            Number = row.GetInt64(0),
+            Model = row[5] as string,
+            TokenId = row[6] as string,
+            Source = row.GetInt64(7),
+            HasOutsideText = row.GetBoolean(8),
+            Share = row.GetDouble(9),
+            IsHeldOut = row.GetBoolean(10),
+            Feedback = row[11] is byte[] feedback ? FeedbackList.Parser.ParseFrom(feedback).Items : [],
+            RatedMs = row.GetInt64(12),
+            IsReflected = row.GetBoolean(13),
+        };
+
+    private async Task<List<RunRated>> ChangeAsync(Func<SqliteStatements, List<RunRated>> write)
+    {
+        var changes = await _database.WriteAsync(write).ConfigureAwait(false);
+        foreach (var change in changes.Where(change => change.ExampleId is not null))
+        {
+            runFile.Changes.Add(change.TaskType, change.ExampleId!, isTrusted: true);
+        }
+
+        return changes;
+    }
+
+    private LoggedRun SetFeedback(SqliteStatements file, LoggedRun before, IReadOnlyList<Feedback> feedback)
+    {
+        var run = before with { Feedback = feedback, IsReflected = false };
+        var teaches = run.IsConversation || file.Scalar("SELECT teaches FROM examples WHERE number = $0", run.Number) is not 0L;
+
+        // A run keeps its place unless another kind of rater now decides, so that a check counts it once.
+        if (teaches && run.Verdict?.IsReviewed != before.Verdict?.IsReviewed)
+        {
+            const string Latest = $"SELECT max(rated_ms) FROM runs WHERE {OfPlaybook} AND rated_ms > 0";
+            var latest = file.Scalar(Latest, run.Playbook.TaskType, run.Playbook.Audience.Value) as long? ?? 0;
+            run = run with { RatedMs = run.Verdict is null ? 0 : Math.Max(NowMs, latest + 1) };
+        }
+
+        const string Update = "UPDATE runs SET feedback = $1, rated_ms = $2, is_reflected = 0 WHERE number = $0";
+        file.Execute(Update, run.Number, new FeedbackList { Items = { feedback } }.ToByteArray(), run.RatedMs);
+        Count(file, run, before.Verdict, times: -1);
+        Count(file, run, run.Verdict, times: 1);
+        return run;
+    }
+
+    private RunRated Erase(SqliteStatements file, LoggedRun run)
+    {
+        Count(file, run, run.Verdict, times: -1);
+        _database.Erase();
+        return Delete(file, run);
+    }
+
+    // A playbook keeps its latest version. A comparison keeps the days before its latest count, so that time alone ends no suspension.
+    private void ExpireHistory(SqliteStatements file)
+    {
+        const string Same = "later.task_type = old.task_type AND later.audience = old.audience";
+        var cutoff = NowMs - (RunLogLimits.HistoryDays * TimeSpan.MillisecondsPerDay);
+        file.Execute($"DELETE FROM holdout AS old WHERE day <= (SELECT max(day) FROM holdout AS later WHERE {Same}) - $0", RunLogLimits.HistoryDays);
+        file.Execute($"DELETE FROM playbooks AS old WHERE time_ms < (SELECT max(time_ms) FROM playbooks AS later WHERE {Same} AND time_ms < $0)", cutoff);
+        file.Execute("DELETE FROM erasures WHERE time_ms < $0", cutoff);
+    }
+}

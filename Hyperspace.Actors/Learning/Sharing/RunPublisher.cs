@@ -1,0 +1,121 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Sharing;
+
+/// <summary>The signed records of a run, before they are published.</summary>
+/// <param name="Sharing">The recipients.</param>
+/// <param name="Copy">The run for a circle or the public, or null for a private run. Its hash is the run's ID on every peer.</param>
+/// <param name="Outline">The outline for the public, or null.</param>
+/// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
+internal sealed record SignedRun(RunSharing Sharing, SignedEnvelope? Copy, SignedEnvelope? Outline, string? Redacted);
+
+/// <summary>Signs and retracts the copies of this peer's runs. No other type signs a run. This type is thread-safe.</summary>
+internal sealed class RunPublisher(IRunStore store, RunCopies copies, TrajectoryServices services)
+{
+    private RecordExchange Records => services.Records;
+
+    /// <summary>Returns the data that recording a run would share, or the reason that the run is invalid.</summary>
+    public Reply<TrajectoryPreview> Preview(TrajectoryCommands.Record command)
+    {
+        var sharing = services.Access.GetSharing(command);
+        var redactor = new Redactor(sharing.Audience);
+        var whole = TrajectoryMapper.FromRecord(command, redactor, services.Time.GetUtcNow(), sharing.OmitsResults);
+        if (whole.IsRefused)
+        {
+            return whole.Refusal;
+        }
+
+        var run = Fit(whole.Value, sharing);
+        var outline = RunOutline.Create(run, sharing, services.Access.Tools);
+        return new TrajectoryPreview(TrajectoryMapper.ToView("", services.Self, sharing.Audience, run), redactor.Replacements, run.CalculateSize())
+        {
+            Outline = outline is null ? null : TrajectoryMapper.ToView("", services.Self, Audience.Public, outline),
+        };
+    }
+
+    /// <summary>Redacts a run for its audience, and signs it. The records expire with the run.</summary>
+    /// <param name="command">The run as it was reported.</param>
+    /// <param name="stored">The run as it is stored, with its time and its attempts.</param>
+    /// <exception cref="ArgumentException">The run is a conversation.</exception>
+    public Reply<SignedRun> Sign(TrajectoryCommands.Record command, Trajectory stored)
+    {
+        if (command.Adapter is not null)
+        {
+            throw new ArgumentException("An end user's conversation must not leave this peer.", nameof(command));
+        }
+
+        var sharing = services.Access.GetSharing(command);
+        var redactor = new Redactor(sharing.Audience);
+        var whole = TrajectoryMapper.FromRecord(command, redactor, DateTimeOffset.FromUnixTimeMilliseconds((long)stored.RecordedMs), sharing.OmitsResults);
+        if (whole.IsRefused)
+        {
+            return whole.Refusal;
+        }
+
+        var run = new Trajectory(Fit(whole.Value, sharing)) { Tries = stored.Tries, Successes = stored.Successes };
+        var copy = sharing.Audience.IsPrivate ? null : Seal(run, sharing.Audience);
+        var outline = RunOutline.Create(run, sharing, services.Access.Tools) is { } created ? Seal(created, Audience.Public) : null;
+        return TrajectoryRules.ValidateSize(copy?.Bytes.Length ?? 0) is { } tooLarge ? tooLarge : new SignedRun(sharing, copy, outline, redactor.Report);
+    }
+
+    /// <summary>Sends a stored run's records to their audiences.</summary>
+    public async Task<Reply<Publication>> PublishAsync(SignedRun run)
+    {
+        var published = await Records.PublishAsync([.. new[] { run.Copy, run.Outline }.OfType<SignedEnvelope>()]).ConfigureAwait(false);
+        await copies.WaitAsync().ConfigureAwait(false);
+        return published;
+    }
+
+    /// <summary>Retracts some of the copies that the store lists as outdated. Returns the first refusal, or null. A refused copy stays listed.</summary>
+    public async Task<Refusal?> RetractAsync(Func<string, bool> isSelected)
+    {
+        Refusal? first = null;
+        List<string> retracted = [];
+        var nowMs = (ulong)services.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        foreach (var id in store.ListRetractions().Where(isSelected))
+        {
+            var copy = Records.Find(id);
+            var isLive = copy is not null && (copy.ExpiresMs == 0 || copy.ExpiresMs > nowMs);
+            var refusal = isLive ? (await Records.PublishAsync(SignRetraction(copy!)).ConfigureAwait(false)).Refusal : null;
+            retracted.AddRange(refusal is null ? [id] : []);
+            first ??= refusal;
+        }
+
+        if (retracted.Count > 0)
+        {
+            services.SharedList?.EraseRecords(retracted);
+
+            // Until the index has dropped a copy, it could restore the run from it.
+            await copies.WaitAsync().ConfigureAwait(false);
+            await store.MarkRetractedAsync(retracted).ConfigureAwait(false);
+        }
+
+        return first;
+    }
+
+    // Only gossip needs small records.
+    private static Trajectory Fit(Trajectory run, RunSharing sharing) => sharing.Audience.IsPublic ? RunCompaction.Compact(run) : run;
+
+    private SignedEnvelope Seal(Trajectory run, Audience audience) =>
+        Records.Sign(EnvelopeTypes.Trajectory, run.ToByteArray(), audience, lifetime: RunLogLimits.RunLifetime);
+
+    // The public index needs the task type to find the run.
+    private SignedEnvelope SignRetraction(SignedEnvelope copy)
+    {
+        var retraction = new Trajectory
+        {
+            TaskType = copy.TryParse(Trajectory.Parser)!.TaskType,
+            Retracts = ByteString.CopyFrom(Convert.FromHexString(copy.Id)),
+        };
+        return copy.Audience.IsPublic ? Records.Sign(copy.Type, retraction.ToByteArray(), copy.Audience, copy.Id) : Records.SignDeletion(copy);
+    }
+}

@@ -1,0 +1,150 @@
+using System.Text.Json;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements <c>learning.feedback</c> and the <c>runs.*</c> API methods.</summary>
+internal sealed class RunMethods(
+    PeerActors actors,
+    FeedbackExchange feedback,
+    RunInventory runs,
+    RecallSearch search,
+    PlaybookInventory playbooks,
+    LessonResults lessons,
+    IPeerDirectory directory
+)
+{
+    private const string Reviewer = "reviewer";
+
+    private RunReader Reader => new(actors.Scope, IsReviewer: RequestScope.Caller.MayCall(Dto.Allow.Dashboard));
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.LearningFeedback request, CancellationToken _) => SubmitAsync(request)),
+            ApiMethod.Create((Dto.RunsList request, CancellationToken ct) => ListAsync(request, ct)),
+            ApiMethod.Create((Dto.RunsErase request, CancellationToken _) => EraseAsync(request)),
+        ];
+
+    /// <summary>Returns whether the parameter <c>by</c> names a reviewer.</summary>
+    /// <exception cref="JsonRpcException">A model claims to be one.</exception>
+    public static bool IsReviewer(string by)
+    {
+        const string Message = "Nothing was saved: a model cannot rate as a reviewer. Omit 'by', or ask the user to do it in their own terminal.";
+        return by == Reviewer && RequestScope.Caller.IsCodingAgent
+            ? throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, Message))
+            : by == Reviewer;
+    }
+
+    private static double ToReward(JsonElement reward) =>
+        reward.ValueKind switch
+        {
+            JsonValueKind.True => 1,
+            JsonValueKind.False => 0,
+            JsonValueKind.Number when reward.TryGetDouble(out var number) && number is >= 0 and <= 1 => number,
+            _ => throw JsonRpcException.BadParams(
+                "Invalid reward: expected true, false or a number from 0 to 1. For a run that nobody judged, send no feedback."
+            ),
+        };
+
+    private Dto.Run ToApi(ListedRun listed) =>
+        ApiResults.From(listed.Run, listed.Run.Audience.IsPublic ? directory.In(actors.Scope) : directory) with
+        {
+            Exposure = listed.Exposure is { } seen ? new(seen.Lessons, seen.IsHeldOut, seen.Share) : null,
+            Feedback = listed.Feedback?.Select(item => ToApi(item, listed.Run.RecordedAt)).ToList(),
+        };
+
+    private static Dto.RunFeedback ToApi(Contracts.Wire.Feedback item, DateTimeOffset recordedAt) =>
+        new(
+            item.IsReviewer ? Reviewer : "user",
+            item.Reward,
+            item.Correction.Length > 0 ? item.Correction : null,
+            item.TimeMs == 0
+                ? recordedAt
+                : DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(item.TimeMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+        );
+
+    private async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request)
+    {
+        var submitted = new RunFeedback(request.RunId, ToReward(request.Reward), IsReviewer(request.By))
+        {
+            Correction = request.Correction,
+            Rater = request.Rater,
+        };
+        var saved = ApiResults.Require(await feedback.SubmitAsync(submitted, actors.Scope));
+        var place = saved.Audience.IsPrivate ? "be recorded here" : $"appear at a member of the circle '{directory.GetAudienceName(saved.Audience)}'";
+        var waits = $"The feedback waits {RunLogLimits.FeedbackLifetime.Days} days";
+        return saved switch
+        {
+            { IsWaiting: false } => new("recorded"),
+            { Author: { } author } => new("waiting", $"{waits} for the peer of {directory.GetDisplayName(author) ?? author}, which recorded the run."),
+            _ => new("waiting", $"This peer has no run with this ID. {waits} for the run to {place}."),
+        };
+    }
+
+    private async Task<IReadOnlyList<Dto.Run>> ListAsync(Dto.RunsList request, CancellationToken cancellationToken)
+    {
+        if (request.Input.ToText() is { Length: > 0 } input)
+        {
+            return await SearchAsync(request, input, cancellationToken);
+        }
+
+        if (request.Id is { } id)
+        {
+            return await runs.FindAsync(id, Reader) is { } run ? [ToApi(run)] : [];
+        }
+
+        var scope = actors.Scope;
+        var lesson = request.Lesson is null ? null : await lessons.ResolveAsync(request.Lesson, cancellationToken);
+        var filter = new RunFilter(
+            request.TaskType ?? (lesson is { Lesson.IsGenerated: true } ? lesson.TaskType : null),
+            request.Verdict,
+            lesson?.Id,
+            request.IncludePublic
+        )
+        {
+            Numbers = lesson is null ? [] : playbooks.GetChangedRuns(lesson.Id, lesson.TaskType, scope),
+        };
+        return ApiResults.MapAll(await runs.ListAsync(filter, Reader, request.Offset, request.Limit), ToApi);
+    }
+
+    private async Task<IReadOnlyList<Dto.Run>> SearchAsync(Dto.RunsList request, string input, CancellationToken cancellationToken)
+    {
+        if (request is not { Id: null, Lesson: null, Verdict: null, Offset: 0 })
+        {
+            throw JsonRpcException.BadParams("A search by 'input' takes no 'id', 'lesson', 'verdict' or 'offset'. Omit them, or omit 'input'.");
+        }
+
+        await search.PrepareAsync(input, actors.Scope);
+        var query = new TrajectoryCommands.Query(request.TaskType ?? TaskTypes.Default, input, request.Limit);
+        var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: cancellationToken);
+        return [.. matches.Trajectories.Select(run => ToApi(new ListedRun(run))).Where(run => run.Trusted || request.IncludePublic)];
+    }
+
+    private async Task<Dto.ErasedRuns> EraseAsync(Dto.RunsErase request)
+    {
+        var reply = request switch
+        {
+            { User: null, Id: { } id } => await feedback.EraseRunAsync(id, actors.Scope),
+            { User: { } user, Id: null } => await feedback.EraseAsync(user, actors.Scope),
+            _ => throw JsonRpcException.BadParams("Nothing was erased. Pass either an end user's ID as 'user', or a run's ID as 'id'."),
+        };
+        var erased = ApiResults.Require(reply);
+        if (erased.Runs == 0 && await runs.FindAsync(request.User!, Reader) is not null)
+        {
+            throw JsonRpcException.BadParams("No run was erased, because this ID names a run and not a user. Pass it as 'id'.");
+        }
+
+        return new(erased.Runs, ApiResults.MapAll(erased.Circles, directory.GetAudienceName), erased.IsWaiting);
+    }
+}
