@@ -55,14 +55,10 @@ internal sealed class StoreMirror : IDisposable
     /// The latest PostgreSQL commit that this local copy of the store includes. The value is null if the file has not been synchronized with PostgreSQL yet. It
     /// is also null if the file was written by a Hyperspace build whose tables have different columns.
     /// </summary>
-    public StorePosition? Position
-    {
-        get
-        {
-            using var row = _file.Read("SELECT writer, change FROM replica WHERE columns = $0", _columns);
-            return row.Read() ? new StorePosition(Guid.Parse(row.GetString(0)), row.GetInt64(1)) : null;
-        }
-    }
+    public StorePosition? Position => ReadPosition("columns = $0");
+
+    /// <summary>The same as <see cref="Position"/>, but also for a file that only lacks tables which were added later.</summary>
+    public StorePosition? PositionOfKnownTables => ReadPosition("instr($0, columns) = 1");
 
     /// <summary>The number of the last entry in the outbox, which is the table that lists local changes. The value is 0 if the outbox is empty.</summary>
     public long LastOutboxEntry => _file.Scalar("SELECT max(number) FROM outbox") as long? ?? 0;
@@ -225,6 +221,12 @@ internal sealed class StoreMirror : IDisposable
     }
 
     public void Dispose() => _file.Dispose();
+
+    private StorePosition? ReadPosition(string condition)
+    {
+        using var row = _file.Read($"SELECT writer, change FROM replica WHERE {condition}", _columns);
+        return row.Read() ? new StorePosition(Guid.Parse(row.GetString(0)), row.GetInt64(1)) : null;
+    }
 
     /// <summary>Reads row changes from a query that returns the table's columns followed by a deleted flag.</summary>
     private IEnumerable<RowChange> ReadRows(SqliteTableSchema table, string sql, params object[] parameters)

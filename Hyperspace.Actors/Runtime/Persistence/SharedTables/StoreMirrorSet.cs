@@ -161,7 +161,8 @@ public sealed class StoreMirrorSet
                 return "is corrupt";
             }
 
-            if (!(mirror.Position is { } at && table.IsInHistory(at)) && mirror.ReadAllRows().Any())
+            // An upgrade must not set a file aside, because no erasure would reach its text there.
+            if (!(mirror.PositionOfKnownTables is { } at && table.IsInHistory(at)) && mirror.ReadAllRows().Any())
             {
                 return "does not match the database's history";
             }
