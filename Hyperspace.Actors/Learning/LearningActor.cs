@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Guard.Sharing;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Lessons;

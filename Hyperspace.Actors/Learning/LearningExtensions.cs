@@ -25,13 +25,11 @@ using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Runtime.Telemetry;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -165,7 +163,13 @@ public static class LearningExtensions
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<RunCopies>(s, Runs(s).Self, s.GetRequiredService<PeerOptions>().Learning.Experience));
-        services.AddSingleton(s => new RunInventory(Runs(s).Self, Log(s), s.GetRequiredService<RunCopies>(), Runs(s).Access.Directory));
+        services.AddSingleton(s => new RunInventory(
+            Runs(s).Self,
+            Log(s),
+            s.GetRequiredService<RunCopies>(),
+            s.GetRequiredService<RecordStore>(),
+            Runs(s).Access.Directory
+        ));
         services.AddSingleton(s => new FeedbackExchange(Log(s), s.GetRequiredService<RunCopies>(), s.GetRequiredService<RunEffects>(), Runs(s)));
         services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access));
         services.AddSingleton(s => new ContextBuilder(

@@ -1,5 +1,4 @@
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Lessons;
 

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -41,13 +42,15 @@ public sealed class RunInventory
     private readonly string _self;
     private readonly IRunStore _store;
     private readonly RunCopies _copies;
+    private readonly RecordStore _records;
     private readonly IPeerDirectory _directory;
 
-    internal RunInventory(string self, IRunStore store, RunCopies copies, IPeerDirectory directory)
+    internal RunInventory(string self, IRunStore store, RunCopies copies, RecordStore records, IPeerDirectory directory)
     {
         _self = self;
         _store = store;
         _copies = copies;
+        _records = records;
         _directory = directory;
     }
 
@@ -125,7 +128,7 @@ public sealed class RunInventory
         return (_store.FindContent(run.Number)?.IsPublic == true ? Audience.Public : run.Playbook.Audience, run.IsConversation ? run.Locator : id);
     }
 
-    /// <summary>Returns a run as its audience sees it, with its current reward. Returns null for a conversation.</summary>
+    /// <summary>Returns a run as its audience sees it, with its current reward. Returns null for a conversation, or after a takedown.</summary>
     internal StoredTrajectory? FindExample(string id)
     {
         if (_store.Find(RunKeys.GetLocator(id)) is { } run)
@@ -133,7 +136,7 @@ public sealed class RunInventory
             return _store.FindContent(run.Number) is { } content ? ToExample(run, content) : null;
         }
 
-        return _copies.Find(id) is { } copy && StoredTrajectory.Read(copy) is { } received && received.Author != _self ? received : null;
+        return _copies.FindReceived(id);
     }
 
     private static ListedRun? Show(StoredTrajectory? run, RunReader reader) =>
@@ -159,7 +162,7 @@ public sealed class RunInventory
 
     private StoredTrajectory? ToExample(LoggedRun run, RunContent content)
     {
-        if (run.IsConversation)
+        if (run.IsConversation || (run.Playbook.Audience.CircleId is { } circle && _records.GetPolicy(circle).IsSlotTakenDown(content.Id)))
         {
             return null;
         }

@@ -8,7 +8,6 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 

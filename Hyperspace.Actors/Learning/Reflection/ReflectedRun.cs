@@ -2,7 +2,6 @@ using System.Globalization;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
-using Hyperspace.Actors.Runtime.Search;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 

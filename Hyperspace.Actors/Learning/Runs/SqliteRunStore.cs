@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;

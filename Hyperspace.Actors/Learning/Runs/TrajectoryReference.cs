@@ -1,6 +1,4 @@
-using System.Text.Json;
 using Hyperspace.Actors.Learning.Privacy;
-using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning.Runs;
 

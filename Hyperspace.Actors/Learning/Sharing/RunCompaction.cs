@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Sharing;

@@ -8,7 +8,6 @@ using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.SelfImproving;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Sharing;
@@ -62,6 +61,26 @@ internal sealed class RunCopies : IDisposable
             _ => _records.Find(id),
         };
     }
+
+    /// <summary>Returns another peer's run, with the reward from <see cref="RateAsync"/> if it has one, or null.</summary>
+    public StoredTrajectory? FindReceived(string id)
+    {
+        if (Find(id) is not { } copy || StoredTrajectory.Read(copy) is not { } run || run.Author == _self)
+        {
+            return null;
+        }
+
+        var rated = _file.Database.Read(file => file.Scalar("SELECT reward FROM copies WHERE id = $0", Convert.FromHexString(id)));
+        return rated is double reward && reward != run.Reward ? new(id, run.Author, run.Audience, run.Time, new(run.Parse()) { Reward = reward }) : run;
+    }
+
+    /// <summary>Applies a local reviewer's reward to a member's copy, because that member may be offline and retract it only later.</summary>
+    public Task RateAsync(string id, double reward) =>
+        WriteAsync(batch =>
+        {
+            const string Statement = "UPDATE copies SET reward = $1 WHERE id = $0 RETURNING task_type, author";
+            batch.Changes.AddRange(batch.File.Query(Statement, row => (row.GetString(0), id, row.GetString(1)), Convert.FromHexString(id), reward));
+        });
 
     /// <summary>Returns other peers' copies of one task type or of all, newest first. They are read as the result is enumerated.</summary>
     public IEnumerable<CopyHeader> List(string? taskType)

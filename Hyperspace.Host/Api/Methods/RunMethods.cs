@@ -25,6 +25,7 @@ internal sealed class RunMethods(
     IPeerDirectory directory
 )
 {
+    private const int MaxSearchedRuns = 200;
     private const string Reviewer = "reviewer";
 
     private RunReader Reader => new(actors.Scope, IsReviewer: RequestScope.Caller.MayCall(Dto.Allow.Dashboard));
@@ -126,9 +127,10 @@ internal sealed class RunMethods(
         }
 
         await search.PrepareAsync(input, actors.Scope);
-        var query = new TrajectoryCommands.Query(request.TaskType ?? TaskTypes.Default, input, request.Limit);
+        var query = new TrajectoryCommands.Query(request.TaskType ?? TaskTypes.Default, input, MaxSearchedRuns);
         var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: cancellationToken);
-        return [.. matches.Trajectories.Select(run => ToApi(new ListedRun(run))).Where(run => run.Trusted || request.IncludePublic)];
+        var found = matches.Trajectories.Select(run => ToApi(new ListedRun(run)));
+        return [.. found.Where(run => run.Verdict != "failed" && (run.Trusted || request.IncludePublic)).Take(request.Limit)];
     }
 
     private async Task<Dto.ErasedRuns> EraseAsync(Dto.RunsErase request)

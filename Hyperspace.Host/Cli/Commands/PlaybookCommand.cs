@@ -33,7 +33,7 @@ internal static class PlaybookCommand
     public static string Format(PlaybookStatus playbook)
     {
         var frozen = playbook.FrozenAt is { } time ? $" Frozen at {FormatTime(time)}." : "";
-        var stages = $"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting their check, {playbook.Held} awaiting a person.";
+        var stages = $"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting their check, {playbook.Held} held.";
         return $"{Print.EscapeLine(playbook.TaskType)}: {playbook.Summary}\n  {stages}{frozen}";
     }
 

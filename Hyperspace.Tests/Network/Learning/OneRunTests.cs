@@ -64,8 +64,32 @@ public sealed class OneRunTests : VirtualTimeTest
 
         await _bob.CallAsync(Rate(Assert.Single(await _bob.CallAsync(new RunsList())).RunId!, false));
 
-        await Network.PollAsync(() => ListExamplesAsync(_bob), examples => examples.Count == 0);
+        await Network.PollAsync(() => _bob.CallAsync(new RunsList()), runs => runs.Count == 0);
         Assert.Equal("failed", (await _ada.CallAsync(new RunsList(Id: id)))[0].Verdict);
+    }
+
+    [Fact]
+    public async Task Teammates_rejection_holds_at_his_peer_while_the_author_is_offline()
+    {
+        var id = await RecordAsync(TestNetwork.CircleName);
+        await _ada.StopAsync();
+
+        await _bob.CallAsync(Rate(id, false));
+
+        Assert.Empty(await ListExamplesAsync(_bob));
+        Assert.Empty(await _bob.CallAsync(new RunsList(TaskType, Input: ToJson(Question))));
+        Assert.Equal("failed", Assert.Single(await _bob.CallAsync(new RunsList(Verdict: "failed"))).Verdict);
+    }
+
+    [Fact]
+    public async Task Run_that_was_taken_down_is_no_example_at_its_author()
+    {
+        var id = await RecordAsync(TestNetwork.CircleName);
+        Assert.Equal([id], await ListExamplesAsync(_ada));
+
+        await _ada.CallAsPersonAsync(new LessonsReview([id], "takedown"));
+
+        Assert.Empty(await ListExamplesAsync(_ada));
     }
 
     [Fact]
@@ -132,8 +156,9 @@ public sealed class OneRunTests : VirtualTimeTest
         // The control: the same searches find a run that is meant to be shared.
         await RecordAsync(TestNetwork.CircleName);
         Assert.Contains(Marker, ReadRecords(_bob));
-        Assert.True(_bob.Wiretap.HasReceived(Marker));
         Assert.Null(Assert.Single(await Network.RunAsync(agent.CallAsync(new RunsList()))).Feedback);
+        await RecordAsync("public");
+        Assert.True(_bob.Wiretap.HasReceived(Marker));
     }
 
     [Fact]

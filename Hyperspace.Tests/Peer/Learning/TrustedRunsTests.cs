@@ -23,7 +23,7 @@ public class TrustedRunsTests
         );
 
         var own = new SqliteRunStore(files.File, TimeProvider.System);
-        using var index = new ExampleIndex(Runs.TaskType, own, store, new(RunFiles.Self, own, store, directory), files.File.Changes, directory);
+        using var index = new ExampleIndex(Runs.TaskType, own, store, new(RunFiles.Self, own, store, files.Store, directory), files.File.Changes, directory);
         await index.UpdateAsync();
         Assert.DoesNotContain(index.BestFirst, run => run.Id == proven.Id);
 

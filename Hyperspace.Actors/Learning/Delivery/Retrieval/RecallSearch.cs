@@ -5,7 +5,6 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
-using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

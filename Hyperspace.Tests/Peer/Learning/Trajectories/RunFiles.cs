@@ -29,6 +29,8 @@ internal sealed class RunFiles : IDisposable
 
     public void Trust(int author) => Peers.Set(Runs.Author(author).PeerId.ToString(), PeerRelation.Trusted);
 
+    public RecordStore Store => _records;
+
     public RunFile File => field ??= new(Folder);
 
     /// <summary>Opens the index of copies, after closing the previous one.</summary>
