@@ -90,6 +90,7 @@ public class RetentionTests
         await PassAsync(TimeSpan.FromHours(1));
 
         await PassAsync(TimeSpan.FromDays(29));
+        await WaitForTextAsync((string)exemplar["trajectoryId"]!, "runs.list", new { taskType = "flight" });
         Assert.Equal(80, (await GetTraceAsync(idle)).Count);
         await active.InvokeAsync(-2);
         var bytes = await GetBytesAsync();
@@ -140,7 +141,7 @@ public class RetentionTests
         await seller.AuditAsync();
         Assert.Contains("Airships", (await buyer.CallAsync("memory.list")).ToJsonString(), StringComparison.Ordinal);
         await WaitForTextAsync("Check the wind first.", "lessons.list", new { });
-        await WaitForTextAsync((string)exemplar["runId"]!, "runs.list", new { taskType = "flight" });
+        await Eventually.TrueAsync(async () => (await buyer.CallAsync("runs.list", new { taskType = "flight" })).AsArray().Count == 0);
 
         async Task PassAsync(TimeSpan time)
         {
