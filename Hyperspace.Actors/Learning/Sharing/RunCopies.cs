@@ -187,6 +187,7 @@ internal sealed class RunCopies : IDisposable
     {
         // First, because an indexed record is not delivered again after a crash.
         var added = Read(changes.Added);
+        await Task.WhenAll(changes.Removed.Select(id => _restorer.EraseIfRetractedAsync(id, _self))).ConfigureAwait(false);
         await Task.WhenAll(added.Where(copy => copy.Run.Author == _self).Select(copy => _restorer.RestoreAsync(copy.Record, copy.Run))).ConfigureAwait(false);
         await WriteAsync(batch =>
             {

@@ -13,6 +13,14 @@ namespace Hyperspace.Actors.Learning.Sharing;
 /// </summary>
 internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeProvider time)
 {
+    /// <summary>Deletes a run that a backup brought back, if this peer had retracted its copy since that backup.</summary>
+    public Task EraseIfRetractedAsync(string id, string self)
+    {
+        var isShared = store.Find(RunKeys.GetLocator(id)) is { } run && store.HasCopy(run.Number);
+        var isRetracted = isShared && records.FindBySlot(id).Any(record => record.Id != id && record.Author.ToString() == self);
+        return isRetracted ? store.EraseAsync(RunKeys.GetLocator(id)) : Task.CompletedTask;
+    }
+
     /// <summary>Stores the run in one of this peer's records, unless it is stored, expired or being retracted.</summary>
     public async Task RestoreAsync(SignedEnvelope record, StoredTrajectory signed)
     {
