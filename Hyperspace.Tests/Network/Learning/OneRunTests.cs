@@ -260,7 +260,7 @@ public sealed class OneRunTests : VirtualTimeTest
         await _bob.CallAsync(new LearningFollow(TaskType));
         await Network.PassAsync(TimeSpan.FromSeconds(3));
         var id = (await _ada.CallAsync(Record(way))).TrajectoryId;
-        await Network.PollAsync(() => ListExamplesAsync(_bob), examples => way == "private" || examples.Contains(id));
+        await Network.PollAsync(() => _bob.CallAsync(new LearningContext(TaskType)), found => way == "private" || found.Exemplars.Any(run => run.RunId == id));
         return id;
     }
 
