@@ -24,7 +24,7 @@ public sealed record RunRating(double Reward)
         : this(isRight ? 1 : 0) { }
 
     /// <summary>A description of the right outcome.</summary>
-    public string? Correction { get; init; }
+    public object? Correction { get; init; }
 
     /// <summary>"user", the default, or "reviewer" for your own staff or checks. Lessons that rest on end users' feedback wait for a person.</summary>
     public string By { get; init; } = "user";

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
 
 namespace Hyperspace.Client.Api;
 
@@ -13,8 +14,10 @@ namespace Hyperspace.Client.Api;
 /// <param name="Run">A run that has ended. A large run is shortened. It is kept for 30 days, so that learning.feedback can rate it.</param>
 /// <param name="Usage">The agent's total usage so far, and its limits. If omitted, no budget applies.</param>
 /// <param name="User">The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored.</param>
-/// <param name="Conversation">An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the task.</param>
+/// <param name="Conversation">An ID that is equal for all runs of one conversation. By default, the system prompt and the task identify it.</param>
 /// <param name="Parameters">The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name.</param>
+/// <param name="SystemPrompt">The agent's system and developer text, without the lessons. Pass it with the tools, and with the run.</param>
+/// <param name="Lessons">True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides.</param>
 [Method("agent.step", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
@@ -25,7 +28,9 @@ public sealed record AgentStep(
     AgentUsage? Usage = null,
     [MaxLength(256)] string? User = null,
     [MaxLength(256)] string? Conversation = null,
-    [MaxLength(4096)] IReadOnlyDictionary<string, string>? Parameters = null
+    [MaxLength(4096)] IReadOnlyDictionary<string, string>? Parameters = null,
+    [MaxLength(RunStep.MaxTextLength)] string? SystemPrompt = null,
+    bool? Lessons = null
 ) : IRequest<AgentGuidance>;
 
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>
@@ -38,14 +43,33 @@ public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyLis
 /// <summary>An agent's work between a user's message and its answer.</summary>
 /// <param name="Calls">The tool calls since the user's last message, in order.</param>
 /// <param name="Answer">The agent's answer. Omit it if the run was aborted.</param>
-/// <param name="Id">An unguessable ID, such as a random UUID. Recording it again changes nothing. By default, the peer chooses one.</param>
+/// <param name="Id">An unguessable ID, such as a random UUID. Record a run that went on again with its ID. By default, the peer chooses one.</param>
 /// <param name="Exposure">The exposure that agent.step returned with the run's lessons.</param>
+/// <param name="Turns">The conversation's last turns, which end with the user's last message. Omit them if that message is the only turn.</param>
+/// <param name="Crashed">Whether an error ended the run. Until it is rated, it counts as a failure in the holdout.</param>
+/// <param name="Structured">The answer that the application parses. If it violates its schema, the run counts as crashed.</param>
 public sealed record EndedRun(
     [MaxLength(RunStep.MaxCount)] IReadOnlyList<AgentCall> Calls,
     [MaxLength(RunStep.MaxTextLength)] string? Answer = null,
     [RunId] string? Id = null,
-    LessonExposure? Exposure = null
+    LessonExposure? Exposure = null,
+    [MaxLength(AgentTurn.MaxCount)] IReadOnlyList<AgentTurn>? Turns = null,
+    bool Crashed = false,
+    StructuredAnswer? Structured = null
 );
+
+/// <summary>An answer that must match a schema.</summary>
+/// <param name="Schema">The JSON Schema of the output, or of the tool whose call ended the run.</param>
+/// <param name="Json">The model's text, or that call's arguments.</param>
+public sealed record StructuredAnswer([MaxLength(RunStep.MaxTextLength)] JsonElement Schema, [MaxLength(RunStep.MaxTextLength)] string Json);
+
+/// <summary>A message of a conversation.</summary>
+/// <param name="Role">The message's author.</param>
+/// <param name="Text">The text, with a mark such as [image] for each image or file.</param>
+public sealed record AgentTurn([AllowedValues("user", "assistant")] string Role, [MaxLength(RunStep.MaxTextLength)] string Text)
+{
+    internal const int MaxCount = 12;
+}
 
 /// <summary>The lessons that one run received.</summary>
 /// <param name="Lessons">The lessons' IDs.</param>

@@ -9,7 +9,7 @@ namespace Hyperspace.Client.Api;
 /// </summary>
 /// <param name="RunId">The run's ID.</param>
 /// <param name="Reward">True or false, or a number from 0 (failed) to 1 (accepted).</param>
-/// <param name="Correction">A description of the right outcome.</param>
+/// <param name="Correction">A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.</param>
 /// <param name="By">
 /// "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval.
 /// </param>
@@ -18,7 +18,7 @@ namespace Hyperspace.Client.Api;
 public sealed record LearningFeedback(
     [RunId] string RunId,
     JsonElement Reward,
-    [MaxLength(2048)] string? Correction = null,
+    [MaxLength(200_000)] object? Correction = null,
     [AllowedValues("user", "reviewer")] string By = "user",
     [MaxLength(256)] string? Rater = null
 ) : IRequest<FeedbackReceipt>;

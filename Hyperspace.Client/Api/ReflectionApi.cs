@@ -8,16 +8,25 @@ namespace Hyperspace.Client.Api;
 /// </summary>
 /// <param name="TaskType">The task type of the runs.</param>
 /// <param name="Model">The model name with which the adapter recorded its runs. The prompt contains no other model's runs.</param>
+/// <param name="Background">Whether the caller will ask again, so that the peer may hold new feedback for up to 30 seconds to collect a batch.</param>
 [Method("learning.beginReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
-public sealed record LearningBeginReflection(string TaskType = "general", [MaxLength(256)] string Model = "") : IRequest<ReflectionRequest>;
+public sealed record LearningBeginReflection(string TaskType = "general", [MaxLength(256)] string Model = "", bool Background = false)
+    : IRequest<ReflectionRequest>;
 
 /// <summary>Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has ended.</summary>
 /// <param name="Id">The ID that learning.beginReflection returned.</param>
 /// <param name="Answer">The model's answer. Omit it if the request failed: the runs are offered again after five minutes.</param>
 /// <param name="Tokens">The sum of the request's input and output tokens. If omitted, it is estimated.</param>
+/// <param name="InputTokens">The input tokens that the provider reported, including cached ones. Never pass an estimate.</param>
+/// <param name="Error">The provider's error, if the request failed. The peer only classifies it.</param>
 [Method("learning.endReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
-public sealed record LearningEndReflection([MaxLength(128)] string Id, [MaxLength(200_000)] string? Answer = null, [Range(0, int.MaxValue)] int? Tokens = null)
-    : IRequest<ReflectionResult>;
+public sealed record LearningEndReflection(
+    [MaxLength(128)] string Id,
+    [MaxLength(200_000)] string? Answer = null,
+    [Range(0, int.MaxValue)] int? Tokens = null,
+    [Range(0, int.MaxValue)] int? InputTokens = null,
+    [MaxLength(1000)] string? Error = null
+) : IRequest<ReflectionResult>;
 
 /// <summary>A request for an adapter's model.</summary>
 /// <param name="Id">The reflection's ID, or null if there is nothing to do.</param>

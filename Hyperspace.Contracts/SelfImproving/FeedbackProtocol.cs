@@ -9,7 +9,7 @@ namespace Hyperspace.Contracts.SelfImproving;
 public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 {
     /// <summary>The maximum length of a correction, in characters.</summary>
-    public const int MaxCorrectionLength = 2048;
+    public const int MaxCorrectionLength = 8000;
 
     /// <summary>A description of the right outcome, or null.</summary>
     public string? Correction { get; init; }

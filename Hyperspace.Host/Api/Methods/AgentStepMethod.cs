@@ -38,6 +38,9 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
     private static Dictionary<string, string>? GetSignatures(Dto.AgentStep request) =>
         request.Parameters?.ToDictionary(tool => tool.Key, tool => ToolSignature.Create($"{tool.Value}".Split(',', StringSplitOptions.RemoveEmptyEntries)));
 
+    private static string? GetConversationId(Dto.AgentStep request) =>
+        request.Conversation ?? (request.SystemPrompt is null ? request.Task : $"{request.SystemPrompt}\n{request.Task}");
+
     private static Dto.AgentGuidance Warn(Dto.AgentGuidance guidance, string? warning) =>
         warning is null ? guidance : guidance with { Warnings = [.. guidance.Warnings, warning] };
 
@@ -49,7 +52,9 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
             return await RecordAsync(request, run, guidance);
         }
 
-        return guidance.Allowed && request.Tools is { } tools ? await AdviseAsync(request, tools, guidance, cancellationToken) : guidance;
+        return guidance.Allowed && request is { Tools: { } tools, Lessons: not false }
+            ? await AdviseAsync(request, tools, guidance, cancellationToken)
+            : guidance;
     }
 
     private async Task<Dto.AgentGuidance> CheckBudgetAsync(Dto.AgentUsage? usage, CancellationToken cancellationToken)
@@ -134,7 +139,7 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
     )
     {
         // Without a conversation or a task, nothing tells runs apart, so each is assigned by itself.
-        var conversation = new Conversation(request.User, request.Conversation ?? request.Task ?? Guid.NewGuid().ToString());
+        var conversation = request.Lessons is null ? new Conversation(request.User, GetConversationId(request) ?? Guid.NewGuid().ToString()) : null;
         var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request));
         var built = await builder.BuildAsync(new(actors.Scope), run, conversation, cancellationToken);
         outcomes.RecordOpening(built.Lessons.Where(lesson => !lesson.IsFromFeedback), actors.Scope);
@@ -150,7 +155,7 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
             Adapter = new AdapterRun(request.Model, request.Tools ?? [])
             {
                 RunId = run.Id,
-                Conversation = request.Conversation,
+                Conversation = GetConversationId(request),
                 Signatures = GetSignatures(request),
             },
             Exposure = run.Exposure is { } seen ? new(seen.Lessons, seen.HeldOut, seen.Share) : null,

@@ -58,6 +58,11 @@ internal sealed class RunMethods(
             ),
         };
 
+    private static string? ToCorrection(object? value) =>
+        value is null or string or JsonElement { ValueKind: JsonValueKind.String }
+            ? value?.ToString()
+            : JsonSerializer.Serialize(value, Client.ApiJson.Options);
+
     private Dto.Run ToApi(ListedRun listed) =>
         ApiResults.From(listed.Run, listed.Run.Audience.IsPublic ? directory.In(actors.Scope) : directory) with
         {
@@ -79,7 +84,7 @@ internal sealed class RunMethods(
     {
         var submitted = new RunFeedback(request.RunId, ToReward(request.Reward), IsReviewer(request.By))
         {
-            Correction = request.Correction,
+            Correction = ToCorrection(request.Correction),
             Rater = request.Rater,
         };
         var saved = ApiResults.Require(await feedback.SubmitAsync(submitted, actors.Scope));

@@ -29,7 +29,8 @@ internal static class RunsCommand
                 .Argument(r => r.RunId, "ID", IdHelp)
                 .Argument(r => r.Reward, help: "true, false, or a number from 0 to 1.", parse: ParseReward)
                 .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's opinion.", initial: "reviewer")
-                .With(r => r.Correction, r => r.Rater)
+                .Option(r => r.Correction, help: "A remark, or the right answer itself.")
+                .With(r => r.Rater)
                 .Shows(receipt => receipt.Hint ?? "Recorded the feedback."),
             new ApiCommand<RunsErase>("erase", "Delete an end user's runs and feedback, or one run, at every member of the circle.")
                 .Argument(r => r.User)

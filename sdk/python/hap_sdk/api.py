@@ -27,6 +27,16 @@ class AgentCall(_AgentCallRequired, total=False):
     """Whether the call succeeded. A result that is a JSON object with an "error", "is_error": true or "success": false is a failure too."""
 
 
+class _AgentTurnRequired(TypedDict):
+    role: Literal["user", "assistant"]
+    text: str
+
+
+class AgentTurn(_AgentTurnRequired, total=False):
+    """A message of a conversation."""
+
+
+
 class _AgentUsageRequired(TypedDict):
     meterId: str
 
@@ -66,9 +76,15 @@ class EndedRun(_EndedRunRequired, total=False):
     answer: str
     """The agent's answer. Omit it if the run was aborted."""
     id: str
-    """An unguessable ID, such as a random UUID. Recording it again changes nothing. By default, the peer chooses one."""
+    """An unguessable ID, such as a random UUID. Record a run that went on again with its ID. By default, the peer chooses one."""
     exposure: Union[LessonExposureInput, Record]
     """The exposure that agent.step returned with the run's lessons."""
+    turns: Sequence[Union[AgentTurn, Record]]
+    """The conversation's last turns, which end with the user's last message. Omit them if that message is the only turn."""
+    crashed: bool
+    """Whether an error ended the run. Until it is rated, it counts as a failure in the holdout."""
+    structured: Union[StructuredAnswer, Record]
+    """The answer that the application parses. If it violates its schema, the run counts as crashed."""
 
 
 class _JudgedResultRequired(TypedDict):
@@ -136,6 +152,16 @@ class RunStep(TypedDict, total=False):
     """Whether the step succeeded."""
     error: str
     """The error message, if the step failed."""
+
+
+class _StructuredAnswerRequired(TypedDict):
+    schema: Any
+    json: str
+
+
+class StructuredAnswer(_StructuredAnswerRequired, total=False):
+    """An answer that must match a schema."""
+
 
 
 class TaskPlan(Record):

@@ -589,10 +589,14 @@ export interface AgentStepParams {
   usage?: AgentUsage | null | undefined
   /** The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored. */
   user?: string | null | undefined
-  /** An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the task. */
+  /** An ID that is equal for all runs of one conversation. By default, the system prompt and the task identify it. */
   conversation?: string | null | undefined
   /** The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name. */
   parameters?: Record<string, string> | null | undefined
+  /** The agent's system and developer text, without the lessons. Pass it with the tools, and with the run. */
+  systemPrompt?: string | null | undefined
+  /** True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides. */
+  lessons?: boolean | null | undefined
 }
 
 /** The parameters of agent.tools. */
@@ -857,6 +861,8 @@ export interface LearningBeginReflectionParams {
   taskType?: string | null | undefined
   /** The model name with which the adapter recorded its runs. The prompt contains no other model's runs. Default: "". */
   model?: string | null | undefined
+  /** Whether the caller will ask again, so that the peer may hold new feedback for up to 30 seconds to collect a batch. Default: false. */
+  background?: boolean | null | undefined
 }
 
 /** The parameters of learning.context. */
@@ -887,6 +893,10 @@ export interface LearningEndReflectionParams {
   answer?: string | null | undefined
   /** The sum of the request's input and output tokens. If omitted, it is estimated. */
   tokens?: number | null | undefined
+  /** The input tokens that the provider reported, including cached ones. Never pass an estimate. */
+  inputTokens?: number | null | undefined
+  /** The provider's error, if the request failed. The peer only classifies it. */
+  error?: string | null | undefined
 }
 
 /** The parameters of learning.feedback. */
@@ -895,8 +905,8 @@ export interface LearningFeedbackParams {
   runId: string
   /** True or false, or a number from 0 (failed) to 1 (accepted). */
   reward: unknown
-  /** A description of the right outcome. */
-  correction?: string | null | undefined
+  /** A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept. */
+  correction?: unknown
   /** "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval. Default: "user". */
   by?: "user" | "reviewer" | null | undefined
   /** The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored. */
@@ -2061,6 +2071,14 @@ export interface AgentCall {
   ok?: boolean | null | undefined
 }
 
+/** A message of a conversation. */
+export interface AgentTurn {
+  /** The message's author. */
+  role: "user" | "assistant"
+  /** The text, with a mark such as [image] for each image or file. */
+  text: string
+}
+
 /** The running totals of a model that is paid outside the peer. A repeated report adds nothing, and the next report makes up for a lost one. */
 export interface AgentUsage {
   /** A random ID that the caller chooses when it starts counting from zero. */
@@ -2091,10 +2109,16 @@ export interface EndedRun {
   calls: AgentCall[]
   /** The agent's answer. Omit it if the run was aborted. */
   answer?: string | null | undefined
-  /** An unguessable ID, such as a random UUID. Recording it again changes nothing. By default, the peer chooses one. */
+  /** An unguessable ID, such as a random UUID. Record a run that went on again with its ID. By default, the peer chooses one. */
   id?: string | null | undefined
   /** The exposure that agent.step returned with the run's lessons. */
   exposure?: LessonExposure | null | undefined
+  /** The conversation's last turns, which end with the user's last message. Omit them if that message is the only turn. */
+  turns?: AgentTurn[] | null | undefined
+  /** Whether an error ended the run. Until it is rated, it counts as a failure in the holdout. Default: false. */
+  crashed?: boolean | null | undefined
+  /** The answer that the application parses. If it violates its schema, the run counts as crashed. */
+  structured?: StructuredAnswer | null | undefined
 }
 
 /** The search result that a vote applies to. */
@@ -2155,6 +2179,14 @@ export interface RunStep {
   ok?: boolean | null | undefined
   /** The error message, if the step failed. */
   error?: string | null | undefined
+}
+
+/** An answer that must match a schema. */
+export interface StructuredAnswer {
+  /** The JSON Schema of the output, or of the tool whose call ended the run. */
+  schema: unknown
+  /** The model's text, or that call's arguments. */
+  json: string
 }
 
 /** A plan that divides a task into steps. Independent steps run concurrently. */

@@ -76,7 +76,8 @@ internal sealed class ApiMember
         _record = record;
         _parameter = parameter;
         var property = record.GetProperty(parameter.Name!)!;
-        Type = Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType;
+        var declared = Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType;
+        Type = declared == typeof(object) ? typeof(JsonElement) : declared;
         Name = property.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? JsonNamingPolicy.CamelCase.ConvertName(parameter.Name!);
         IsRequired = !parameter.HasDefaultValue;
         Default = IsRequired ? null : parameter.DefaultValue;
@@ -98,7 +99,7 @@ internal sealed class ApiMember
     /// <summary>The member's JSON name.</summary>
     public string Name { get; }
 
-    /// <summary>The member's type, with any Nullable wrapper removed.</summary>
+    /// <summary>The member's type, with any Nullable wrapper removed. An object is any JSON value.</summary>
     public Type Type { get; }
 
     /// <summary>The description from the member's doc comment.</summary>

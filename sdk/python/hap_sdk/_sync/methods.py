@@ -36,6 +36,8 @@ class AgentMethods(Methods):
         user: Optional[str] = None,
         conversation: Optional[str] = None,
         parameters: Optional[Mapping[str, str]] = None,
+        system_prompt: Optional[str] = None,
+        lessons: Optional[bool] = None,
     ) -> api.AgentGuidance:
         """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
@@ -49,9 +51,10 @@ class AgentMethods(Methods):
         run: A run that has ended. A large run is shortened. It is kept for 30 days, so that learning.feedback can rate it.
         usage: The agent's total usage so far, and its limits. If omitted, no budget applies.
         user: The end user's ID in the application, by which runs.erase finds the run. Only its hash is stored.
-        conversation: An ID that is equal for all runs of one conversation, such as a hash of its first message. The default is the
-            task.
+        conversation: An ID that is equal for all runs of one conversation. By default, the system prompt and the task identify it.
         parameters: The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name.
+        system_prompt: The agent's system and developer text, without the lessons. Pass it with the tools, and with the run.
+        lessons: True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides.
         """
         params = {
             "taskType": task_type,
@@ -63,6 +66,8 @@ class AgentMethods(Methods):
             "user": user,
             "conversation": conversation,
             "parameters": parameters,
+            "systemPrompt": system_prompt,
+            "lessons": lessons,
         }
         return self._caller.call("agent.step", params, api.AgentGuidance)
 
@@ -486,15 +491,23 @@ class GuardMethods(Methods):
 class LearningMethods(Methods):
     """learning.*"""
 
-    def begin_reflection(self, *, task_type: Optional[str] = None, model: Optional[str] = None) -> api.ReflectionRequest:
+    def begin_reflection(
+        self,
+        *,
+        task_type: Optional[str] = None,
+        model: Optional[str] = None,
+        background: Optional[bool] = None,
+    ) -> api.ReflectionRequest:
         """Returns a prompt that asks an adapter's model for lessons from its own new failures. Send the prompt as one user message
         without tools, and pass the answer to learning.end_reflection. The result has no ID if nothing is new, or if the day's tokens
         are spent.
 
         task_type: The task type of the runs. Default: general.
         model: The model name with which the adapter recorded its runs. The prompt contains no other model's runs. Default: .
+        background: Whether the caller will ask again, so that the peer may hold new feedback for up to 30 seconds to collect a batch.
+            Default: False.
         """
-        params = {"taskType": task_type, "model": model}
+        params = {"taskType": task_type, "model": model, "background": background}
         return self._caller.call("learning.beginReflection", params, api.ReflectionRequest)
 
     def context(
@@ -537,15 +550,25 @@ class LearningMethods(Methods):
         }
         return self._caller.call("learning.context", params, api.RunContext)
 
-    def end_reflection(self, id: str, *, answer: Optional[str] = None, tokens: Optional[int] = None) -> api.ReflectionResult:
+    def end_reflection(
+        self,
+        id: str,
+        *,
+        answer: Optional[str] = None,
+        tokens: Optional[int] = None,
+        input_tokens: Optional[int] = None,
+        error: Optional[str] = None,
+    ) -> api.ReflectionResult:
         """Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has
         ended.
 
         id: The ID that learning.begin_reflection returned.
         answer: The model's answer. Omit it if the request failed: the runs are offered again after five minutes.
         tokens: The sum of the request's input and output tokens. If omitted, it is estimated.
+        input_tokens: The input tokens that the provider reported, including cached ones. Never pass an estimate.
+        error: The provider's error, if the request failed. The peer only classifies it.
         """
-        params = {"id": id, "answer": answer, "tokens": tokens}
+        params = {"id": id, "answer": answer, "tokens": tokens, "inputTokens": input_tokens, "error": error}
         return self._caller.call("learning.endReflection", params, api.ReflectionResult)
 
     def feedback(
@@ -553,7 +576,7 @@ class LearningMethods(Methods):
         run_id: str,
         reward: Any,
         *,
-        correction: Optional[str] = None,
+        correction: Any = None,
         by: Optional[Literal["user", "reviewer"]] = None,
         rater: Optional[str] = None,
     ) -> api.FeedbackReceipt:
@@ -562,7 +585,7 @@ class LearningMethods(Methods):
 
         run_id: The run's ID.
         reward: True or false, or a number from 0 (failed) to 1 (accepted).
-        correction: A description of the right outcome.
+        correction: A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.
         by: "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a
             person's approval. Default: user.
         rater: The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.
