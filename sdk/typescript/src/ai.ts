@@ -1,7 +1,8 @@
-import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, dynamicTool, jsonSchema, wrapLanguageModel } from 'ai'
-import { type RequestedCall, type ToolCall, parseInput } from './calls.js'
+import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, asSchema, dynamicTool, jsonSchema, wrapLanguageModel } from 'ai'
+import { type RequestedCall, type ToolCall, parseInput, readHostedTools } from './calls.js'
+import { describeContent, remember } from './conversations.js'
 import type { ToolOutput } from './tool-output.js'
-import { Middleware, forReflection } from './middleware.js'
+import { Middleware, copyOptions } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -16,9 +17,17 @@ type StreamPart = StreamResponse['stream'] extends ReadableStream<infer Part> ? 
 /** The result of `generateText` or `streamText`. */
 export interface AgentResult {
   readonly providerMetadata: ProviderMetadata | undefined | PromiseLike<ProviderMetadata | undefined>
+  readonly steps?: readonly AgentResult[] | PromiseLike<readonly AgentResult[]>
+}
+
+/** The definition of a tool that calls other tools, as in code mode. */
+interface ToolCaller {
+  bind?(tools: ToolSet): ToolSet[string]
+  prepareModelMessage?(tools: ToolSet): string | undefined
 }
 
 const maxBufferedParts = 100_000
+const maxCallers = 100
 
 /**
  * AI SDK middleware that records an agent's runs, adds its lessons to its instructions, and enforces a budget. A call passes its `RunOptions` in
@@ -27,6 +36,10 @@ const maxBufferedParts = 100_000
 export class HyperspaceMiddleware extends Middleware<AgentResult> implements LanguageModelMiddleware {
   // AI SDK 7 replaces the parts 'image-data' and 'file-data' of a tool's output with 'file'.
   #hasFileParts = false
+  // The tools behind each tool that runs code, which a request does not list.
+  readonly #nestedTools = new Map<string, Turn['tools']>()
+  // Code mode can describe those tools in messages, which are not the user's.
+  readonly #catalogs = new Map<string | undefined, string>()
 
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options))
@@ -40,14 +53,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
 
   /** Returns the same tools, whose true results the middleware observes. A model does not receive the failures of MCP tools, or the results that end a run. */
   wrapTools<Tools extends ToolSet>(tools: Tools): Tools {
-    this.runs.log.isUsed = true
-    const wrapped = Object.entries(tools).map(([name, tool]) => {
-      if (!tool.execute) return [name, tool]
-      const execute: typeof tool.execute = (input, options) =>
-        this.runs.log.observe({ id: options.toolCallId, name, input }, () => tool.execute!(input, options))
-      return [name, { ...tool, execute }]
-    })
-    return Object.fromEntries(wrapped)
+    return Object.fromEntries(Object.entries(tools).map(([name, tool]) => [name, this.#wrapTool(name, tool)])) as Tools
   }
 
   /**
@@ -80,14 +86,15 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
   readonly wrapStream = async ({ model, params }: { model: Model; params: Request }): Promise<StreamResponse> => {
     const { call, response } = await this.#send(model, params, request => model.doStream(request))
     const output = new Output()
-    const failIfUnfinished = () => (output.usage ? undefined : call.fail(output.text))
+    const failIfUnfinished = () => (output.usage ? undefined : call.fail(output.text, output.hasError))
     // The buffer lets a run finish, with its real usage, if the reader leaves without canceling the stream.
     const { readable, writable } = new TransformStream<StreamPart, StreamPart>(
       {
         transform(part, controller) {
           const isLast = part.type === 'finish' && !output.usage
           output.add(part)
-          if (isLast) call.finish(output)
+          if (isLast && output.hasError && !output.text && output.requested.length === 0) call.fail()
+          else if (isLast) call.finish(output)
           controller.enqueue(isLast ? withRun(part, call.info) : part)
         },
       },
@@ -99,13 +106,39 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
     return { ...response, stream: readable }
   }
 
-  protected async readRun(result: AgentResult): Promise<unknown> {
-    return (await result?.providerMetadata)?.hyperspace
+  protected async readRuns(result: AgentResult): Promise<unknown[]> {
+    return Promise.all([...((await result?.steps) ?? []), result].map(async step => (await step?.providerMetadata)?.hyperspace))
+  }
+
+  #wrapTool(name: string, tool: ToolSet[string]): ToolSet[string] {
+    if (!tool.execute) return tool
+    const execute: typeof tool.execute = (input, options) => this.runs.log.observe({ id: options.toolCallId, name, input }, () => tool.execute!(input, options))
+    // This property is not enumerable.
+    const caller = (tool as { experimental_toolCaller?: ToolCaller }).experimental_toolCaller
+    const bind = (tools: ToolSet) => {
+      const nested = Object.entries(tools).map(([name, { inputSchema }]) => ({ name, schema: asSchema(inputSchema).jsonSchema }))
+      remember(this.#nestedTools, name, nested, maxCallers)
+      remember(this.#catalogs, caller!.prepareModelMessage?.(tools), name, maxCallers)
+      return this.#wrapTool(name, caller!.bind!(tools))
+    }
+    return { ...tool, execute, ...(caller && { experimental_toolCaller: { ...caller, bind } }) } as ToolSet[string]
+  }
+
+  #readTurn(model: Model, request: Request): Turn {
+    const prompt = request.prompt.filter(({ role, content }) => role !== 'user' || !this.#catalogs.has(describeContent(content)))
+    const turn = readTurn(model, { ...request, prompt })
+    if (request.tools?.some(tool => 'description' in tool && /code.mode/i.test(tool.description ?? '') && !this.#nestedTools.has(tool.name))) {
+      this.runs.warn('Code mode hides its tools, so they have no lessons. Pass all tools, including the code mode tool, through hyperspace.wrapTools().')
+    }
+    if (readThread(request)?.type === 'continue') {
+      this.runs.warn("Anthropic keeps a thread's first system prompt, so later lessons do not reach it. Start a new thread for each conversation.")
+    }
+    return { ...turn, tools: turn.tools.flatMap(tool => [tool, ...(this.#nestedTools.get(tool.name) ?? [])]) }
   }
 
   async #send<T>(model: Model, params: Request, send: (request: Request) => PromiseLike<T>): Promise<{ call: ModelCall; response: T }> {
     this.#hasFileParts = model.specificationVersion >= 'v4'
-    const call = await this.runs.beginCall(readTurn(model, params), [params.prompt, params.tools], params.maxOutputTokens, params.abortSignal)
+    const call = await this.runs.beginCall(this.#readTurn(model, params), [params.prompt, params.tools], params.maxOutputTokens, params.abortSignal)
     const request = { ...params, prompt: withInstructions(params.prompt, call.instructions) }
     if (call.maxOutput) request.maxOutputTokens = call.maxOutput
     // A gateway would receive the end user's ID.
@@ -114,7 +147,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
       request.providerOptions = providerOptions
     }
     try {
-      return { call, response: await send(request) }
+      return { call, response: await call.send(() => send(request)) }
     } catch (error) {
       call.fail()
       throw error
@@ -124,14 +157,17 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
 
 /** The output of one model call. It has no usage before the call has finished. */
 class Output implements Reply {
+  id: string | undefined
   text = ''
+  hasError = false
   requested: RequestedCall[] = []
   completed: ToolCall[] = []
   usage: Reply['usage']
   readonly #inputs = new Map<string, unknown>()
 
-  static of({ content, usage }: Response): Output {
+  static of({ content, usage, response }: Response): Output {
     const output = new Output()
+    output.id = response?.id
     content.forEach(part => output.add(part))
     output.#setUsage(usage)
     return output
@@ -140,6 +176,8 @@ class Output implements Reply {
   add(part: StreamPart | Response['content'][number]): void {
     if (part.type === 'text') this.text += part.text
     if (part.type === 'text-delta') this.text += part.delta
+    if (part.type === 'response-metadata') this.id ??= part.id
+    if (part.type === 'error') this.hasError = true
     if (part.type === 'finish') this.#setUsage(part.usage)
     if (part.type === 'tool-call') {
       if (part.providerExecuted) this.#inputs.set(part.toolCallId, parseInput(part.input))
@@ -147,7 +185,9 @@ class Output implements Reply {
     }
     if (part.type === 'tool-result' && !part.preliminary) {
       const { toolCallId: id, toolName: name } = part
-      this.completed.push({ id, name, input: this.#inputs.get(id), output: part.result, status: part.isError ? 'failed' : 'ok' })
+      // OpenAI's hosted MCP tools report an error without the flag.
+      const error = Object(part.result).serverLabel && Object(part.result).error
+      this.completed.push({ id, name, input: this.#inputs.get(id), output: error || part.result, status: error || part.isError ? 'failed' : 'ok' })
     }
   }
 
@@ -166,20 +206,36 @@ function toModelOutput(output: string | ToolOutput, hasFileParts: boolean) {
 }
 
 function readTurn(model: Model, request: Request): Turn {
-  const { prompt, tools = [], providerOptions = {}, headers } = request
-  const { user, conversation } = readRunOptions(providerOptions.hyperspace)
-  const options = forReflection({ providerOptions, ...(headers && { headers }) })
+  const { prompt, tools = [], providerOptions = {}, headers, responseFormat } = request
+  const { hyperspace, ...providers } = providerOptions
+  const { user, conversation, lessons } = readRunOptions(hyperspace)
+  const findId = (name: string) => Object.values(providers).map(options => options?.[name]).find(id => typeof id === 'string')
+  const options = copyOptions({ providerOptions: providers, ...(headers && { headers }) })
   return {
     model: model.modelId,
-    messages: prompt.flatMap(({ role, content }) => (role === 'user' ? content.flatMap(part => (part.type === 'text' ? part.text : [])).join('\n') : [])),
-    tools: tools.map(tool => ({ name: tool.name, schema: 'inputSchema' in tool ? tool.inputSchema : undefined })),
+    system: prompt.flatMap(({ role, content }) => (role === 'system' ? content : [])).join('\n\n'),
+    messages: prompt.flatMap(({ role, content }) => (role === 'user' || role === 'assistant' ? { role, text: describeContent(content) } : [])),
+    tools: [
+      ...tools.map(tool => ({ name: tool.name, schema: 'inputSchema' in tool ? tool.inputSchema : undefined })),
+      ...tools.flatMap(tool => ('args' in tool ? readHostedTools(tool.args, 'mcp.') : [])),
+      ...[providers.anthropic?.mcpServers].flat().flatMap(server => readHostedTools(Object(server).toolConfiguration)),
+    ],
     calls: readCalls(prompt),
+    answerSchema: responseFormat?.type === 'json' ? responseFormat.schema : undefined,
     user,
-    conversation,
+    lessons,
+    // Mastra's memory names its thread in a header.
+    conversation: conversation ?? headers?.['x-thread-id'],
+    storedIn: findId('conversation'),
+    previousResponse: findId('previousResponseId') ?? findId('previousInteractionId') ?? readThread(request)?.previousMessageId,
     reasoning: readThinkingBudget(providerOptions) || boundDerivedBudget(model, request),
     complete: async (text, maxOutputTokens) =>
       Output.of(await model.doGenerate({ ...options, prompt: [{ role: 'user', content: [{ type: 'text', text }] }], maxOutputTokens })),
   }
+}
+
+function readThread({ providerOptions }: Request) {
+  return providerOptions?.anthropic?.thread as { type: string; previousMessageId?: string } | undefined
 }
 
 // The providers of Anthropic's models add this budget to the limit of output tokens.

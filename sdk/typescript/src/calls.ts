@@ -70,6 +70,12 @@ export class CallLog {
     return [...this.#entries].some(entry => !entry.outcome && matches(entry, call))
   }
 
+  /** Removes and returns the calls that a call's code made. Their IDs begin with its ID. */
+  takeNested(parent: RequestedCall): ToolCall[] {
+    const nested = [...this.#entries].filter(entry => entry.id?.startsWith(`${parent.id}:`))
+    return nested.flatMap(entry => this.take(entry as RequestedCall) ?? [])
+  }
+
   /** Removes and returns the true result of a call, if a wrapped tool has completed it. */
   take(call: RequestedCall): ToolCall | undefined {
     const entry = [...this.#entries].find(entry => entry.outcome && matches(entry, call))
@@ -91,6 +97,19 @@ export function parseInput(input: string): unknown {
   } catch {
     return input
   }
+}
+
+/** Returns the call in an output item of OpenAI's Responses API, if a hosted MCP server ran it. */
+export function readHostedCall(item: unknown): ToolCall[] {
+  const { type, id = '', name = '', arguments: input = '', output, error } = Object(item) as Record<string, string | undefined>
+  return type === 'mcp_call' ? [{ id, name, input: parseInput(input), output: error ?? output, status: error ? 'failed' : 'ok' }] : []
+}
+
+/** Returns the allowed tools in the settings of a hosted MCP server, in any framework's spelling. */
+export function readHostedTools(server: unknown, prefix = ''): { name: string }[] {
+  const allowed = Object(server).allowed_tools ?? Object(server).allowedTools
+  const names = allowed?.tool_names ?? allowed?.toolNames ?? allowed
+  return Array.isArray(names) ? names.map(name => ({ name: prefix + name })) : []
 }
 
 /** Returns any value as JSON text. */

@@ -1,7 +1,8 @@
 // The types of the Claude Agent SDK are declared by their shapes, so that the package needs no copy of it.
 import type { RequestedCall, ToolCall } from './calls.js'
+import { Conversations } from './conversations.js'
 import { Middleware } from './middleware.js'
-import { type MiddlewareOptions as AllOptions, type Reply, type Run, type RunOptions, RunTracker, describeRun, readRunOptions } from './runs.js'
+import { type MiddlewareOptions as AllOptions, type Reply, type Run, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -34,7 +35,7 @@ interface Message {
   structured_output?: unknown
   is_error?: boolean
   permission_denials?: { tool_use_id: string }[]
-  usage?: { input_tokens: number; output_tokens: number }
+  usage?: { input_tokens: number; output_tokens: number; cache_read_input_tokens?: number; cache_creation_input_tokens?: number }
   hyperspace?: unknown
 }
 
@@ -44,6 +45,7 @@ interface Query extends AsyncGenerator<Message, void> {
 
 interface Options extends Record<string, unknown> {
   model?: string
+  systemPrompt?: string | string[] | { append?: string; prompt?: string | string[] }
   tools?: unknown
   allowedTools?: string[]
   hooks?: Record<string, unknown[]>
@@ -68,9 +70,15 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     return ({ hyperspace, ...params }) => new Session(this.runs, query as unknown as StartQuery, params as never, readRunOptions(hyperspace)).query as Result
   }
 
-  protected readRun(result: AgentResult): unknown {
-    return (result as Message | undefined)?.hyperspace
+  protected readRuns(result: AgentResult): unknown[] {
+    return [(result as Message | undefined)?.hyperspace]
   }
+}
+
+// The text of a preset is not available.
+function readSystemPrompt({ systemPrompt = '' }: Options): string {
+  const text = typeof systemPrompt === 'string' || Array.isArray(systemPrompt) ? systemPrompt : (systemPrompt.prompt ?? systemPrompt.append)
+  return [text].flat().join('\n\n')
 }
 
 /** Follows one query, which has a run for each prompt. */
@@ -80,7 +88,7 @@ class Session {
   readonly #start: StartQuery
   readonly #options: Options
   readonly #runOptions: RunOptions
-  readonly #prompts: string[] = []
+  readonly #messages: Turn['messages'] = []
   readonly #requested = new Map<string, RequestedCall>()
   readonly #denials = new Map<string, string | undefined>()
   #init: Message | undefined
@@ -112,19 +120,21 @@ class Session {
   }
 
   async #begin(prompt: string, sessionId: string): Promise<object> {
-    this.#prompts.push(prompt)
+    this.#messages.push({ role: 'user', text: prompt })
     // A prompt that arrives during a run joins that run.
     if (this.#run) {
-      this.#run.turn.messages = [...this.#prompts]
+      this.#run.turn.messages = [...this.#messages]
+      this.#run.conversation = new Conversations().find(this.#run.turn)
       return {}
     }
     this.#run = await this.#runs.begin({
       model: this.#options.model ?? 'claude',
-      messages: [...this.#prompts],
+      system: readSystemPrompt(this.#options),
+      messages: [...this.#messages],
       tools: (this.#init?.tools ?? (await this.#findTools())).map(name => ({ name })),
       calls: [],
-      user: this.#runOptions.user,
-      conversation: this.#runOptions.conversation ?? sessionId,
+      ...this.#runOptions,
+      storedIn: sessionId,
       complete: (text, maxTokens) => this.#complete(text, maxTokens),
     })
     const additionalContext = this.#run.instructions
@@ -145,7 +155,7 @@ class Session {
         if (message.type === 'system' && message.subtype === 'init') this.#init = message
         if (Array.isArray(message.message?.content)) message.message.content.forEach(block => this.#read(block))
         if (message.type === 'result' && this.#run) {
-          message.hyperspace = describeRun(this.#run)
+          message.hyperspace = this.#runs.describeRun(this.#run)
           this.#end(this.#run, message)
         }
         yield message
@@ -170,6 +180,8 @@ class Session {
     run.calls = run.calls.filter(call => call.status === 'denied' || !blocked.has(call.id))
     if (this.#init?.tools) run.turn.tools = this.#init.tools.map(name => ({ name }))
     const answer = result?.structured_output === undefined ? result?.result : JSON.stringify(result.structured_output)
+    if (answer) this.#messages.push({ role: 'assistant', text: answer })
+    run.hasFailed = result?.is_error === true
     this.#runs.end(run, result?.is_error ? undefined : answer)
     this.#run = undefined
     this.#requested.clear()
@@ -182,7 +194,8 @@ class Session {
     const options = { ...inherited, env, tools: [], strictMcpConfig: true, maxTurns: 1, persistSession: false, verbatimPrompts: true }
     for await (const { type, is_error, result = '', usage } of this.#start({ prompt, options })) {
       if (type === 'result' && is_error) throw new Error(`Claude Code failed: ${result}`)
-      if (type === 'result') return { text: result, usage: { input: usage?.input_tokens, output: usage?.output_tokens } }
+      const input = usage && usage.input_tokens + (usage.cache_read_input_tokens ?? 0) + (usage.cache_creation_input_tokens ?? 0)
+      if (type === 'result') return { text: result, usage: { input, output: usage?.output_tokens } }
     }
     throw new Error('Claude Code ended without an answer.')
   }

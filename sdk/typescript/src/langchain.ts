@@ -1,6 +1,7 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
-import type { ToolCall } from './calls.js'
-import { Middleware, forReflection } from './middleware.js'
+import { type ToolCall, readHostedCall, readHostedTools } from './calls.js'
+import { describeContent } from './conversations.js'
+import { Middleware, copyOptions, copySettings } from './middleware.js'
 import { type MiddlewareOptions, type Reply, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -15,7 +16,7 @@ interface Message {
   text: string
   content: unknown
   response_metadata: Record<string, unknown>
-  additional_kwargs: { lc_source?: string; lc_data?: { decision?: string } }
+  additional_kwargs: { lc_source?: string; lc_data?: { decision?: string }; tool_outputs?: unknown[] }
   tool_calls?: { id: string; name: string; args: unknown }[]
   tool_call_id?: string
   name?: string
@@ -33,7 +34,7 @@ interface Model extends Record<string, unknown> {
 
 interface Request {
   model: Model
-  modelSettings?: object
+  modelSettings?: { previous_response_id?: string }
   systemMessage: { text: string; content: unknown; concat(text: string): unknown }
   messages: Message[]
   tools: { name?: string; description?: string; schema?: unknown }[]
@@ -62,14 +63,15 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const tools = request.tools.map(tool => [tool.name, tool.description])
     const limit = outputLimits.map(name => Number(model[name])).find(value => value > 0)
     const call = await this.runs.beginCall(readTurn(model, request), [content, tools], limit, request.runtime.signal)
+    const changed = {
+      ...request,
+      // Text that is added to a list of blocks becomes a new block, so a cached block does not change.
+      ...(call.instructions && { systemMessage: request.systemMessage.concat(`${request.systemMessage.text && '\n\n'}${call.instructions}`) }),
+    }
     let response: Response
     try {
-      response = await handler({
-        ...request,
-        // Text that is added to a list of blocks becomes a new block, so a cached block does not change.
-        ...(call.instructions && { systemMessage: request.systemMessage.concat(`${request.systemMessage.text && '\n\n'}${call.instructions}`) }),
-        ...(call.maxOutput && { model: copyModel(model, call.maxOutput, fields => fields) }),
-      } as never)
+      if (call.maxOutput) changed.model = copyModel(model, call.maxOutput, false)
+      response = await call.send(() => handler(changed as never))
     } catch (error) {
       call.fail()
       throw error
@@ -79,43 +81,51 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const message = structured.messages?.[0] ?? (response as Message)
     message.response_metadata.hyperspace = call.info
     const reply = readReply(message)
-    call.finish(structured.messages ? { text: JSON.stringify(structured.structuredResponse), usage: reply.usage } : reply)
+    call.finish(structured.messages ? { ...reply, text: JSON.stringify(structured.structuredResponse) ?? '', requested: [] } : reply)
     return response
   }
 
   readonly afterAgent = (state: { messages: object[] }): undefined => void this.runs.endAfter(readConversation(state.messages as Message[]))
 
-  protected readRun(result: AgentResult): unknown {
-    return result?.messages?.map(message => (message.response_metadata as Message['response_metadata'] | undefined)?.hyperspace).filter(Boolean).at(-1)
+  protected readRuns(result: AgentResult): unknown[] {
+    const messages = (result?.messages ?? []) as Message[]
+    const runs = messages.map(message => message.response_metadata?.hyperspace)
+    // A thread also holds the runs of earlier questions.
+    return runs.slice(messages.map(message => message.type).lastIndexOf('human', runs.map(Boolean).lastIndexOf(true)) + 1)
   }
 }
 
-function readTurn(model: Model, { messages, tools, modelSettings, runtime: { configurable } }: Request): Turn {
+function readTurn(model: Model, { systemMessage, messages, tools, modelSettings, runtime: { configurable } }: Request): Turn {
+  const options = readRunOptions(configurable?.hyperspace)
   return {
     model: String(model.model ?? model.modelName ?? model.constructor.name),
     ...readConversation(messages),
-    tools: tools.flatMap(({ name, schema }) => (name ? { name, schema } : [])),
-    user: readRunOptions(configurable?.hyperspace).user,
-    conversation: configurable?.hyperspace?.conversation ?? configurable?.thread_id?.toString(),
+    system: [systemMessage, ...messages.filter(message => message.type === 'system')].flatMap(({ text }) => text || []).join('\n\n'),
+    tools: tools.flatMap(tool => (tool.name ? { name: tool.name, schema: tool.schema } : readHostedTools(tool))),
+    ...options,
+    conversation: options.conversation ?? configurable?.thread_id?.toString(),
+    previousResponse: modelSettings?.previous_response_id,
     async complete(prompt, maxTokens) {
       // By default, a call inherits the callbacks and the signal of the run in whose context it starts, and its tokens would enter that run's stream.
-      const options = { ...forReflection(modelSettings), callbacks: [], signal: new AbortController().signal }
+      const options = { ...copyOptions(modelSettings), callbacks: [], signal: new AbortController().signal }
       // Anthropic rejects a limit below the thinking budget.
       const thinking = (model.thinking as { budget_tokens?: number } | undefined)?.budget_tokens ?? 0
-      return readReply(await copyModel(model, maxTokens + thinking, forReflection).invoke(prompt, options))
+      return readReply(await copyModel(model, maxTokens + thinking, true).invoke(prompt, options))
     },
   }
 }
 
 function readConversation(history: Message[]): Pick<Turn, 'messages' | 'calls'> {
-  const messages: string[] = []
+  const messages: Turn['messages'] = []
   const inputs = new Map<string, unknown>()
   let calls: ToolCall[] = []
   for (const message of history) {
     for (const call of message.tool_calls ?? []) inputs.set(call.id, call.args)
     if (message.type === 'human') {
-      messages.push(message.text)
+      messages.push({ role: 'user', text: describeContent(message.content) })
       calls = []
+    } else if (message.type === 'ai') {
+      messages.push({ role: 'assistant', text: message.text })
     } else if (message.type === 'tool') {
       const id = message.tool_call_id ?? ''
       const output = message.text.replace(/^(?:Error: )?(.*)\n Please fix your mistakes\.$/s, '$1')
@@ -130,18 +140,21 @@ function readStatus({ status, additional_kwargs: { lc_source, lc_data } }: Messa
   return status === 'error' ? 'failed' : 'ok'
 }
 
-function readReply({ text, tool_calls = [], usage_metadata: usage }: Message): Reply {
+function readReply({ text, tool_calls = [], usage_metadata: usage, response_metadata, additional_kwargs }: Message): Reply {
   return {
+    id: response_metadata.id as string | undefined,
     text,
+    completed: additional_kwargs.tool_outputs?.flatMap(readHostedCall) ?? [],
     requested: tool_calls.map(({ id, name, args }) => ({ id, name, input: args })),
     usage: usage && { input: usage.input_tokens, output: usage.output_tokens, cacheWrite: usage.input_token_details?.cache_creation },
   }
 }
 
 // A model accepts a limit only in its constructor.
-function copyModel(model: Model, limit: number, filter: <T>(fields: T) => T): Model {
-  const fields = filter({ ...(model.fields ?? model.lc_kwargs) })
+function copyModel(model: Model, limit: number, isReflection: boolean): Model {
+  const own = { ...(model.fields ?? model.lc_kwargs) }
+  const fields = isReflection ? copySettings(own) : own
   const copy = new model.constructor({ ...fields, ...Object.fromEntries(outputLimits.map(name => [name, limit])) })
-  if (model.defaultOptions) copy.defaultOptions = filter(model.defaultOptions)
+  if (model.defaultOptions) copy.defaultOptions = isReflection ? copyOptions(model.defaultOptions) : model.defaultOptions
   return copy
 }

@@ -77,6 +77,11 @@ export class Meter {
     return { meterId: this.id, tokens: this.#tokens, cost: price && this.#cost.toFixed(6), budget: budget?.toFixed(6), maxTokens, sessionId }
   }
 
+  /** Whether a call is in flight. */
+  get isBusy(): boolean {
+    return this.#reservations.size > 0
+  }
+
   get #cost(): number {
     return Math.ceil(this.#microUnits) / 1e6
   }

@@ -3,11 +3,19 @@ import type { RunFeedback, RunInfo, RunTracker } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './runs.js'
 
-// The options and headers that name a conversation, a response or a user, or that belong to the agent's task. Each name is in lower case, without punctuation.
-const runSpecificOption = new RegExp(
+// The request options that a reflection copies: retention, routing, credentials and the model's setup. Each is in lower case, without punctuation.
+const knownOptions = new Set(
+  `store zerodataretention zdr disallowprompttraining hipaacompliant datacollection nolog promptcacheretention inferencegeo
+  only order provider servicetier apikey apiversion byok extraquery safetysettings guardrailconfig
+  reasoning reasoningeffort reasoningconfig effort think thinking thinkingconfig enablethinking chattemplatekwargs numctx keepalive`.split(/\s+/),
+)
+// The options that hold further request options.
+const optionGroups = /^(providerdata|extrabody|modelkwargs|invocationkwargs|additionalmodelrequestfields|options)$/
+// Any header or setting of a client can be a credential or an address, so a reflection drops only those that belong to a run.
+const runSpecificSetting = new RegExp(
   [
-    'conversation|^previous|(user|session|thread|response|request|trace)id$|^(end)?user$|safetyidentifier|cachekey|idempotency|^metadata$|^container$',
-    'cachedcontent|instructions|mcpservers|tool|prediction|contextmanagement|responseformat|^hyperspace$',
+    'conversation|^previous|continuation|thread|(user|session|resource|response|request|trace)id$|^(end)?user$|safetyidentifier|cachekey|idempotency',
+    '^metadata$|^container$|^stop|cachedcontent|instructions|mcpservers|tool|prediction|contextmanagement|format$',
   ].join('|'),
 )
 
@@ -19,10 +27,13 @@ export abstract class Middleware<Result> implements AsyncDisposable {
     this.runs = runs
   }
 
-  /** Returns the ID and the lessons of the run that produced a result. Throws if the result did not pass through a middleware. */
+  /** Returns the ID and the lessons of a result's run. After a handoff, that is the run of this middleware's task type. Throws if there is none. */
   async getRun(result: Result): Promise<RunInfo> {
-    const info = (await this.readRun(result)) as RunInfo | undefined
-    if (!info?.runId) throw new TypeError('The value names no run. Pass the result of an agent that has the middleware, or its run ID.')
+    const { taskType } = this.runs
+    const runs = ((await this.readRuns(result)) as (RunInfo | undefined)[]).filter(run => run?.runId).reverse()
+    if (runs.length === 0) throw new TypeError('The value names no run. Pass the result of an agent that has the middleware, or its run ID.')
+    const info = runs.find(run => run?.taskType === taskType) ?? (taskType === 'general' ? runs[0] : undefined)
+    if (!info) throw new TypeError(`The result has no run of the task type '${taskType}'. Use the middleware of '${runs[0]?.taskType}'.`)
     return info
   }
 
@@ -31,7 +42,7 @@ export abstract class Middleware<Result> implements AsyncDisposable {
    * @param run The agent's result, or the `runId` from `getRun`.
    */
   async feedback(run: Result | string, feedback: RunFeedback): Promise<FeedbackReceipt> {
-    return this.runs.feedback(typeof run === 'string' ? run : (await this.getRun(run)).runId, feedback)
+    return this.runs.feedback(typeof run === 'string' ? Promise.resolve(run) : this.getRun(run).then(info => info.runId), feedback)
   }
 
   /** Waits until the ended runs are recorded, and the model has answered the peer's reflection prompts. */
@@ -48,12 +59,30 @@ export abstract class Middleware<Result> implements AsyncDisposable {
     return this.close()
   }
 
-  protected abstract readRun(result: Result): unknown
+  /** Returns the `RunInfo` of each of a result's model calls, in order. */
+  protected abstract readRuns(result: Result): unknown[] | Promise<unknown[]>
 }
 
-/** Returns a copy of an agent's options or headers for a reflection. Unknown options are kept, because they can restrict the provider's use of the data. */
-export function forReflection<T>(options: T): T {
-  if (typeof options !== 'object' || options === null || Object.getPrototypeOf(options) !== Object.prototype) return options
-  const kept = Object.entries(options).filter(([name]) => !runSpecificOption.test(name.toLowerCase().replace(/[^a-z]/g, '')))
-  return Object.fromEntries(kept.map(([name, value]) => [name, forReflection(value)])) as T
+/** Returns the request options that a reflection copies. An unknown option could continue the agent's conversation. */
+export function copyOptions<T>(options: T): T {
+  return copyMembers(options, (name, value) => {
+    if (name.endsWith('headers')) return copySettings(value)
+    if (name === 'provideroptions') return copyMembers(value, (_, own) => copyOptions(own))
+    if (optionGroups.test(name)) return copyOptions(value)
+    return knownOptions.has(name) ? value : undefined
+  })
+}
+
+/** Returns the headers or the settings of a model's client that a reflection copies. */
+export function copySettings<T>(settings: T): T {
+  return copyMembers(settings, (name, value) => {
+    if (optionGroups.test(name)) return copyOptions(value)
+    return runSpecificSetting.test(name) ? undefined : copySettings(value)
+  })
+}
+
+function copyMembers<T>(source: T, copy: (name: string, value: unknown) => unknown): T {
+  if (typeof source !== 'object' || source === null || Object.getPrototypeOf(source) !== Object.prototype) return source
+  const members = Object.entries(source).map(([name, value]) => [name, copy(name.toLowerCase().replace(/[^a-z]/g, ''), value)])
+  return Object.fromEntries(members.filter(([, value]) => value !== undefined)) as T
 }

@@ -1,6 +1,7 @@
 // The types of OpenAI Agents are declared by their shapes, so that the package needs no copy of it.
-import { type ToolCall, parseInput } from './calls.js'
-import { Middleware, forReflection } from './middleware.js'
+import { type ToolCall, parseInput, readHostedCall, readHostedTools } from './calls.js'
+import { describeContent, remember } from './conversations.js'
+import { Middleware, copyOptions } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -20,18 +21,24 @@ interface Item {
   name?: string
   arguments?: string
   output?: Content
+  providerData?: object
 }
 
 interface Request {
   systemInstructions?: string | undefined
   input: string | Item[]
   conversationId?: string
+  previousResponseId?: string
+  outputType: string | { schema?: unknown }
+  handoffs: { toolName: string }[]
   modelSettings: Record<string, unknown> & { maxTokens?: number; providerData?: { hyperspace?: RunOptions } }
-  tools: { name: string; parameters?: unknown }[]
+  tools: { name: string; parameters?: unknown; providerData?: object }[]
   signal?: AbortSignal
 }
 
 interface Response {
+  id?: string
+  responseId?: string
   output: Item[]
   usage: { inputTokens: number; outputTokens: number }
   providerData?: object
@@ -147,9 +154,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     return server
   }
 
-  protected readRun(result: AgentResult): unknown {
-    const response = result?.rawResponses?.at(-1)
-    return response?.providerData?.hyperspace ?? this.#streamed.get(response?.requestId ?? '')
+  protected readRuns(result: AgentResult): unknown[] {
+    return result?.rawResponses?.map(response => response.providerData?.hyperspace ?? this.#streamed.get(response.requestId ?? '')) ?? []
   }
 
   #addDenial(reason: string): void {
@@ -160,7 +166,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   async #respond(named: NamedModel, original: Request): Promise<Response> {
     const { call, request } = await this.#begin(named, original)
     try {
-      return finish(call, await named.model.getResponse(request))
+      return finish(call, await call.send(() => named.model.getResponse(request)))
     } catch (error) {
       call.fail()
       throw error
@@ -170,37 +176,47 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   async *#stream(named: NamedModel, original: Request): ReturnType<Model['getStreamedResponse']> {
     const { call, request } = await this.#begin(named, original)
     let isFinished = false
+    let hasError = false
     let text: string | undefined
     try {
-      for await (const event of named.model.getStreamedResponse(request)) {
+      for await (const event of await call.send(() => open(named.model.getStreamedResponse(request)))) {
         text = (text ?? '') + (event.type === 'output_text_delta' ? event.delta : '')
         isFinished ||= event.type === 'response_done'
         yield event.type === 'response_done' ? { ...event, response: this.#finishStream(call, event.response!) } : event
       }
+    } catch (error) {
+      hasError = true
+      throw error
     } finally {
-      if (!isFinished) call.fail(text)
+      if (!isFinished) call.fail(text, hasError)
     }
   }
 
   #finishStream(call: ModelCall, response: Response): Response {
     const requestId = response.requestId ?? crypto.randomUUID()
-    if (this.#streamed.size >= maxStreamedResponses) this.#streamed.delete(this.#streamed.keys().next().value!)
-    this.#streamed.set(requestId, call.info)
+    remember(this.#streamed, requestId, call.info, maxStreamedResponses)
     return finish(call, { ...response, requestId })
   }
 
   async #begin({ model, name }: NamedModel, request: Request): Promise<{ call: ModelCall; request: Request }> {
-    const { systemInstructions, input, tools, modelSettings: settings, signal } = request
+    const { systemInstructions, input, tools, handoffs, outputType, modelSettings: settings, signal } = request
     const { hyperspace, ...providerData } = settings.providerData ?? {}
     const items = typeof input === 'string' ? [{ role: 'user', content: input }] : input
+    const developer = items.filter(item => item.role === 'system' || item.role === 'developer').map(item => textOf(item.content))
     const turn: Turn = {
       model: name,
-      messages: items.filter(item => item.role === 'user').map(item => textOf(item.content)),
-      tools: tools.map(({ name, parameters }) => ({ name, schema: parameters })),
+      system: [systemInstructions, ...developer].filter(Boolean).join('\n\n'),
+      messages: items.flatMap(({ role, content }) => (role === 'user' || role === 'assistant' ? { role, text: describeContent(content) } : [])),
+      tools: [
+        ...tools.flatMap(({ name, parameters, providerData }) => [{ name, schema: parameters }, ...readHostedTools(providerData)]),
+        ...handoffs.map(({ toolName }) => ({ name: toolName })),
+      ],
       calls: this.#readCalls(items),
-      user: readRunOptions(hyperspace).user,
-      conversation: hyperspace?.conversation ?? request.conversationId,
-      complete: (prompt, maxTokens) => complete(model, prompt, { ...forReflection({ ...settings }), maxTokens }),
+      answerSchema: typeof outputType === 'string' ? undefined : outputType.schema,
+      ...readRunOptions(hyperspace),
+      storedIn: request.conversationId,
+      previousResponse: request.previousResponseId,
+      complete: (prompt, maxTokens) => complete(model, prompt, { ...copyOptions({ ...settings }), maxTokens }),
     }
     const call = await this.runs.beginCall(turn, [systemInstructions, input, tools], settings.maxTokens, signal)
     const modelSettings = { ...settings, ...(hyperspace && { providerData }), ...(call.maxOutput && { maxTokens: call.maxOutput }) }
@@ -236,17 +252,32 @@ async function complete(model: Model, input: string, modelSettings: Request['mod
   throw new Error("The model's stream ended without a response.")
 }
 
+// A stream sends its request only when its first event is read.
+async function open<T>(stream: AsyncIterable<T>): Promise<AsyncIterable<T>> {
+  const events = stream[Symbol.asyncIterator]()
+  let next = await events.next()
+  return (async function* () {
+    try {
+      for (; !next.done; next = await events.next()) yield next.value
+    } finally {
+      await events.return?.()
+    }
+  })()
+}
+
 function finish(call: ModelCall, response: Response): Response {
   call.finish(readReply(response))
   return { ...response, providerData: { ...response.providerData, hyperspace: call.info } }
 }
 
-function readReply({ output, usage }: Response): Reply {
+function readReply({ id, responseId, output, usage }: Response): Reply {
   return {
+    id: responseId ?? id,
     text: output.map(item => (item.role === 'assistant' ? textOf(item.content) : '')).join(''),
     requested: output
       .filter(item => item.type?.endsWith('_call') && item.callId)
       .map(item => ({ id: item.callId!, name: item.name ?? item.type!, input: parseInput(item.arguments ?? '') })),
+    completed: output.flatMap(item => readHostedCall({ ...item.providerData, output: item.output })),
     usage: { input: usage.inputTokens, output: usage.outputTokens },
   }
 }

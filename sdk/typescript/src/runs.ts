@@ -1,9 +1,11 @@
-import type { AgentGuidance, AgentStepParams, FeedbackReceipt, LessonExposure, Tool } from './api.js'
+import type { AgentGuidance, AgentStepParams, FeedbackReceipt, LessonExposure, StructuredAnswer, Tool } from './api.js'
 import { CallLog, type RequestedCall, type ToolCall, isUniqueId, toJson } from './calls.js'
+import { type Conversation, Conversations, type Transcript, readTask, remember, shorten } from './conversations.js'
 import { HyperspaceError, readToolError } from './errors.js'
 import { Hyperspace } from './hyperspace.js'
 import { type ToolOutput, readFiles, withoutFiles } from './tool-output.js'
 import { type BudgetOptions, type CallSize, Meter, type Reservation } from './meter.js'
+import { type Completion, ReflectionPoller } from './reflection.js'
 
 /** Options for an agent's middleware. */
 export interface MiddlewareOptions extends BudgetOptions {
@@ -23,16 +25,20 @@ export interface MiddlewareOptions extends BudgetOptions {
 export interface RunOptions {
   /** The end user's ID in the application. The peer stores only its hash, by which it can erase the user's runs. */
   user?: string | undefined
-  /** An ID that all runs of one conversation share. Default: the framework's ID, or else a hash of the user's first message. */
+  /** An ID that all runs of one conversation share. Default: the framework's ID, or else a hash of the system prompt and the first message. */
   conversation?: string | undefined
+  /** True for all lessons, or false for none, as in a test. Either keeps the run out of the measured effect. By default, a few runs are held out. */
+  lessons?: boolean | undefined
 }
 
 /** Returns a call's options. A misspelled `user` would put the run beyond the reach of erasure, so unknown options throw a TypeError. */
 export function readRunOptions(options: unknown): RunOptions {
-  const { user, conversation, ...others } = (options ?? {}) as RunOptions
+  const { user, conversation, lessons, ...others } = (options ?? {}) as RunOptions
   const [unknown] = Object.keys(others)
-  if (unknown) throw new TypeError(`The Hyperspace option '${unknown}' is unknown. Pass only user and conversation.`)
-  return { user, conversation }
+  if (unknown) throw new TypeError(`The Hyperspace option '${unknown}' is unknown. Pass only user, conversation and lessons.`)
+  if (typeof (lessons ?? true) !== 'boolean') throw new TypeError(`The Hyperspace option 'lessons' must be true or false, but is ${toJson(lessons)}.`)
+  // Applications often have numeric IDs.
+  return { user: user?.toString(), conversation: conversation?.toString(), lessons }
 }
 
 /** The description of a run in its result. */
@@ -43,14 +49,16 @@ export type RunInfo = {
   lessons: string[]
   /** Whether the run received no lessons from feedback, in order to measure their effect. */
   heldOut: boolean
+  /** The task type of the run's middleware. */
+  taskType: string
 }
 
 /** A rating of a run. */
 export interface RunFeedback {
   /** Whether the run was right, or a number from 0 (failed) to 1 (succeeded). */
   reward: boolean | number
-  /** A description of the right outcome. */
-  correction?: string | undefined
+  /** A remark, or the right answer itself, such as an edited draft or a JSON value. */
+  correction?: unknown
   /** Pass "reviewer" only for your own staff or checks. Lessons that rest on end users' feedback wait for a person. Default: "user". */
   by?: 'user' | 'reviewer' | undefined
   /** The rater's ID. A rater's later feedback on a run replaces their earlier one. */
@@ -58,10 +66,10 @@ export interface RunFeedback {
 }
 
 /** A conversation before a model call, independent of the framework. */
-export interface Turn extends RunOptions {
+export interface Turn extends RunOptions, Transcript {
   model: string
-  /** The messages of the user. */
-  messages: string[]
+  /** The JSON Schema that the answer must match. */
+  answerSchema?: unknown
   /** The offered tools, with their JSON or Zod schemas. */
   tools: { name: string; schema?: unknown }[]
   /** The calls since the user's last message. */
@@ -74,6 +82,8 @@ export interface Turn extends RunOptions {
 
 /** The output of a model call. */
 export interface Reply {
+  /** The provider's ID of the response. */
+  id?: string | undefined
   text: string
   /** The calls that the framework is to run. */
   requested?: RequestedCall[]
@@ -88,8 +98,9 @@ export interface Run {
   id: string
   /** The first turn's messages and options, with the last turn's model and tools. A framework can drop or summarize earlier messages. */
   turn: Turn
-  /** The messages of the last turn. */
-  messages: string[]
+  conversation: Conversation
+  /** The user's messages in the last turn. */
+  task: string
   calls: ToolCall[]
   /** The last calls that the model requested, whose results resume the run. */
   requested: RequestedCall[]
@@ -98,18 +109,22 @@ export interface Run {
   instructions?: string | undefined
   exposure?: LessonExposure | undefined
   isRecorded?: boolean
+  /** Whether the last model call failed. */
+  hasFailed?: boolean
 }
 
-/** A model call in flight. Call one of its methods once. */
+/** A model call in flight. Call `finish` or `fail` once. */
 export interface ModelCall {
   readonly info: RunInfo
   /** The lessons to add after the agent's instructions, or an empty string. */
   readonly instructions: string
   /** The limit of output tokens to set, or undefined to leave the request unchanged. */
   readonly maxOutput: number | undefined
+  /** Sends the request, and repeats it if a reflection made it fail. */
+  send<T>(request: () => T | PromiseLike<T>): Promise<T>
   finish(reply: Reply): void
-  /** Reports an error or a cancellation, with the text that arrived before it. */
-  fail(partialText?: string): void
+  /** Reports an error or a cancellation, with the text that arrived before it. A stream that ends early was canceled, unless it has an error. */
+  fail(partialText?: string, hasError?: boolean): void
 }
 
 type Timer = ReturnType<typeof setTimeout>
@@ -119,6 +134,7 @@ const maxIdleMs = 600_000
 const maxRuns = 1000
 const maxCalls = 1000
 const maxTextLength = 15_000
+const maxSystemLength = 200_000
 const maxRunLength = 500_000
 const maxCorrectionLength = 1000
 const maxDepth = 12
@@ -140,12 +156,14 @@ export class RunTracker {
   // The runs that the peer has not confirmed. Each function waits for the recording, and repeats it if it failed.
   readonly #unconfirmed = new Map<string, () => Promise<boolean>>()
   readonly #latestTurns = new Map<string, Turn>()
-  readonly #dueModels = new Set<string>()
+  readonly #conversations = new Conversations()
+  // The tools that a provider ran although the request does not name them, such as those of a hosted MCP server.
+  readonly #hostedTools = new Map<string, { name: string }>()
+  readonly #poller: ReflectionPoller | undefined
   readonly #background = new Set<Promise<unknown>>()
   readonly #toolIds = new Map<string, string>()
   readonly #warned = new Set<string>()
   #ownClient: Hyperspace | undefined
-  #isReflecting = false
   #isPeerDown = false
   #overdueRequests = 0
   #freeCalls = 0
@@ -155,6 +173,18 @@ export class RunTracker {
     this.meter = new Meter(options)
     this.#options = options
     this.#reportsEnd = reportsEnd
+    if (options.reflect === false) return
+    this.#poller = new ReflectionPoller({
+      begin: (model, background) => this.#beginReflection(model, background),
+      complete: (model, prompt, maxTokens) => this.#complete(this.#latestTurns.get(model)!, prompt, maxTokens),
+      end: result => this.#client.learning.endReflection(result, withTimeout()).then(() => this.meter.usage && this.#step({})),
+      isBusy: () => this.meter.isBusy,
+      warn: (message, topic) => this.warn(message, topic),
+    })
+  }
+
+  get taskType(): string {
+    return this.#options.taskType ?? 'general'
   }
 
   get #client(): Hyperspace {
@@ -163,14 +193,18 @@ export class RunTracker {
 
   /** Starts or resumes a run, and gets its lessons. */
   async begin(turn: Turn): Promise<Run> {
-    const run = this.#resume(turn) ?? (await this.#start(turn))
+    const run = this.#resume(turn) ?? this.#retry(turn) ?? this.#start(turn)
     const names = ({ tools }: Turn) => tools.map(tool => tool.name).join()
+    const hasNewTools = names(run.turn) !== names(turn)
     // Constant instructions keep the provider's prompt cache valid.
-    if (names(run.turn) !== names(turn)) run.instructions = undefined
-    run.turn = { ...turn, calls: [], messages: run.turn.messages, user: run.turn.user, conversation: run.turn.conversation }
-    run.messages = turn.messages
+    if (hasNewTools) run.instructions = undefined
+    const { system, messages, user, lessons } = run.turn
+    // Agents that share a middleware also share the run of a handoff.
+    const systems = hasNewTools && !system.includes(turn.system) ? `${system}\n\n${turn.system}` : system
+    run.turn = { ...turn, calls: [], system: systems, messages, user, lessons }
+    Object.assign(run, { task: readTask(turn.messages), isRecorded: false, hasFailed: false })
     if (run.instructions === undefined) {
-      const reply = await this.#stepBriefly(this.#describe(run.turn))
+      const reply = await this.#stepBriefly(this.#describe(run))
       run.instructions = reply?.instructions
       const first = run.exposure ?? reply?.exposure
       if (first) run.exposure = { ...first, lessons: [...new Set([...first.lessons, ...(reply?.exposure?.lessons ?? [])])] }
@@ -194,30 +228,38 @@ export class RunTracker {
       throw error
     }
     return {
-      info: describeRun(run),
+      info: this.describeRun(run),
       instructions,
       maxOutput: reservation.maxOutput,
+      send: async request => (this.#poller ? this.#poller.protect(request, signal) : request()),
       finish: reply => {
         this.#count(size, reply)
         this.meter.release(reservation)
         if ((reply.usage?.output ?? 0) >= (reservation.maxOutput ?? Infinity)) {
           this.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
         }
-        run.calls.push(...(reply.completed ?? []))
+        for (const call of reply.completed ?? []) this.#addHosted(run, call)
+        this.#conversations.add(run.conversation, run.turn, reply.text, reply.id)
         if (!reply.requested?.length) return this.end(run, reply.text)
         run.requested = run.awaited = reply.requested
         this.#suspend(run)
       },
-      fail: partialText => {
+      fail: (partialText, hasError = partialText === undefined) => {
         // A provider charges for the prompt of a canceled call.
         const isCanceled = signal?.aborted || partialText !== undefined
         if (isCanceled) this.meter.add(size.input, estimateTokens(partialText))
         this.meter.release(reservation)
+        run.hasFailed = hasError && !signal?.aborted
         // A framework retries above the middleware, and its retry continues the run.
-        if (isCanceled || run.requested.length === 0) this.end(run)
-        else this.#suspend(run)
+        if (run.hasFailed && (run.requested.length > 0 || run.exposure?.share)) this.#suspend(run)
+        else this.end(run)
       },
     }
+  }
+
+  /** Returns the description of a run for its result. */
+  describeRun({ id, exposure }: Run): RunInfo {
+    return { runId: id, lessons: exposure?.lessons ?? [], heldOut: exposure?.heldOut ?? false, taskType: this.taskType }
   }
 
   /** Ends the suspended run that awaits a turn's results, if there is one. */
@@ -229,22 +271,28 @@ export class RunTracker {
   /** Records a run and reflects, in the background. An aborted run has no answer. If a run ends on tool calls, they are its answer. */
   end(run: Run, answer?: string): void {
     this.#release(run)
-    if (run.awaited.length > 0) answer ??= describeCalls(run.requested)
+    const structured = run.exposure?.share ? findStructured(run, answer) : undefined
+    const last = run.awaited.at(-1)
+    if (last) answer ??= describeCalls(run.requested)
     this.#collect(run, call => this.log.take(call))
-    if (run.isRecorded || (answer === undefined && run.calls.length === 0)) return
+    const crashed = run.hasFailed || run.calls.some(call => call.id === last?.id && call.status === 'failed')
+    if (run.isRecorded || (answer === undefined && run.calls.length === 0 && !(crashed && run.exposure?.share))) return
     run.isRecorded = true
-    const request = { ...this.#describe(run.turn), run: this.#shorten(run, answer) }
+    const request = { ...this.#describe(run), run: { ...this.#shorten(run, answer), crashed, structured } }
     const record = async () => {
       const isStored = Boolean((await this.#step(request))?.runId)
-      if (isStored) this.#unconfirmed.delete(request.run.id)
+      if (isStored && this.#unconfirmed.get(run.id) === confirm) this.#unconfirmed.delete(run.id)
       return isStored
     }
     const isOverloaded = this.#background.size >= maxRuns
     if (isOverloaded) this.warn('Too many runs are waiting for the peer, so some are not recorded.')
-    const recorded = isOverloaded ? Promise.resolve(false) : record()
-    if (this.#unconfirmed.size >= maxRuns) this.#unconfirmed.delete(this.#unconfirmed.keys().next().value!)
-    this.#unconfirmed.set(run.id, async () => (await recorded) || record())
+    // A run that went on after flush() replaces its earlier record.
+    const earlier = isOverloaded ? undefined : this.#unconfirmed.get(run.id)?.()
+    const recorded = isOverloaded ? Promise.resolve(false) : (earlier?.then(record) ?? record())
+    const confirm = async (): Promise<boolean> => (await recorded) || record()
+    remember(this.#unconfirmed, run.id, confirm, maxRuns)
     this.#latestTurns.set(run.turn.model, run.turn)
+    this.#poller?.add(run.turn.model)
     const denied = run.calls.filter(call => call.status === 'denied')
     this.#track(recorded.then(isStored => (isStored ? this.#learn(request.run.id, request.model!, denied) : undefined)))
   }
@@ -253,7 +301,14 @@ export class RunTracker {
     for (const run of this.#suspended.keys()) this.end(run)
   }
 
-  async feedback(runId: string, { reward, correction, by, rater, ...others }: RunFeedback): Promise<FeedbackReceipt> {
+  /** Rates a run. A later flush waits for the rating, even if its caller does not. */
+  feedback(runId: Promise<string>, feedback: RunFeedback): Promise<FeedbackReceipt> {
+    const receipt = runId.then(id => this.#rate(id, feedback))
+    this.#track(Promise.allSettled([receipt]))
+    return receipt
+  }
+
+  async #rate(runId: string, { reward, correction, by, rater, ...others }: RunFeedback): Promise<FeedbackReceipt> {
     const [unknown] = Object.keys(others)
     if (unknown) throw new TypeError(`The feedback was not stored: '${unknown}' is unknown. Pass only reward, correction, by and rater.`)
     if (!runId) throw new TypeError("The feedback was not stored, because the run's ID is empty. Pass the result, or the runId of getRun(result).")
@@ -266,7 +321,7 @@ export class RunTracker {
       throw new HyperspaceError('NO_PEER', "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.")
     }
     const receipt = await this.#client.learning.feedback({ runId, reward, correction, by, rater: rater?.toString() }, withTimeout())
-    this.#reflectSoon(this.#latestTurns.keys())
+    this.#poller?.poll()
     return receipt
   }
 
@@ -302,18 +357,18 @@ export class RunTracker {
 
   async flush(): Promise<void> {
     // The framework does not report that a run ended on a tool call. If the run goes on after all, it is still resumed.
-    for (const run of this.#reportsEnd ? [] : [...this.#suspended.keys()]) {
+    for (const run of [...this.#suspended.keys()].filter(run => run.hasFailed || !this.#reportsEnd)) {
       if (run.isRecorded || run.requested.some(call => this.log.isRunning(call))) continue
       this.end(run)
       this.#suspend(run)
     }
     await Promise.all(this.#background)
-    if (!this.#isPeerDown) this.#reflectSoon(this.#latestTurns.keys())
-    await Promise.all(this.#background)
+    if (!this.#isPeerDown) await this.#poller?.flush()
   }
 
   async close(): Promise<void> {
     this.endSuspended()
+    this.#poller?.stop()
     await this.flush()
     await this.#ownClient?.close()
   }
@@ -321,28 +376,52 @@ export class RunTracker {
   warn(message: string, topic = message): void {
     if (this.#warned.has(topic) || this.#warned.size >= maxRuns) return
     this.#warned.add(topic)
+    this.#log(message)
+  }
+
+  #log(message: string): void {
     const log = this.#options.onWarning ?? console.warn
     log(`Hyperspace: ${message}`)
   }
 
-  async #start(turn: Turn): Promise<Run> {
+  #start(turn: Turn): Run {
     const calls = turn.calls.map(call => this.#verify(call))
-    const conversation = turn.conversation ?? (await sha256(turn.messages[0] ?? ''))
-    return { id: crypto.randomUUID(), turn: { ...turn, conversation }, messages: turn.messages, calls, requested: calls.slice(-1), awaited: [] }
+    const conversation = this.#conversations.find(turn)
+    let { lessons } = turn
+    if (conversation.id === undefined && lessons === undefined) {
+      this.warn("A call continues a response that this process has not seen, so it is left out of the measured effect. Pass the option 'conversation'.")
+      lessons = true
+    }
+    return { id: crypto.randomUUID(), turn: { ...turn, lessons }, conversation, task: '', calls, requested: calls.slice(-1), awaited: [] }
+  }
+
+  // A run whose first call failed has crashed only if no retry follows.
+  #retry(turn: Turn): Run | undefined {
+    const identify = ({ system, messages, user, conversation, previousResponse, storedIn, lessons }: Turn) =>
+      toJson([system, messages, user, conversation, previousResponse, storedIn, lessons])
+    const task = readTask(turn.messages)
+    const run = [...this.#suspended.keys()].find(run => run.requested.length === 0 && run.task === task && identify(run.turn) === identify(turn))
+    if (run) this.#release(run)
+    return run
+  }
+
+  #addHosted(run: Run, call: ToolCall): void {
+    const { name } = call
+    run.calls.push(call)
+    if (run.turn.tools.some(tool => tool.name === name)) return
+    remember(this.#hostedTools, name, { name }, maxCalls)
+    if (call.status !== 'failed') return
+    this.warn(`A new process receives the lessons about the hosted tool '${name}' only after it has called it. List its server's allowed tools.`, 'hosted')
   }
 
   // Some servers repeat call IDs in every conversation, so the messages must match too.
   #resume({ messages, calls }: Pick<Turn, 'messages' | 'calls'>): Run | undefined {
     const results = new Map(calls.map(call => [call.id, call]))
-    const task = messages.join('\n')
-    const continues = (run: Run) => run.requested.some(({ id }) => results.has(id) && (isUniqueId(id) || run.messages.join('\n') === task))
+    const task = readTask(messages)
+    const continues = (run: Run) => run.requested.some(({ id }) => results.has(id) && (isUniqueId(id) || run.task === task))
     const run = [...this.#suspended.keys()].find(continues)
     if (!run) return undefined
     this.#release(run)
-    if (run.isRecorded) {
-      if (!this.log.isUsed) this.warn('A run continued after flush(), so it is recorded twice. Wrap the tools, so that flush() leaves their runs alone.')
-      Object.assign(run, { id: crypto.randomUUID(), isRecorded: false })
-    }
     this.#collect(run, ({ id, name, input }) => {
       // A person can edit a call, and a service that stores the conversation receives only the result.
       const result = results.get(id)
@@ -353,6 +432,7 @@ export class RunTracker {
   }
 
   #collect(run: Run, findResult: (call: RequestedCall) => ToolCall | undefined): void {
+    run.calls.push(...run.awaited.flatMap(call => this.log.takeNested(call)))
     const results = run.awaited.map(findResult)
     run.calls.push(...results.filter(result => result !== undefined))
     run.awaited = run.awaited.filter((_, index) => !results[index])
@@ -390,20 +470,21 @@ export class RunTracker {
     return input + output
   }
 
-  #describe({ model, messages, tools, user, conversation }: Turn): AgentStepParams {
+  #describe({ turn: { model, system, messages, tools, user, lessons }, conversation }: Run): AgentStepParams {
     return {
       taskType: this.#options.taskType,
       model,
-      task: this.#toText(messages.join('\n'), maxTextLength),
-      tools: tools.map(({ name }) => this.#toolIds.get(name) ?? name),
+      task: this.#toText(readTask(messages), maxTextLength),
+      systemPrompt: this.#toText(system, maxSystemLength) || undefined,
+      tools: [...new Set([...tools, ...this.#hostedTools.values()].map(({ name }) => this.#toolIds.get(name) ?? name))],
       parameters: Object.fromEntries(tools.flatMap(({ name, schema }) => (schema && !this.#toolIds.has(name) ? [[name, listParameters(schema)]] : []))),
-      // Applications often have numeric IDs.
-      user: user?.toString(),
-      conversation: conversation?.toString(),
+      user,
+      conversation: conversation.id,
+      lessons,
     }
   }
 
-  #shorten({ id, calls: all, exposure }: Run, answer: string | undefined) {
+  #shorten({ id, calls: all, exposure, conversation: { turns } }: Run, answer: string | undefined) {
     if (all.length > maxCalls) this.warn(`Only the last ${maxCalls} calls of a run are recorded.`)
     const kept = all.filter(call => call.status !== 'denied').slice(-maxCalls)
     const maxLength = Math.min(maxTextLength, Math.floor(maxRunLength / (2 * kept.length)))
@@ -413,14 +494,14 @@ export class RunTracker {
       output: this.#toText(output, maxLength),
       ok: status === 'ok',
     }))
-    return { id, calls, answer: answer && this.#toText(answer, maxTextLength), exposure }
+    return { id, calls, answer: answer && this.#toText(answer, maxTextLength), exposure, turns: turns.length > 1 ? turns : undefined }
   }
 
   #toText(value: unknown, maxLength: number): string {
     const text = typeof value === 'string' ? value : toJson(value)
     if (text.length <= maxLength) return text
     this.warn('A long text was shortened in the recorded run. The model received all of it.')
-    return `${text.slice(0, maxLength)}\n[truncated: ${text.length - maxLength} more characters]`
+    return shorten(text, maxLength)
   }
 
   async #step(params: AgentStepParams): Promise<AgentGuidance | undefined> {
@@ -456,59 +537,29 @@ export class RunTracker {
 
   // A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
   async #learn(runId: string, model: string, denied: ToolCall[]): Promise<void> {
-    if (denied.length > 0 && (this.#options.taskType ?? 'general') !== 'general') {
+    if (denied.length > 0 && this.taskType !== 'general') {
       const correction = denied.map(call => `${call.output || 'Denied.'} (denied call: ${describeCalls([call])})`).join('\n')
-      await this.#client.learning.feedback({ runId, reward: false, correction: correction.slice(0, maxCorrectionLength), rater: 'approval' }, withTimeout())
+      await this.#client.learning.feedback({ runId, reward: false, correction: shorten(correction, maxCorrectionLength), rater: 'approval' }, withTimeout())
     }
-    this.#reflectSoon([model])
+    this.#poller?.poll([model])
   }
 
-  // One reflection runs at a time. The peer lends a model only the runs that it served.
-  #reflectSoon(models: Iterable<string>): void {
-    if (this.#options.reflect === false) return
-    for (const model of models) this.#dueModels.add(model)
-    if (this.#isReflecting) return
-    this.#isReflecting = true
-    const reflect = async () => {
-      try {
-        for (const model of this.#dueModels) {
-          this.#dueModels.delete(model)
-          await this.#reflect(this.#latestTurns.get(model)!)
-        }
-      } finally {
-        this.#isReflecting = false
-      }
-    }
-    this.#track(reflect())
+  // The peer limits the repetition of its notices.
+  async #beginReflection(model: string, background: boolean) {
+    if (!this.meter.canAfford(1, 1)) return undefined
+    const request = await this.#client.learning.beginReflection({ taskType: this.#options.taskType, model, background }, withTimeout())
+    if (request.notice) this.#log(request.notice)
+    return request
   }
 
-  // The peer hands out each prompt once, and caps the tokens per day.
-  async #reflect(turn: Turn): Promise<void> {
-    const { learning } = this.#client
-    while (this.meter.canAfford(1, 1)) {
-      const { id, prompt, maxTokens, notice } = await learning.beginReflection({ taskType: this.#options.taskType, model: turn.model }, withTimeout())
-      if (notice) this.warn(notice)
-      if (!id || !prompt) return
-      let reply
-      try {
-        reply = await this.#complete(turn, prompt, maxTokens)
-      } finally {
-        await learning.endReflection({ id, ...reply }, withTimeout())
-      }
-      if (this.meter.usage) await this.#step({})
-    }
-  }
-
-  async #complete({ complete, reasoning = 0 }: Turn, prompt: string, maxOutput: number): Promise<{ answer: string; tokens: number }> {
+  async #complete({ complete, reasoning = 0 }: Turn, prompt: string, maxOutput: number): Promise<Completion | undefined> {
     const size = { input: estimateTokens(prompt), maxOutput, reasoning }
     // The agent's own calls must not have to wait for a reflection.
-    if (!this.meter.canAfford(2 * size.input, 2 * (maxOutput + reasoning))) {
-      throw new Error('The rest of the budget is too small for a reflection. Set a larger budget.')
-    }
+    if (!this.meter.canAfford(2 * size.input, 2 * (maxOutput + reasoning))) return undefined
     const reservation = await this.meter.reserve(size)
     try {
       const reply = await complete(prompt, maxOutput)
-      return { answer: reply.text, tokens: this.#count(size, reply) }
+      return { answer: reply.text, tokens: this.#count(size, reply), inputTokens: reply.usage?.input || undefined }
     } finally {
       this.meter.release(reservation)
     }
@@ -524,9 +575,12 @@ function withTimeout(): { signal: AbortSignal } {
   return { signal: AbortSignal.timeout(requestTimeoutMs) }
 }
 
-/** Returns the description of a run for its result. */
-export function describeRun({ id, exposure }: Run): RunInfo {
-  return { runId: id, lessons: exposure?.lessons ?? [], heldOut: exposure?.heldOut ?? false }
+// A framework parses the answer above the middleware, so the peer checks whether that fails.
+function findStructured({ turn, awaited }: Run, answer: string | undefined): StructuredAnswer | undefined {
+  const call = awaited.at(-1)
+  const [schema, json] = call ? [turn.tools.find(tool => tool.name === call.name)?.schema, toJson(call.input)] : [turn.answerSchema, answer]
+  const isJsonSchema = Object.getPrototypeOf(schema ?? 0) === Object.prototype
+  return isJsonSchema && json !== undefined && json.length <= maxRunLength ? { schema, json } : undefined
 }
 
 function listParameters(schema: { properties?: object; shape?: object }): string {
@@ -548,9 +602,4 @@ function lengthOf(value: unknown, depth = 0): number {
   if (depth > maxDepth || ArrayBuffer.isView(value) || 'mediaType' in value || 'mimeType' in value) return 0
   if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + lengthOf(item, depth + 1), 0)
   return Object.entries(value).reduce((sum, [name, member]) => sum + name.length + lengthOf(member, depth + 1), 0)
-}
-
-async function sha256(text: string): Promise<string> {
-  const hash = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text))
-  return Array.from(new Uint8Array(hash), byte => byte.toString(16).padStart(2, '0')).join('')
 }

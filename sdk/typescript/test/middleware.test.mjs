@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { generateText, jsonSchema, stepCountIs, tool } from 'ai'
+import { Output, generateText, jsonSchema, stepCountIs, tool } from 'ai'
 import { HyperspaceMiddleware } from '../dist/esm/ai.js'
 
 const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
 /** Returns an agent whose model calls the tool `find` a number of times, and then answers. */
-function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', ...options } = {}) {
-  const peer = { isUp: true, steps: [], runs: [], feedback: [], polls: 0, warnings: [] }
+function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', serve, ...options } = {}) {
+  const peer = { isUp: true, steps: [], runs: [], feedback: [], polls: [], prompts: [], reflections: [], warnings: [] }
   const client = {
     agent: {
       async step(step) {
@@ -22,7 +22,11 @@ function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', ...op
     },
     learning: {
       feedback: async feedback => ({ status: 'recorded', count: peer.feedback.push(feedback) }),
-      beginReflection: async () => ({ count: peer.polls++ }),
+      beginReflection: async ({ background }) => {
+        peer.polls.push(background)
+        return { id: 'reflection', prompt: peer.prompts.shift(), maxTokens: 100 }
+      },
+      endReflection: async result => peer.reflections.push(result),
     },
   }
   const hyperspace = new HyperspaceMiddleware({ client, taskType: 'triage', onWarning: warning => peer.warnings.push(warning), ...options })
@@ -30,10 +34,12 @@ function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', ...op
     specificationVersion: 'v4',
     provider: 'test',
     modelId,
-    async doGenerate() {
+    async doGenerate(request) {
+      await serve?.(request, request.maxOutputTokens === 100)
+      const response = { id: crypto.randomUUID() }
       const call = { type: 'tool-call', toolCallId: crypto.randomUUID(), toolName: 'find', input: '{}' }
       const [part, unified] = callCount-- > 0 ? [call, 'tool-calls'] : [{ type: 'text', text: 'Done.' }, 'stop']
-      return { content: [part], finishReason: { unified }, usage: { inputTokens: { total: 1 }, outputTokens: { total: 1 } }, warnings: [] }
+      return { response, content: [part], finishReason: { unified }, usage: { inputTokens: { total: 1 }, outputTokens: { total: 1 } }, warnings: [] }
     },
   })
   return { peer, hyperspace, run: options => generateText({ model, prompt: 'Find it.', stopWhen: stepCountIs(9), ...options }) }
@@ -74,15 +80,85 @@ test('feedback fails during an outage, and records its run afterward', async () 
   assert.deepEqual([peer.runs.length, peer.feedback[0].runId], [1, peer.runs[0].run.id])
 })
 
-test('feedback and flush each poll for reflections', async () => {
+test('polls are in the background until a flush, which follows all feedback', async t => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
   const { peer, hyperspace, run } = createAgent()
   const result = await run()
   await hyperspace.flush()
-  const { polls } = peer
+  t.mock.timers.tick(20_000)
+  await new Promise(setImmediate)
+  void hyperspace.feedback(result, { reward: 0.6, correction: { queue: 'billing' } })
+  await hyperspace.close()
+  assert.deepEqual([peer.polls, peer.feedback[0].correction], [[true, false, true, true, false], { queue: 'billing' }])
+})
+
+test('a run has its system prompt without lessons or cut words, both sides and a mark for each image', async () => {
+  const { peer, hyperspace, run } = createAgent(0, { instructions: 'A lesson.' })
+  const content = [{ type: 'text', text: 'This.' }, { type: 'file', mediaType: 'image/png', data: new Uint8Array(1) }]
+  const prompt = [{ role: 'user', content: 'Hi.' }, { role: 'assistant', content: 'Which?' }, { role: 'user', content }]
+  await run({ instructions: `Start ${'sk-secret1 '.repeat(30_000)}end`, prompt })
   await hyperspace.flush()
-  assert.equal(peer.polls, polls + 1)
-  await hyperspace.feedback(result, { reward: 1 })
-  assert.equal(peer.polls, polls + 2)
+  const [{ systemPrompt, task, run: { turns } }] = peer.runs
+  assert.match(systemPrompt.replaceAll('sk-secret1 ', ''), /^Start\s+\[truncated: \d+ more characters]\s+end$/)
+  assert.deepEqual([task, turns.map(({ text }) => text)], ['Hi.\nThis.\n[image]', ['Hi.', 'Which?', 'This.\n[image]']])
+  assert.equal(peer.steps[0].systemPrompt, systemPrompt)
+})
+
+test('a conversation keeps its ID without its first messages, and tickets in the system prompt differ', async () => {
+  const { peer, hyperspace, run } = createAgent()
+  const { response } = await run({ instructions: 'Ticket 1' })
+  await run({ prompt: 'More.', providerOptions: { openai: { previousResponseId: response.id } } })
+  await run({ prompt: [{ role: 'user', content: 'More.' }, { role: 'assistant', content: 'Done.' }, { role: 'user', content: 'Again.' }] })
+  await run({ instructions: 'Ticket 2' })
+  for (const prompt of ['A', 'B']) await run({ prompt, providerOptions: { openai: { conversation: 'conv_1' } } })
+  for (const prompt of ['A', 'B']) await run({ prompt, headers: { 'x-thread-id': 'thread' } })
+  await hyperspace.flush()
+  const ids = peer.runs.map(({ conversation }) => conversation)
+  assert.deepEqual(ids.map(id => ids.indexOf(id)), [0, 0, 0, 3, 4, 4, 6, 6])
+  assert.deepEqual(peer.runs[1].run.turns.map(({ text }) => text), ['Find it.', 'Done.', 'More.'])
+})
+
+test('a call that chooses its lessons, or continues an unknown response, skips the holdout', async () => {
+  const { peer, run } = createAgent()
+  await run({ providerOptions: { hyperspace: { lessons: false } } })
+  await run({ providerOptions: { openai: { previousResponseId: 'unknown' } } })
+  assert.deepEqual([peer.steps.map(({ lessons }) => lessons), peer.warnings.length], [[false, true], 1])
+})
+
+test('a failed call is a crash unless it is repeated, and a parsed answer has its schema', async () => {
+  let failures = 2
+  const { peer, hyperspace, run } = createAgent(0, {}, { serve: () => assert.ok(failures-- <= 0) })
+  await assert.rejects(run({ prompt: 'Lost.' }))
+  await assert.rejects(run())
+  await assert.rejects(run({ output: Output.choice({ options: ['billing'] }) }), /No object generated/)
+  await hyperspace.flush()
+  assert.deepEqual(peer.runs.map(({ task, run }) => [task, run.crashed, run.structured?.json]), [['Find it.', false, 'Done.'], ['Lost.', true, undefined]])
+})
+
+test('a reflection copies only known options, reports its error, and goes on', async () => {
+  const sent = []
+  const serve = (request, isReflection) => assert.ok(!isReflection || sent.push(request) > 1, 'Too long.')
+  const { peer, hyperspace, run } = createAgent(0, {}, { serve })
+  peer.prompts.push('Large.', 'Small.')
+  await run({ providerOptions: { anthropic: { thread: { type: 'create' } }, google: { continuationToken: 'x', novel: 1, store: false } } })
+  await hyperspace.flush()
+  assert.deepEqual(sent[0].providerOptions, { anthropic: {}, google: { store: false } })
+  assert.deepEqual(peer.reflections.map(({ error, inputTokens }) => error ?? inputTokens), ['Too long.', 1])
+})
+
+test('a call that fails beside a reflection in a shared context is repeated after it', async () => {
+  let endReflection
+  const serve = (_, isReflection) => {
+    if (isReflection) return new Promise(resolve => (endReflection = resolve)).then(() => (endReflection = undefined))
+    if (!endReflection) return undefined
+    setImmediate(endReflection)
+    throw new Error('Context size has been exceeded.')
+  }
+  const { peer, run } = createAgent(0, {}, { serve })
+  peer.prompts.push('Reflect.')
+  await run()
+  while (!endReflection) await new Promise(setImmediate)
+  assert.equal((await run()).text, 'Done.')
 })
 
 test('a run keeps the calls and the task that the framework prunes', async () => {
@@ -99,16 +175,17 @@ test('a run whose tools change has all of its lessons, and its first holdout', a
   const result = await run({ tools: { find, more: find }, prepareStep: ({ stepNumber }) => ({ activeTools: stepNumber > 0 ? ['find', 'more'] : ['find'] }) })
   await hyperspace.flush()
   assert.deepEqual(peer.runs[0].run.exposure, { lessons: ['lesson-1', 'lesson-2'], heldOut: true, share: 0.1 })
-  assert.deepEqual(await hyperspace.getRun(result), { runId: peer.runs[0].run.id, lessons: ['lesson-1', 'lesson-2'], heldOut: true })
+  assert.deepEqual(await hyperspace.getRun(result), { runId: peer.runs[0].run.id, lessons: ['lesson-1', 'lesson-2'], heldOut: true, taskType: 'triage' })
 })
 
-test('flush leaves a run alone while its wrapped tool is running, and otherwise warns', async () => {
+test('flush leaves a run alone while its wrapped tool is running, and otherwise records it again under its ID', async () => {
   for (const isWrapped of [true, false]) {
     const { peer, hyperspace, run } = createAgent(1)
     const tools = { find: tool({ inputSchema, execute: () => hyperspace.flush() }) }
     await run({ tools: isWrapped ? hyperspace.wrapTools(tools) : tools })
     await hyperspace.flush()
-    assert.deepEqual([peer.runs.length, peer.warnings.length, peer.runs.at(-1).run.calls.length], isWrapped ? [1, 0, 1] : [2, 1, 1])
+    const ids = new Set(peer.runs.map(({ run }) => run.id))
+    assert.deepEqual([peer.runs.length, ids.size, peer.runs.at(-1).run.calls.length], isWrapped ? [1, 1, 1] : [2, 1, 1])
   }
 })
 
@@ -119,7 +196,7 @@ test('an MCP tool that is not wrapped causes one warning with the remedy', async
 })
 
 test('the middleware uses no Node.js module', () => {
-  for (const name of ['ai', 'calls', 'claude-agent', 'langchain', 'meter', 'middleware', 'openai-agents', 'runs']) {
+  for (const name of ['ai', 'calls', 'claude-agent', 'conversations', 'langchain', 'meter', 'middleware', 'openai-agents', 'reflection', 'runs']) {
     assert.doesNotMatch(readFileSync(new URL(`../dist/esm/${name}.js`, import.meta.url), 'utf8'), /'node:|(?<!\.)\b(process|Buffer)\.\w/)
   }
 })
