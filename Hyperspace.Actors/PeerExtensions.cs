@@ -121,7 +121,7 @@ public static class PeerExtensions
                     .WithTokenTransfers()
                     .WithCharges(options)
                     .WithFetch()
-                    .WithScopedTokens(payee => !provider.GetRequiredService<IPeerDirectory>().IsTrusted(payee))
+                    .WithScopedTokens(payee => !provider.GetRequiredService<IPeerDirectory>().IsTrusted(payee), options.DailyLimitMicro)
                     .WithLedger()
                     .WithReputation()
                     .WithActors((system, _) => StartSearch(system, provider))

@@ -82,7 +82,7 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             return null;
         }
 
-        var simultaneous = view.Mine.Where(note => (long)note.WallMs == atMs);
+        var simultaneous = view.Mine.Where(note => (long)note.WallMs == atMs && store.Scope.OwnsText(note.TenantId));
         var visible = simultaneous.Where(note => note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project));
         return visible.Select(note => ReadLocal(note.Id)).FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId);
     }

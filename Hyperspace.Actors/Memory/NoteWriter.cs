@@ -108,6 +108,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             Tags = { command.Tags ?? [] },
             Project = command.Project ?? "",
             Origin = GetOrigin(command),
+            TenantId = command.Scope.TenantId,
         };
         var limited = command.Scope.Limit(audience, content.Origin);
         if (limited != audience)
@@ -158,7 +159,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of these: id, sessionId, or all: true.");
         }
 
-        bool IsInScope(NoteInfo note) => command.Scope.CanChange(note.Audience, note.Project);
+        bool IsInScope(NoteInfo note) => note.IsChangeableIn(command.Scope);
 
         if (command.Id is not null)
         {
@@ -206,7 +207,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
     }
 
     private NoteInfo? FindMine(string? id, ProjectScope scope) =>
-        notes.Find(NoteId.GetEnvelopeId(id)) is { } note && notes.IsMine(note) && scope.CanChange(note.Audience, note.Project) ? note : null;
+        notes.Find(NoteId.GetEnvelopeId(id)) is { } note && notes.IsMine(note) && note.IsChangeableIn(scope) ? note : null;
 
     // This peer's circle notes need no such record, because the store deletes them. A linked device deletes its note when it receives the record.
     private IEnumerable<MemoryRecord> Forget(List<NoteInfo> scope, bool isWholeScope)

@@ -248,6 +248,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             IsShared = state.Begun.Request.IsShared,
             Audience = state.Begun.Request.Audience,
             Owner = state.Begun.Request.Owner,
+            Tenant = state.Begun.Request.Tenant,
             Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,

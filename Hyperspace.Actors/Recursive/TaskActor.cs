@@ -318,7 +318,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
     {
-        var add = new TaskListMessages.Add(new(_id, begun.Request.TaskType, begun.Request.SessionId, begun.At, begun.Request.Owner));
+        var add = new TaskListMessages.Add(new(_id, begun.Request.TaskType, begun.Request.SessionId, begun.At, begun.Request.Owner, begun.Request.Tenant));
         var listed = _services.AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Acknowledged>(add, ListTimeout);
         var funded = _budget.FundAsync(begun);
         await Task.WhenAll(listed, funded).ConfigureAwait(false);

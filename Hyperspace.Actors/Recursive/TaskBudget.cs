@@ -66,7 +66,7 @@ internal sealed class TaskBudget(TaskServices services)
     public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun) =>
         new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)))
         {
-            Scope = new(begun.Request.Owner),
+            Scope = new ProjectScope(begun.Request.Owner).ForTenant(begun.Request.Tenant),
             TokenId = begun.Request.TokenId,
         };
 

@@ -44,7 +44,7 @@ internal static class TasksJournal
 
     private static TaskListSnapshotV1 ToMessage(TaskListState state)
     {
-        var listed = state.Tasks.Values.Select(t => new TaskListEvents.Listed(t.Id, t.TaskType, t.SessionId, t.StartedAt, t.Owner));
+        var listed = state.Tasks.Values.Select(t => new TaskListEvents.Listed(t.Id, t.TaskType, t.SessionId, t.StartedAt, t.Owner, t.Tenant));
         var closed = state.Tasks.Values.Where(t => t.EndedAt is not null).Select(t => new TaskListEvents.Closed(t.Id, t.Status, t.EndedAt!.Value));
         return new()
         {

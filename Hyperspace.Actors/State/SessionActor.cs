@@ -124,7 +124,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private void OnCommand(ISessionMessage command)
     {
         _lastUsedAt = Uptime;
-        if (command is ScopedCommand { Scope.Tenant: { } tenant } && _state is not null && _state.Begun.Tenant != tenant)
+        if (command is ScopedCommand { Scope: var scope } && _state?.IsHiddenFrom(scope) == true)
         {
             Reply(SessionState.NotFound(command.SessionId));
             return;

@@ -77,6 +77,9 @@ internal sealed partial record SessionState
     public bool IsUsableIn(ProjectScope scope) =>
         Begun.Owner is null || scope.Includes(Begun.Owner) || (!scope.IsTokenBound && TaskCommands.FindOwner(Begun.Id) is not null);
 
+    /// <summary>Returns whether a scope is that of another tenant, to which the session is not lent.</summary>
+    public bool IsHiddenFrom(ProjectScope scope) => !scope.Owns(Begun.Tenant) && !scope.LentSessions.Contains(Begun.Id.Value);
+
     /// <summary>Creates the refusal for a session that does not exist, or that belongs to another tenant.</summary>
     public static Refusal NotFound(SessionId id) =>
         new(

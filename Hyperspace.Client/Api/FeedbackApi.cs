@@ -50,8 +50,9 @@ public sealed record RunsList(
 /// <summary>Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it returns.</summary>
 /// <param name="User">The ID with which the runs named their user, or the feedback its rater.</param>
 /// <param name="Id">The ID of one run that this peer recorded, instead of a user.</param>
-[Method("runs.erase", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record RunsErase([MinLength(1), MaxLength(256)] string? User = null, [RunId] string? Id = null) : IRequest<ErasedRuns>;
+/// <param name="TaskType">The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the caller's.</param>
+[Method("runs.erase", Allow.Agent | Allow.Remote, ResultText.Trusted), Repeatable]
+public sealed record RunsErase([MinLength(1), MaxLength(256)] string? User = null, [RunId] string? Id = null, string? TaskType = null) : IRequest<ErasedRuns>;
 
 /// <summary>Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the task types.</summary>
 /// <param name="TaskType">The task type. The default is all.</param>

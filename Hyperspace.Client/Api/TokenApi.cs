@@ -11,8 +11,8 @@ namespace Hyperspace.Client.Api;
 /// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
 /// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
 /// <param name="Limit">The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay.</param>
-/// <param name="TaskTypes">A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default.</param>
-/// <param name="Tools">A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *.</param>
+/// <param name="TaskTypes">A task type whose lessons and runs the token may use. The first is its default. A local token gets its own name.</param>
+/// <param name="Tools">A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all.</param>
 [Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,
@@ -49,8 +49,9 @@ public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenIn
 /// <param name="Spent">The amount spent, in USDC. It includes the reservations of requests that a crash interrupted.</param>
 /// <param name="Reserved">The amount, in USDC, that is reserved for requests in flight.</param>
 /// <param name="ExpiresAt">The expiry time, or null for an inference key of an earlier version.</param>
-/// <param name="TaskTypes">The task types of a "remote" token. Null for other scopes.</param>
-/// <param name="Tools">The tools that a "remote" token may call. Null for other scopes.</param>
+/// <param name="TaskTypes">The token's task types. Tokens with the same ones are one tenant. Null for a scope that has no runs.</param>
+/// <param name="Tools">The tools that were named for the token, or null.</param>
+/// <param name="Warnings">After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null.</param>
 public sealed record TokenInfo(
     string Name,
     string Scope,
@@ -60,7 +61,8 @@ public sealed record TokenInfo(
     decimal Reserved,
     DateTimeOffset? ExpiresAt,
     IReadOnlyList<string>? TaskTypes = null,
-    IReadOnlyList<string>? Tools = null
+    IReadOnlyList<string>? Tools = null,
+    IReadOnlyList<string>? Warnings = null
 );
 
 /// <summary>A new token.</summary>

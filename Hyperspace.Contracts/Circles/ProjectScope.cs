@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Contracts.Circles;
@@ -26,6 +28,7 @@ public enum ScopeKind
 /// <param name="Kind">The reason for the audience.</param>
 public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.Bound)
 {
+    private const int TenantIdBytes = 8;
     private const double OwnPathBonus = 0.2;
     private const double MaxSidePenalty = 0.1;
 
@@ -83,11 +86,20 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The ID of the agent token whose limit applies to the request's payments, or null.</summary>
     public string? TokenId { get; init; }
 
-    /// <summary>The only task types whose lessons, runs and sessions the request may use, or null for all. A remote token names them.</summary>
+    /// <summary>The only task types whose lessons, runs and sessions the request may use, or null for all. A token names them.</summary>
     public IReadOnlyList<string>? TaskTypes { get; init; }
 
-    /// <summary>The owner of the request's sessions, or null for all task types. It names no token, so a replacement token keeps the budgets.</summary>
+    /// <summary>The owner of the request's sessions, tasks and text, or null without a token. It names no token, so a replacement keeps them.</summary>
     public string? Tenant => TaskTypes is null ? null : string.Join(',', TaskTypes.Order(StringComparer.Ordinal));
+
+    /// <summary>A hash of <see cref="Tenant"/> that marks the request's lessons and notes, or an empty string without a token.</summary>
+    public string TenantId => Tenant is { } tenant ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tenant)), 0, TenantIdBytes) : "";
+
+    /// <summary>Whether a tenant also reads the team's lessons without a task type. A remote token does not, because it serves customers.</summary>
+    public bool ReadsGeneralLessons { get; init; }
+
+    /// <summary>The IDs of other owners' sessions that a provider may use, because it is working on their tasks.</summary>
+    public IReadOnlyList<string> LentSessions { get; init; } = [];
 
     /// <summary>Whether the scope includes everything.</summary>
     public bool IsUnrestricted => Kind is ScopeKind.All or ScopeKind.Peer;
@@ -109,6 +121,15 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
 
     /// <summary>Returns whether a request in this scope may read and change the data of a task type.</summary>
     public bool Allows(string taskType) => TaskTypes?.Contains(taskType) ?? true;
+
+    /// <summary>Returns whether the scope may use a session, a task or a thread, by the <see cref="Tenant"/> that created it.</summary>
+    public bool Owns(string? tenant) => TaskTypes is null || tenant == Tenant;
+
+    /// <summary>Returns whether the scope may change a lesson or a note, by the <see cref="TenantId"/> that wrote it.</summary>
+    public bool OwnsText(string tenantId) => TaskTypes is null || tenantId == TenantId;
+
+    /// <summary>Returns this scope for a stored <see cref="Tenant"/>.</summary>
+    public ProjectScope ForTenant(string? tenant) => this with { TaskTypes = tenant?.Split(',') };
 
     /// <summary>Returns whether a request in this scope may see a record.</summary>
     /// <param name="audience">The record's audience.</param>

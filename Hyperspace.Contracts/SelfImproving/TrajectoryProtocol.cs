@@ -295,6 +295,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The file from which the lesson was imported, or an empty string.</summary>
     public string Source { get; init; } = "";
 
+    /// <inheritdoc cref="ProjectScope.TenantId"/>
+    public string TenantId { get; init; } = "";
+
     /// <summary>The writer of the lesson.</summary>
     public Wire.TextOrigin Origin { get; init; }
 

@@ -64,6 +64,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>The audience of the scope in which the task began. Only that scope can see the task.</summary>
     public Audience Owner { get; init; } = Audience.Private;
 
+    /// <inheritdoc cref="ProjectScope.Tenant"/>
+    public string? Tenant { get; init; }
+
     /// <summary>The scope of the task's searches and calls: the circle that the caller named, or else the owner's.</summary>
     public ProjectScope Scope => new(Audience?.CircleId is null ? Owner : Audience);
 
@@ -284,6 +287,9 @@ public sealed record TaskView(
 /// <summary>A summary of a task in the task list.</summary>
 public sealed record TaskEntry(TaskId Id, WorkStatus Status, string? TaskType, SessionId? SessionId, DateTimeOffset StartedAt, DateTimeOffset? EndedAt)
 {
+    /// <inheritdoc cref="ProjectScope.Tenant"/>
+    public string? Tenant { get; init; }
+
     /// <inheritdoc cref="TaskRequest.Owner"/>
     public Audience Owner { get; init; } = Audience.Private;
 }

@@ -69,6 +69,9 @@ public static class WorkerCommands
         public bool IsReplaced { get; init; }
     }
 
+    /// <summary>Lists the sessions of the tasks on which a provider token is working. Replies with <see cref="LentSessions"/>.</summary>
+    public sealed record ListSessions(string TokenId);
+
     /// <summary>Reports a worker's progress on a task. Replies with <see cref="WorkAcknowledged"/> or a <see cref="Refusal"/>.</summary>
     public sealed record ReportProgress(string WorkId, string Progress)
     {
@@ -94,6 +97,9 @@ public static class WorkerCommands
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
 /// <param name="Audience">The peers that may submit tasks.</param>
 public sealed record WorkerRegistered(ToolId ToolId, Audience Audience);
+
+/// <summary>The IDs of the sessions from which a provider pays for its current tasks.</summary>
+public sealed record LentSessions(IReadOnlyList<string> Ids);
 
 /// <summary>Confirms that a worker for the task type is available.</summary>
 public sealed record WorkerAvailable(string TaskType);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Google.Protobuf;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Guard.Tokens;
 
@@ -26,17 +27,17 @@ public enum TokenScope
     /// <summary>The code in a sign-in link, which can only be exchanged for a dashboard session.</summary>
     Link = 5,
 
-    /// <summary>The middleware's methods, for the task types and tools of a <see cref="RemoteGrant"/>. Only this scope passes the remote listener.</summary>
+    /// <summary>The middleware's methods, for the task types and tools of a <see cref="TokenGrant"/>. Only this scope passes the remote listener.</summary>
     Remote = 6,
 
     /// <summary>An agent's work, and the tools and workers that the token serves over its own connection.</summary>
     Provider = 7,
 }
 
-/// <summary>The permissions of a remote token.</summary>
+/// <summary>The data and tools that a token was given. Tokens with the same task types are one tenant.</summary>
 /// <param name="TaskTypes">The task types whose lessons, runs and sessions it may use. The first is its default.</param>
-/// <param name="Tools">The tools that it may call: IDs, names, or prefixes of names that end in <c>*</c>.</param>
-public sealed record RemoteGrant(IReadOnlyList<string> TaskTypes, IReadOnlyList<string> Tools);
+/// <param name="Tools">The tools that it may call: IDs, names, or prefixes of names that end in <c>*</c>. A local token that names none may call all.</param>
+public sealed record TokenGrant(IReadOnlyList<string> TaskTypes, IReadOnlyList<string> Tools);
 
 /// <summary>A token that allows part of the local API. It does not contain the secret.</summary>
 /// <param name="Name">The name that the user chose.</param>
@@ -50,8 +51,8 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     /// <summary>The only audience that the token may use, or null if the token is not bound.</summary>
     public Audience? Audience { get; init; }
 
-    /// <summary>The permissions of a remote token, or null for another scope.</summary>
-    public RemoteGrant? Grant { get; init; }
+    /// <summary>The task types and tools that the user named, or null. <see cref="GetGrant"/> adds the default.</summary>
+    public TokenGrant? Grant { get; init; }
 
     /// <summary>Whether the token's scope allows payments.</summary>
     public bool CanSpend => Scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Models or TokenScope.Remote;
@@ -80,6 +81,12 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     /// <summary>The reserved micro-USDC by request ID. They are not persisted, so after a crash they count as spent.</summary>
     internal ImmutableDictionary<string, ulong> Reservations { get; init; } = [];
 
+    /// <summary>The UTC day of the latest paid reservation, in days since 0001-01-01.</summary>
+    internal int Day { get; init; }
+
+    /// <summary>The part of <see cref="UsedMicro"/> from before <see cref="Day"/>.</summary>
+    internal ulong EarlierMicro { get; init; }
+
     internal bool IsRevoked { get; init; }
 
     // A browser's token must end with the process, because the next program on the port can serve a page that reads it.
@@ -87,6 +94,11 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
 
     /// <summary>Returns the ID of the token whose secret has a SHA-256 hash.</summary>
     public static string GetId(ReadOnlySpan<byte> secretHash) => Convert.ToHexStringLower(secretHash[..8]);
+
+    /// <summary>Returns the token's grant, or null for a scope that owns no data. By default, a token's only task type is its name.</summary>
+    public TokenGrant? GetGrant() => Grant ?? (CanSpend ? new([TaskTypes.Normalize(Name)], []) : null);
+
+    internal ulong GetUsedMicroOn(int day) => day > Day ? 0 : UsedMicro - Math.Min(UsedMicro, EarlierMicro);
 
     internal bool IsExpired(DateTimeOffset now) => ExpiresAt <= now;
 }

@@ -98,7 +98,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         TimeSpan lifetime,
         Amount? limit = null,
         Audience? audience = null,
-        RemoteGrant? grant = null
+        TokenGrant? grant = null
     )
     {
         var secret = Prefix + RandomNumberGenerator.GetHexString(SecretHexDigits, lowercase: true);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
@@ -22,16 +23,19 @@ internal sealed class TokensActor : JournaledActor
 
     private readonly Action<TokensState> _publish;
     private readonly Predicate<string> _mayClaim;
+    private readonly ulong _dailyLimitMicro;
     private TokensState _state = TokensState.Empty;
 
     /// <summary>Creates the actor.</summary>
     /// <param name="publish">Receives the state after recovery and after each change, before the reply is sent.</param>
     /// <param name="mayClaim">Returns whether a payee might claim a voucher, on a chain or as a debt, after it has rejected or refunded that voucher.</param>
-    public TokensActor(Action<TokensState> publish, Predicate<string> mayClaim)
+    /// <param name="dailyLimitMicro">The peer's daily limit, which the tenants share.</param>
+    public TokensActor(Action<TokensState> publish, Predicate<string> mayClaim, ulong dailyLimitMicro)
         : base(Id, Journals.Default)
     {
         _publish = publish;
         _mayClaim = mayClaim;
+        _dailyLimitMicro = dailyLimitMicro;
         Recover<SnapshotOffer>(offer => _state = (TokensState)offer.Snapshot);
         Recover<ScopedToken>(token => _state = _state.Apply(token));
         Recover<RecoveryCompleted>(_ => publish(_state));
@@ -49,7 +53,8 @@ internal sealed class TokensActor : JournaledActor
     private void Handle(ScopedTokenCommand command)
     {
         var replyTo = command is ScopedTokenCommand.Commit or ScopedTokenCommand.Refund ? ActorRefs.Nobody : Sender;
-        var decision = _state.Decide(KeepClaimable(command));
+        var today = DateOnly.FromDateTime(Context.System.GetClock().GetUtcNow().UtcDateTime);
+        var decision = _state.Decide(KeepClaimable(command), new(today.DayNumber, _dailyLimitMicro));
         if (decision.IsRefused)
         {
             replyTo.Tell(decision.Refusal);

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Guard.Tokens;
 internal static class TokensExtensions
 {
     /// <summary>Starts the actor that persists the tokens. The peer's start does not wait for its recovery.</summary>
-    public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder, Predicate<string> mayClaim) =>
+    public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder, Predicate<string> mayClaim, ulong dailyLimitMicro) =>
         builder
             .WithJournalFormat("hyperspace-inference-keys", SerializerIds.ScopedTokens, TokensJournal.Format)
             .WithLocalSingleton<ActorKeys.Tokens>(Component.Api, TokensActor.Id, (system, _, resolver) =>
@@ -18,7 +18,7 @@ internal static class TokensExtensions
                 var tokens = resolver.GetService<ScopedTokens>();
                 return Supervision.RestartAfterStop(
                     system,
-                    ActorProps.Create(() => new TokensActor(tokens.Publish, mayClaim)),
+                    ActorProps.Create(() => new TokensActor(tokens.Publish, mayClaim, dailyLimitMicro)),
                     "tokens",
                     TokensActor.JournalFailed
                 );

@@ -5,6 +5,9 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Guard.Tokens;
 
+/// <summary>The peer's limit on all payments of one UTC day, which is given in days since 0001-01-01.</summary>
+internal sealed record DailyLimit(int Day, ulong MicroUnits);
+
 /// <summary>The tokens that are not revoked, by ID. An event is a token after a change. This type is immutable and does no I/O.</summary>
 internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Tokens)
 {
@@ -20,14 +23,18 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         new(Tokens.RemoveRange(Tokens.Values.Where(token => token.IsExpired(now)).Select(token => token.Id)));
 
     /// <summary>Returns the event for a command, or a refusal.</summary>
-    public Reply<ScopedToken> Decide(ScopedTokenCommand command) =>
+    public Reply<ScopedToken> Decide(ScopedTokenCommand command, DailyLimit? daily = null) =>
         command switch
         {
             ScopedTokenCommand.Create create => WithoutExpired(create.Token.CreatedAt).Create(create.Token),
             ScopedTokenCommand.Revoke revoke when FindByName(revoke.Name) is { } token => token with { IsRevoked = true },
             ScopedTokenCommand.Revoke revoke => NotFound(revoke.Name),
             ScopedTokenCommand.Update update => WithoutExpired(update.Now).Update(update),
-            ScopedTokenCommand.Reserve reserve when Tokens.TryGetValue(reserve.TokenId, out var token) => Reserve(token, reserve),
+            ScopedTokenCommand.Reserve reserve when Tokens.TryGetValue(reserve.TokenId, out var token) => Reserve(
+                token,
+                reserve,
+                daily ?? new(token.Day, ulong.MaxValue)
+            ),
             ScopedTokenCommand.Commit commit when Tokens.TryGetValue(commit.TokenId, out var token) => Commit(token, commit),
             ScopedTokenCommand.Refund refund when Tokens.TryGetValue(refund.TokenId, out var token) => Refund(token, refund),
             _ => Revoked,
@@ -96,7 +103,17 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
 
-    private static Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve)
+    // A tenant gets half of what the others have left. Equal shares would waste most of the limit on idle tokens.
+    private ulong GetRemainingShare(ScopedToken token, DailyLimit daily)
+    {
+        var taskTypes = token.GetGrant()!.TaskTypes.ToHashSet();
+        var used = Tokens
+            .Values.Where(other => other.GetUsedMicroOn(daily.Day) > 0)
+            .ToLookup(other => taskTypes.SetEquals(other.GetGrant()!.TaskTypes), other => (decimal)other.GetUsedMicroOn(daily.Day));
+        return (ulong)Math.Max(0, ((daily.MicroUnits - used[false].Sum()) / 2) - used[true].Sum());
+    }
+
+    private Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve, DailyLimit daily)
     {
         var reserved = token.Reservations.GetValueOrDefault(reserve.RequestId);
         var total = reserve.Total.MicroUnits;
@@ -118,6 +135,16 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             );
         }
 
+        var share = GetRemainingShare(token, daily);
+        if (additional > share)
+        {
+            return new Refusal(
+                ErrorCodes.BudgetExceeded,
+                $"The token '{token.Name}' has {Amount.MicroUsdc(share)} left of its share of the peer's daily limit, and the request must reserve "
+                    + $"{Amount.MicroUsdc(additional)}. That amount was not charged. Retry after midnight UTC, or raise the setting 'daily-limit'."
+            );
+        }
+
         if (reserved == 0 && token.Reservations.Count >= TokenLimits.MaxReservations)
         {
             return new Refusal(
@@ -125,7 +152,13 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
                 $"The token '{token.Name}' has the maximum of {TokenLimits.MaxReservations} requests in flight. Nothing was paid. Retry later."
             );
         }
-        return token with { UsedMicro = token.UsedMicro + additional, Reservations = token.Reservations.SetItem(reserve.RequestId, total) };
+        return token with
+        {
+            UsedMicro = token.UsedMicro + additional,
+            Day = daily.Day,
+            EarlierMicro = token.UsedMicro - token.GetUsedMicroOn(daily.Day),
+            Reservations = token.Reservations.SetItem(reserve.RequestId, total),
+        };
     }
 
     private static string GetRemedy(ScopedToken token) =>

@@ -72,11 +72,11 @@ public sealed class ContextBuilder
     }
 
     /// <summary>Returns the lessons for a worker's task. An answer can repeat them, so all callers must be in their audience.</summary>
-    public async Task<List<string>> BuildForWorkerAsync(TaskAssigned task, Audience callers, ILoggingAdapter log)
+    public async Task<List<string>> BuildForWorkerAsync(TaskAssigned task, Audience callers, string? tenant, ILoggingAdapter log)
     {
         // Workers of one type share a queue, so a task can come from the audience of another registration.
         callers = _directory.IsInAudience(task.Caller, callers) ? callers : Audience.Public;
-        var reader = new LessonReader(_directory.GetReaderScope(callers)) { AnswersTo = callers };
+        var reader = new LessonReader(_directory.GetReaderScope(callers).ForTenant(tenant) with { ReadsGeneralLessons = true }) { AnswersTo = callers };
         var run = new Occasion.Run(task.TaskType, task.Message) { SearchesAllTaskTypes = true };
         var (lessons, exposure) = await BuildAsync(reader, run, new(User: null, task.Message)).ConfigureAwait(false);
         if (exposure.Share > 0)

@@ -22,7 +22,7 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
         }
 
         if (
-            !scope.Allows(TaskType)
+            !(scope.Allows(TaskType) || (scope.ReadsGeneralLessons && TaskType == Contracts.Tasks.TaskTypes.Default))
             || stored.In(scope) is not { } lesson
             || !(lesson.IsSubscribed || directory.In(scope).IsTrusted(lesson.Author, lesson.Audience))
         )
@@ -31,6 +31,13 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
         }
 
         lesson = catalog.GetStaged(lesson, scope, directory);
+
+        // Text that is held or withdrawn is for a person to read.
+        if ((!lesson.IsDelivered || lesson.IsQuarantined) && !scope.OwnsText(lesson.TenantId))
+        {
+            return null;
+        }
+
         lesson = lesson.Files.Count > 0 ? lesson.InCheckout(scope) : lesson;
         return ReferenceEquals(lesson, stored) ? this : new LessonEntry(TaskType, lesson);
     }

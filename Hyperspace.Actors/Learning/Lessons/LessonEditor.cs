@@ -63,10 +63,28 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
         return new([], [], [.. copies]) { Retracted = obsolete };
     }
 
-    private Reply<LessonEdit> WithLesson(string id, Func<BulletView, Reply<LessonEdit>> decide) =>
-        state.Find(id) is { } entry && entry.TaskType == taskType && entry.Lesson.In(scope) is not null
-            ? decide(view.Catalog.GetStaged(entry.Lesson, scope, access.Directory))
-            : new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
+    private Reply<LessonEdit> WithLesson(string id, Func<BulletView, Reply<LessonEdit>> decide)
+    {
+        if (state.Find(id) is not { } entry || entry.TaskType != taskType || entry.Lesson.In(scope) is null)
+        {
+            return new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
+        }
+
+        var lesson = view.Catalog.GetStaged(entry.Lesson, scope, access.Directory);
+        return MayChange(lesson)
+            ? decide(lesson)
+            : new Refusal(ErrorCodes.OperationDenied, "Nothing was changed: a token can change and rate only its own lessons. Ask the user to do it.");
+    }
+
+    // A tenant owns the lessons that it wrote or that its runs taught, until a person vouches for them.
+    private bool MayChange(BulletView lesson) =>
+        scope.Tenant is null
+        || (
+            lesson is { Origin: not TextOrigin.Person, Evidence.IsConfirmedByPerson: false }
+            && (lesson.IsGenerated ? scope.Allows(taskType) : scope.OwnsText(lesson.TenantId))
+        );
+
+    private bool IsProtected(string id) => scope.Tenant is not null && state.Find(id)?.Lesson.In(scope) is { } known && !MayChange(known);
 
     // An agent's edit or publication would release a derived lesson without its check or approval.
     private Reply<LessonEdit> WithDecidedLesson(string id, Func<BulletView, Reply<LessonEdit>> decide)
@@ -245,6 +263,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
                 Origin = scope.Origin,
                 CreatedMs = 0,
                 Basis = null,
+                TenantId = "",
                 HeldReason = "",
             };
             copy.Replaces.Clear();
@@ -282,7 +301,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
         lesson.Value.Before.AddRange(GetInheritedTriggers(add, old).Select(TriggerRules.ToWire));
 
         // An author who resolves a conflict has already recorded the same text as a plain lesson.
-        var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value)).Where(own => audiences.Contains(own.Audience)).Select(own => own.LessonId);
+        var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value))
+            .Where(own => audiences.Contains(own.Audience) && !IsProtected(own.LessonId))
+            .Select(own => own.LessonId);
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         var inherited = GetReplaced(old.Id).Where(MayBeShared);
@@ -379,6 +400,13 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
     private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience wanted, params string?[] runIds)
     {
         var id = PlaybookRules.GetBulletId(lesson);
+
+        // Repeating a lesson's text would otherwise change its tools and triggers.
+        if (IsProtected(id))
+        {
+            return [];
+        }
+
         var reports = state.GetReports(id);
         wanted = scope.Confine(wanted);
         var audience = Policy.Limit(wanted, lesson);
@@ -437,7 +465,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
     private LessonRecord? UpdateReport(SignedLesson known, LessonRecord lesson, Audience? heldFor)
     {
         var old = known.Lesson!;
-        var record = new LessonRecord(old) { HeldReason = lesson.HeldReason };
+        var record = new LessonRecord(old) { HeldReason = lesson.HeldReason, TenantId = lesson.TenantId };
         if (ChangesTriggers(old, lesson))
         {
             SetItems(record.Before, lesson.Before);
@@ -559,6 +587,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
             Project = PlaybookRules.IsValidProject(project) ? project : "",
             Tools = { tools },
             Origin = scope.Origin,
+            TenantId = scope.TenantId,
             Location = Truncation.ToBytes(scope.Location, PlaybookRules.MaxToolIdBytes),
         };
 

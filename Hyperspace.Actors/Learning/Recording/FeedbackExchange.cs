@@ -28,6 +28,13 @@ public sealed class FeedbackExchange : IDisposable
 {
     private const string SlotPrefix = "feedback/";
     private const int MaxLocatorsPerRecord = 256;
+    private const int ErasureBytes = 512;
+
+    private static readonly Refusal TooManyErasures = new(
+        ErrorCodes.RateLimited,
+        $"Nothing was erased, because the token has sent {RunLogLimits.MaxSealedBytesPerDay / ErasureBytes} erasures today. "
+            + "Retry tomorrow, or ask the operator."
+    );
 
     private static readonly Refusal TooManyRaters = new(
         ErrorCodes.TooLarge,
@@ -91,20 +98,30 @@ public sealed class FeedbackExchange : IDisposable
         }
     }
 
-    /// <summary>Deletes an end user's runs and feedback on this peer, and asks the members of the scope's circles to do the same.</summary>
+    /// <summary>Deletes an end user's runs and feedback in the scope's task types, and asks the members of the scope's circles to do the same.</summary>
     public async Task<Reply<RunsErased>> EraseAsync(string user, ProjectScope scope)
     {
         var hash = RunKeys.HashUser(user);
         var circles = _directory.In(scope).Circles.Select(circle => circle.Audience).ToList();
         try
         {
-            var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, audience => scope.Includes(audience)).ConfigureAwait(false);
+            if (ValidateErasure(hash, scope) is { } invalid)
+            {
+                return invalid;
+            }
+
+            var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
             var erased = changes.Count(change => change.IsErased);
             var unretracted = await WithdrawAsync(changes).ConfigureAwait(false);
 
             // Without a circle, feedback waits for its run as a private record.
             var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = NextTime() };
-            var requests = circles.Union([_directory.In(scope).DefaultAudience]).Select(audience => SignErasure(erasure, audience)).ToList();
+            List<SignedEnvelope> requests =
+            [
+                .. from audience in circles.Union([_directory.In(scope).DefaultAudience])
+                from taskType in scope.TaskTypes ?? [""]
+                select SignErasure(new RunErasure(erasure) { TaskType = taskType }, audience),
+            ];
             var published = await _records.PublishAsync(requests).ConfigureAwait(false);
             if (published.Refusal is { } refusal)
             {
@@ -156,7 +173,7 @@ public sealed class FeedbackExchange : IDisposable
             .Where(record => record.Audience.Owner == run.Playbook.Audience.Owner)
             .SelectMany(record => RunKeys.Open(content.Id, record.TryParse(SealedFeedback.Parser)).Items)
             .Where(item => item is { Reward: >= 0 and <= 1, Correction.Length: <= RunFeedback.MaxCorrectionLength } && MayRate(item, run))
-            .ToLookup(item => IsErased(item, run.Playbook.Audience));
+            .ToLookup(item => IsErased(item, run.Playbook));
         foreach (var item in feedback[false])
         {
             await _effects.ChangeAsync(await _store.RateAsync(locator, [item]).ConfigureAwait(false) ?? []).ConfigureAwait(false);
@@ -173,7 +190,38 @@ public sealed class FeedbackExchange : IDisposable
         run is not { IsConversation: true, Playbook.TaskType: TaskTypes.Default }
         && (feedback.TaskTypes.Count == 0 || feedback.TaskTypes.Contains(run.Playbook.TaskType));
 
-    private static string GetErasureSlot(ByteString user) => user.IsEmpty ? "" : $"erasure/{Convert.ToHexStringLower(user.Span)}";
+    private static string GetErasureSlot(ByteString user, string taskType)
+    {
+        var suffix = taskType.Length == 0 ? "" : $"/{RunKeys.HashToNumber(taskType):x}";
+        return user.IsEmpty ? "" : $"erasure/{Convert.ToHexStringLower(user.Span)}{suffix}";
+    }
+
+    private Refusal? ValidateErasure(byte[] user, ProjectScope scope)
+    {
+        if (scope.TaskTypes is null && FindNamesakes(user, run => run.IsIn(scope)) is { Count: > 0 } taskTypes)
+        {
+            return new(
+                ErrorCodes.InvalidParams,
+                $"Nothing was erased, because several tenants have a user with this ID. Pass one task type (--task-type): {string.Join(", ", taskTypes)}."
+            );
+        }
+
+        lock (_sealing)
+        {
+            NextTime();
+            return scope is { TokenId: not null, Tenant: { } tenant } && !TryCount($"erasures/{tenant}", ErasureBytes * scope.TaskTypes!.Count)
+                ? TooManyErasures
+                : null;
+        }
+    }
+
+    /// <summary>Returns the task types that know a user's ID, if it may name several people because each tenant chooses its own IDs.</summary>
+    private List<string> FindNamesakes(byte[] user, Predicate<LoggedRun> isIncluded)
+    {
+        var runs = _store.ListOfUser(user).FindAll(isIncluded);
+        var taskTypes = runs.Select(run => run.Playbook.TaskType).Distinct().Order(StringComparer.Ordinal).ToList();
+        return taskTypes.Count > 1 && runs.DistinctBy(run => run.TokenId).Count() > 1 ? taskTypes : [];
+    }
 
     private async Task<LoggedRun?> FindAsync(string runId, ProjectScope scope)
     {
@@ -185,15 +233,16 @@ public sealed class FeedbackExchange : IDisposable
             run = _store.Find(RunKeys.GetLocator(runId));
         }
 
-        return run is not null && scope.Includes(run.Playbook.Audience) && scope.Allows(run.Playbook.TaskType) ? run : null;
+        return run is not null && run.IsIn(scope) ? run : null;
     }
 
     // Nobody can read feedback while it waits, so only its run's peer can tell that its rater was erased.
-    private bool IsErased(Feedback feedback, Audience audience) =>
+    private bool IsErased(Feedback feedback, PlaybookKey playbook) =>
         !feedback.Rater.IsEmpty
         && _records
-            .FindBySlot(GetErasureSlot(feedback.Rater))
-            .Any(record => record.Audience.Owner == audience.Owner && record.TryParse(RunErasure.Parser)?.TimeMs >= feedback.TimeMs);
+            .FindBySlot(GetErasureSlot(feedback.Rater, ""))
+            .Concat(_records.FindBySlot(GetErasureSlot(feedback.Rater, playbook.TaskType)))
+            .Any(record => record.Audience.Owner == playbook.Audience.Owner && record.TryParse(RunErasure.Parser)?.TimeMs >= feedback.TimeMs);
 
     private long NextTime()
     {
@@ -277,7 +326,7 @@ public sealed class FeedbackExchange : IDisposable
 
     // A member that is offline for longer has no runs left to erase.
     private SignedEnvelope SignErasure(RunErasure erasure, Audience audience) =>
-        _records.Sign(EnvelopeTypes.Erasure, erasure.ToByteArray(), audience, GetErasureSlot(erasure.User), RunLogLimits.RunLifetime);
+        _records.Sign(EnvelopeTypes.Erasure, erasure.ToByteArray(), audience, GetErasureSlot(erasure.User, erasure.TaskType), RunLogLimits.RunLifetime);
 
     private async Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)
     {
@@ -299,9 +348,7 @@ public sealed class FeedbackExchange : IDisposable
     {
         if (!erasure.User.IsEmpty && record.Author.ToString() != _self)
         {
-            var erased = await _store
-                .EraseAsync(record.Id, erasure.User.ToByteArray(), audience => audience.Owner == record.Audience.Owner)
-                .ConfigureAwait(false);
+            var erased = await _store.EraseAsync(record.Id, erasure.User.ToByteArray(), SelectRuns(erasure, record.Audience)).ConfigureAwait(false);
             await WithdrawAsync(erased).ConfigureAwait(false);
         }
 
@@ -310,6 +357,20 @@ public sealed class FeedbackExchange : IDisposable
             .Where(locator => FindOwn(locator, record.Audience) is { Payload.IsEmpty: false })
             .Select(locator => Sign(new SealedFeedback(), locator, record.Audience));
         await PublishAsync([.. withdrawals]).ConfigureAwait(false);
+    }
+
+    // The sender cannot see this peer's tenants. If it named none of several, their runs stay.
+    private Func<LoggedRun, bool> SelectRuns(RunErasure erasure, Audience audience)
+    {
+        if (erasure.TaskType.Length > 0)
+        {
+            return run => IsInCircle(run) && run.Playbook.TaskType == erasure.TaskType;
+        }
+
+        var isAmbiguous = FindNamesakes(erasure.User.ToByteArray(), IsInCircle).Count > 0;
+        return run => IsInCircle(run) && (!isAmbiguous || run.TokenId is null);
+
+        bool IsInCircle(LoggedRun run) => run.Playbook.Audience.Owner == audience.Owner;
     }
 
     private async Task<Refusal?> WithdrawAsync(List<RunRated> changes)

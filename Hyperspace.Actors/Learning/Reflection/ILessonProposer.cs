@@ -37,10 +37,14 @@ internal abstract record ModelRequest(object Subject, Audience Audience, string 
 /// <param name="Topic">The adapter's playbook and project.</param>
 internal sealed record ReflectingModel(IChatModel? Configured, string? Name = null, ReflectionTopic? Topic = null)
 {
+    /// <summary>The scope of the adapter that lends the model.</summary>
+    public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
+
     /// <summary>Returns whether the model may read a run. An adapter's model receives only the runs that it has already seen.</summary>
     public bool MayRead(LoggedRun run)
     {
         var usesConfigured = Configured is not null && (run.TokenId is null || Configured is not ModelEndpoint { IsBilled: true });
-        return Name is null ? usesConfigured : !usesConfigured && run.Model == Name;
+        var isOwn = Scope.Tenant is null || (run.TokenId is not null && Scope.Allows(run.Playbook.TaskType));
+        return Name is null ? usesConfigured : !usesConfigured && run.Model == Name && isOwn;
     }
 }

@@ -173,7 +173,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
         var audience = _access.GetReflectionAudience(begin.Scope);
         var topic = new ReflectionTopic(_taskType, audience, LearningAccess.GetProject(begin.Scope, audience));
-        var begun = await BeginAsync(new(_options.ReflectionModel, begin.Model, topic), begin.Scope).ConfigureAwait(false);
+        var begun = await BeginAsync(new(_options.ReflectionModel, begin.Model, topic) { Scope = begin.Scope }, begin.Scope).ConfigureAwait(false);
         return begun.Value == Nothing && _unreadable == audience ? Nothing with { Notice = Announce(UnreadableNotice) } : begun;
     }
 

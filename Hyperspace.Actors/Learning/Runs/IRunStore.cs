@@ -43,8 +43,11 @@ internal interface IRunStore
     /// <summary>Deletes an end user's runs and feedback, and returns the affected runs. An erasure applies once, so it spares the user's later runs.</summary>
     /// <param name="id">The erasure's ID.</param>
     /// <param name="user">The hash of the user's ID.</param>
-    /// <param name="isIncluded">Selects the audiences to which the erasure applies.</param>
-    Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<Audience, bool> isIncluded);
+    /// <param name="isIncluded">Selects the runs to which the erasure applies.</param>
+    Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<LoggedRun, bool> isIncluded);
+
+    /// <summary>Returns the runs that an end user caused or rated, by the hash of the user's ID.</summary>
+    List<LoggedRun> ListOfUser(byte[] user);
 
     /// <summary>Deletes expired runs, and then the largest task type's oldest while the store is too large. Returns whether it was too large.</summary>
     Task<bool> ExpireAsync();

@@ -38,11 +38,23 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
     /// <summary>Adds feedback to a run's, in place of the same rater's earlier feedback. Returns null if the run has too many raters.</summary>
     public static List<Feedback>? Merge(IEnumerable<Feedback> known, IEnumerable<Feedback> added)
     {
-        var latest = added.Concat(known).OrderByDescending(item => item.TimeMs).DistinctBy(item => (item.IsReviewer, item.Rater)).ToList();
+        List<Feedback> latest = [];
+        foreach (var item in added.Concat(known).OrderByDescending(item => item.TimeMs))
+        {
+            if (!latest.Exists(later => Replaces(later, item)))
+            {
+                latest.Add(item);
+            }
+        }
 
         // Each kind has its own limit, so that end users cannot keep a reviewer out.
         return latest.CountBy(item => item.IsReviewer).Any(kind => kind.Value > RunLogLimits.MaxRaters) ? null : latest;
     }
+
+    // A token chooses its raters' names, so it replaces only its tenant's feedback and the reward that came with the run.
+    private static bool Replaces(Feedback later, Feedback earlier) =>
+        (later.IsReviewer, later.Rater) == (earlier.IsReviewer, earlier.Rater)
+        && (later.TaskTypes.Count == 0 || earlier.TimeMs == 0 || later.TaskTypes.ToHashSet().SetEquals(earlier.TaskTypes));
 }
 
 /// <summary>A run in the <see cref="IRunStore"/>, without its text.</summary>
@@ -77,6 +89,9 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
 
     /// <summary>Whether the run holds an end user's conversation. Such a run is never signed, and never an example.</summary>
     public bool IsConversation => Model is not null;
+
+    /// <summary>Returns whether a scope has the run's audience and task type.</summary>
+    public bool IsIn(ProjectScope scope) => scope.Includes(Playbook.Audience) && scope.Allows(Playbook.TaskType);
 
     /// <summary>The mean reward of the raters who decide, or null without feedback.</summary>
     public double? Reward => Runs.Verdict.GetReward(Feedback);

@@ -173,7 +173,9 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         );
     }
 
-    public Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<Audience, bool> isIncluded) =>
+    public List<LoggedRun> ListOfUser(byte[] user) => _database.Read(file => Select(file, "user = $0 OR instr(feedback, $0) > 0", user));
+
+    public Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<LoggedRun, bool> isIncluded) =>
         ChangeAsync(file =>
         {
             if (file.Execute("INSERT OR IGNORE INTO erasures VALUES ($0, $1)", id, NowMs) == 0)
@@ -181,8 +183,8 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
                 return [];
             }
 
-            var changes = Select(file, "user = $0", user).Where(run => isIncluded(run.Playbook.Audience)).Select(run => Erase(file, run)).ToList();
-            foreach (var run in Select(file, "instr(feedback, $0) > 0", user).Where(run => isIncluded(run.Playbook.Audience)))
+            var changes = Select(file, "user = $0", user).Where(isIncluded).Select(run => Erase(file, run)).ToList();
+            foreach (var run in Select(file, "instr(feedback, $0) > 0", user).Where(isIncluded))
             {
                 changes.Add(Judge(file, SetFeedback(file, run, [.. run.Feedback.Where(item => !item.Rater.Span.SequenceEqual(user))]), run.Verdict));
                 _database.Erase();

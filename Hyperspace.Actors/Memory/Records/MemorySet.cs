@@ -330,6 +330,9 @@ internal sealed record NoteInfo
     /// <summary>The name of the repository that the note is about, or null if the note is unreadable.</summary>
     public string? Project { get; init; }
 
+    /// <inheritdoc cref="ProjectScope.TenantId"/>
+    public string TenantId { get; init; } = "";
+
     /// <summary>The way in which the note reaches other peers.</summary>
     public RecordRoute Route { get; init; }
 
@@ -360,11 +363,19 @@ internal sealed record NoteInfo
             Bytes = record.Envelope.Bytes.Length,
             Audience = record.Route == RecordRoute.Encrypted ? Audience.PrivateTo(content?.Owner ?? "") : record.Audience,
             Project = content?.Project,
+            TenantId = content?.TenantId ?? "",
             Route = record.Route,
             IsReadable = content is not null,
             Session = NoteFilter.HashName(content?.SessionId ?? ""),
             Tags = content is null || content.Tags.Count == 0 ? [] : [.. content.Tags.Select(NoteFilter.HashName)],
         };
+
+    /// <summary>Returns whether a scope may read the note. A tenant reads its own notes, public ones, and those that the team shared.</summary>
+    public bool IsReadableIn(ProjectScope scope) =>
+        scope.Includes(Audience, Project) && (Audience.IsPublic || (!Audience.IsPrivate && TenantId.Length == 0) || scope.OwnsText(TenantId));
+
+    /// <summary>Returns whether a scope may delete or replace the note, if it is this peer's.</summary>
+    public bool IsChangeableIn(ProjectScope scope) => scope.CanChange(Audience, Project) && scope.OwnsText(TenantId);
 
     /// <summary>Returns whether the note matches a filter and has not expired.</summary>
     public bool Matches(NoteFilter filter, ulong nowMs) =>
@@ -372,7 +383,7 @@ internal sealed record NoteInfo
         && (filter.SinceMs <= WallMs)
         && (filter.UntilMs == 0 || WallMs < filter.UntilMs)
         && (ExpiresMs == 0 || nowMs < ExpiresMs)
-        && filter.Scope.Includes(Audience, Project)
+        && IsReadableIn(filter.Scope)
         && filter.Tags.All(Tags.Contains);
 }
 

@@ -13,7 +13,8 @@ internal interface ITaskListEvent;
 internal static class TaskListEvents
 {
     /// <summary>A task was added to the list before it began.</summary>
-    public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At, Audience? Owner = null) : ITaskListEvent;
+    public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At, Audience? Owner = null, string? Tenant = null)
+        : ITaskListEvent;
 
     /// <summary>A task ended and its budget was settled.</summary>
     public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At) : ITaskListEvent;
@@ -57,7 +58,7 @@ internal sealed record TaskListState
                 .Reverse()
                 .Where(pair => pair.Key < before)
                 .Select(pair => pair.Value)
-                .Where(task => list.Scope.Includes(task.Owner))
+                .Where(task => list.Scope.Includes(task.Owner) && list.Scope.Owns(task.Tenant))
                 .Where(task => list.SessionId is null || task.SessionId == list.SessionId)
                 .Take(list.Limit),
         ];
@@ -71,6 +72,7 @@ internal sealed record TaskListState
         var entry = new TaskEntry(listed.Id, WorkStatus.Working, listed.TaskType, listed.SessionId, listed.At, null)
         {
             Owner = listed.Owner ?? Audience.Private,
+            Tenant = listed.Tenant,
         };
         var grown = this with { Tasks = Tasks.Add(position, entry), Positions = Positions.Add(listed.Id, position) };
         if (grown.Tasks.Count <= TaskLimits.MaxListedTasks)

@@ -52,6 +52,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             Sender.Tell(_state.CheckAvailability(ask.TaskType, IsStranger(ask.Caller)) ?? (object)new WorkerAvailable(ask.TaskType))
         );
         Receive<WorkerCommands.Assign>(Assign);
+        Receive<WorkerCommands.ListSessions>(list => Sender.Tell(new LentSessions(_state.ListSessions(list.TokenId))));
         Receive<WorkerCommands.Cancel>(Cancel);
         Receive<WorkerCommands.ReportProgress>(Report);
         Receive<GossipReceived>(OnOffer);

@@ -43,6 +43,10 @@ internal sealed record WorkersState
     /// <summary>Finds a work item that a provider token received, or any work item if the token is null.</summary>
     public Work? Find(string id, string? tokenId) => WorkItems.GetValueOrDefault(id) is { } work && (tokenId ?? work.TokenId) == work.TokenId ? work : null;
 
+    /// <summary>Returns the session IDs of the work items that a provider token received.</summary>
+    public string[] ListSessions(string tokenId) =>
+        [.. WorkItems.Values.Where(work => work.TokenId == tokenId).Select(work => work.Session?.SessionId.Value).OfType<string>()];
+
     /// <summary>Finds a work item by the calling peer and the work id that the caller chose. Returns null if there is no match.</summary>
     public Work? FindByCaller(string peer, string workId) =>
         WorkItems.Values.FirstOrDefault(work => work.Request.Peer == peer && work.Request.WorkId == workId);

@@ -46,8 +46,8 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>Whether the caller is <see cref="Unknown"/> or was derived from it.</summary>
     public bool IsUnknown { get; private init; }
 
-    /// <summary>The task types and tools of a remote token, or null for any other caller.</summary>
-    public RemoteGrant? Grant { get; init; }
+    /// <summary>The task types and tools of the caller's token, or null if the caller is no tenant.</summary>
+    public TokenGrant? Grant { get; init; }
 
     public CallerKind Kind { get; init; }
 
@@ -75,19 +75,24 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
 
     public bool IsOwner => Scope is null;
 
+    public bool IsRemote => Scope == TokenScope.Remote;
+
+    /// <summary>The only tools that the client may call, or null if it may call all.</summary>
+    public IReadOnlyList<string>? Tools => IsRemote || Grant?.Tools.Count > 0 ? Grant?.Tools : null;
+
     public bool IsDashboard => Scope == TokenScope.Dashboard;
 
     /// <summary>The ID of the provider token to whose offers the client is confined, or null for any other client.</summary>
     public string? ProviderId => Scope == TokenScope.Provider ? TokenId : null;
 
     /// <summary>Returns the holder of a scoped token.</summary>
-    public static ApiCaller For(ScopedToken token) => new(token.Scope, token.Audience, token.Id) { Grant = token.Grant };
+    public static ApiCaller For(ScopedToken token) => new(token.Scope, token.Audience, token.Id) { Grant = token.GetGrant() };
 
     /// <summary>Returns this token's holder with the kind, place and identity that an HTTP request states.</summary>
     public ApiCaller Identify(HttpRequest http)
     {
         // A remote caller's headers describe another machine, and could name another tenant's client.
-        if (Grant is not null)
+        if (IsRemote)
         {
             return this with { Reader = LocalReader.ForToken(TokenId!, isCodingAgent: false) };
         }
@@ -163,7 +168,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     private LocalReader GetReader(HttpRequest http) =>
         this switch
         {
-            { Kind: CallerKind.Program } when Read(http, HyperspaceClientOptions.ClientHeader) is { } client => LocalReader.ForClient(client),
+            { Kind: CallerKind.Program } when Read(http, HyperspaceClientOptions.ClientHeader) is { } client => LocalReader.ForClient(TokenId + client),
             { Kind: not CallerKind.CodingAgent, TokenId: { } token } => LocalReader.ForToken(token, IsCodingAgent),
             { IsCodingAgent: true } => LocalReader.ForCodingAgent(Read(http, RequestScope.RunHeader), Folder),
             _ => LocalReader.ForScript(Folder),

@@ -69,7 +69,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             }
 
             // The remote listener limits requests, which a batch would multiply.
-            if (RequestScope.Caller.Grant is not null)
+            if (RequestScope.Caller.IsRemote)
             {
                 return ErrorReply(
                     null,

@@ -65,6 +65,9 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
         return reply switch
         {
+            TaskView view when !Scope.Owns(view.Request.Tenant) => throw JsonRpcException.FromRefusal(
+                new Refusal(ErrorCodes.NotFound, "The task was not found. A token can use only the tasks of its own tenant.")
+            ),
             TaskView view when !Scope.Includes(view.Request.Owner) => throw JsonRpcException.FromRefusal(ProjectScope.Outside(ErrorCodes.NotFound, "The task")),
             TReply expected => expected,
             Refusal refusal => throw JsonRpcException.FromRefusal(refusal),
@@ -105,13 +108,26 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         }
     }
 
+    // A token may delegate any task type, but its run must not become another tenant's example.
+    private TaskRequest AssignOwner(TaskRequest task) =>
+        task with
+        {
+            Owner = Scope.Audience,
+            Tenant = Scope.Tenant,
+            TokenId = Scope.TokenId,
+            IsShared = task.IsShared && (task.TaskType is null || Scope.Allows(task.TaskType)),
+        };
+
     private object Restrict(object message, ProjectScope? scope) =>
         message switch
         {
             PayerChannelCommands.Send { SessionId: null } when Scope.TokenId is not null => throw Denied("A token pays only from a session. Pass sessionId."),
+            TaskCommands.Run when RequestScope.Caller.Tools is not null => throw Denied(
+                "The token is limited to its tools, and a task selects others. Call tool.invoke."
+            ),
             ScopedCommand write and (ILessonCommand or MemoryCommands.Store) => write with { Scope = scope ?? GetWritingScope(audience: null) },
             ScopedCommand command => command with { Scope = scope ?? Scope },
-            TaskCommands.Run { Request.ResumedFrom: null } run => run with { Request = run.Request with { Owner = Scope.Audience, TokenId = Scope.TokenId } },
+            TaskCommands.Run { Request.ResumedFrom: null } run => run with { Request = AssignOwner(run.Request) },
             _ => message,
         };
 }

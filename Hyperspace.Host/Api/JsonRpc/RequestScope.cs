@@ -75,6 +75,9 @@ internal static class RequestScope
         Begin(Caller with { Folder = folder ?? Caller.Folder });
     }
 
+    /// <summary>Replaces the scope for the rest of the current API call.</summary>
+    public static void Replace(ProjectScope scope) => Current.Value?.Scope = scope;
+
     /// <summary>Returns the scope of the current request.</summary>
     /// <exception cref="JsonRpcException">The request names an unknown circle, or a project or circle that its token may not use.</exception>
     public static ProjectScope GetRequestScope(this IPeerDirectory directory) => directory.CaptureScope()();
@@ -180,6 +183,7 @@ internal static class RequestScope
             // A model request reserves its token's limit step by step, with or without a session.
             TokenId = caller.Scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Search or TokenScope.Remote ? caller.TokenId : null,
             TaskTypes = caller.Grant?.TaskTypes,
+            ReadsGeneralLessons = !caller.IsRemote,
         };
     }
 

@@ -32,11 +32,11 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
     {
         // This peer's private tools can read local files, which an agent that serves end users must not do by default.
         var scope = actors.Scope;
-        var grant = RequestScope.Caller.Grant;
+        var grant = RequestScope.Caller.Tools;
         var shared = cached
             .ListTrusted(scope)
             .Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member)
-            .Where(tool => grant is null ? !tool.Definition.Audience.IsPrivate : RemoteAccess.IsGranted(grant, tool))
+            .Where(tool => grant is null ? !tool.Definition.Audience.IsPrivate : TenantAccess.IsGranted(grant, tool))
             .Select(tool => ApiResults.From(tool, directory))
             .Where(tool => tool.PerTokens == 0 && (tool.Price == 0 || request.HasBudget));
         var named = await Task.WhenAll((request.Include ?? []).Select(id => FindAsync(id, request.HasBudget, cancellationToken)));

@@ -86,8 +86,8 @@ internal static class ApiMethods
             PeerWide.Contains(method.Name) ? method.After(services.GetRequiredService<IPeerDirectory>().RequireAllCircles) : method
         );
         methods = methods.ConvertAll(method => method.WatchedBy(actors.Outside));
-        var remote = ActivatorUtilities.CreateInstance<RemoteAccess>(services);
-        methods = methods.ConvertAll(method => method.Declaration.Allow.HasFlag(Dto.Allow.Remote) ? method.ConfinedBy(remote.ConfineAsync) : method);
+        var tenants = ActivatorUtilities.CreateInstance<TenantAccess>(services);
+        methods = methods.ConvertAll(method => method.Declaration.Allow.HasFlag(Dto.Allow.Agent) ? method.ConfinedBy(tenants.ConfineAsync) : method);
         var description = new Lazy<JsonElement>(() => JsonSerializer.SerializeToElement(OpenRpc.Describe(methods)));
         methods.Add(ApiMethod.Create((Dto.RpcDiscover _, CancellationToken _) => Task.FromResult(description.Value)));
         return methods;

@@ -189,7 +189,12 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     private async Task<ChannelTotals> GetTotalsAsync(CancellationToken cancellationToken)
     {
         var (paying, receiving) = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
-        return new([.. paying.Where(c => IsVisible(c.ChannelKey.PayeePeerId))], [.. receiving.Where(c => IsVisible(c.PayerPeerId.Value))]);
+
+        // All callers pay through the same channels, but the peer's income concerns no token.
+        return new(
+            [.. paying.Where(c => IsVisible(c.ChannelKey.PayeePeerId))],
+            [.. receiving.Where(c => RequestScope.Caller.Grant is null && IsVisible(c.PayerPeerId.Value))]
+        );
     }
 
     private bool IsVisible(string peerId) => directory.ForToken().IsTrusted(peerId) == directory.IsTrusted(peerId);

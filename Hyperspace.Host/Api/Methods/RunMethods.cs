@@ -140,10 +140,11 @@ internal sealed class RunMethods(
 
     private async Task<Dto.ErasedRuns> EraseAsync(Dto.RunsErase request)
     {
+        var scope = request.TaskType is { } taskType ? actors.Scope with { TaskTypes = [taskType] } : actors.Scope;
         var reply = request switch
         {
-            { User: null, Id: { } id } => await feedback.EraseRunAsync(id, actors.Scope),
-            { User: { } user, Id: null } => await feedback.EraseAsync(user, actors.Scope),
+            { User: null, Id: { } id } => await feedback.EraseRunAsync(id, scope),
+            { User: { } user, Id: null } => await feedback.EraseAsync(user, scope),
             _ => throw JsonRpcException.BadParams("Nothing was erased. Pass either an end user's ID as 'user', or a run's ID as 'id'."),
         };
         var erased = ApiResults.Require(reply);

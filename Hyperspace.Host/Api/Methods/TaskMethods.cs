@@ -73,6 +73,9 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         return [.. rated.SelectMany(task => task.Steps).Select(GetWorkerPeerId).OfType<string>().Distinct()];
     }
 
+    /// <summary>Derives a task ID from an idempotency key, which is unique only within its tenant.</summary>
+    public static string DeriveTaskId(string key, ProjectScope scope) => DeriveTaskId(scope.TenantId + key);
+
     /// <summary>Derives a task ID from an idempotency key.</summary>
     public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, TaskIdBytes));
 
@@ -202,7 +205,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Sharing = GetSharing(request, audience),
             Traceparent = TraceContext.Current,
         };
-        var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key)) : system.NewTaskId();
+        var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key, actors.Scope)) : system.NewTaskId();
         var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
         if (request.Wait)
         {

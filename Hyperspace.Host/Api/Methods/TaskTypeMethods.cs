@@ -54,7 +54,7 @@ internal sealed class TaskTypeMethods(
                     remoteTopics.GetValueOrDefault(t.Topic),
                     request.Query is { } query ? Math.Round(NameSearch.Score(query, t.Name), 3) : 1
                 ))
-                .Where(t => t.Score > 0 && (taskType is null || t.TaskType == taskType))
+                .Where(t => t.Score > 0 && actors.Scope.Allows(t.TaskType) && (taskType is null || t.TaskType == taskType))
                 .OrderByDescending(t => t.Score)
                 .ThenByDescending(t => t.Peers)
                 .ThenBy(t => t.TaskType, StringComparer.Ordinal)

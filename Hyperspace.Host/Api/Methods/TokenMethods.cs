@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -15,7 +16,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>token.*</c> and <c>dashboard.link</c> API methods.</summary>
-internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory, IServer server)
+internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory, IServer server, PeerOptions options)
 {
     private const decimal DefaultLimitUsdc = 1;
     private const int LinkSuffixLength = 8;
@@ -29,17 +30,22 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             ApiMethod.Create((Dto.DashboardLink _, CancellationToken _) => CreateLinkAsync()),
         ];
 
-    private static RemoteGrant? ReadGrant(TokenScope scope, Dto.TokenCreate request)
+    private static TokenGrant? ReadGrant(TokenScope scope, Dto.TokenCreate request)
     {
-        var grant = new RemoteGrant([.. (request.TaskTypes ?? []).Distinct()], [.. (request.Tools ?? []).Distinct()]);
-        if (scope != TokenScope.Remote)
+        var grant = new TokenGrant([.. (request.TaskTypes ?? []).Distinct()], [.. (request.Tools ?? []).Distinct()]);
+        if (scope != TokenScope.Remote && grant is { TaskTypes: [], Tools: [] })
         {
-            return grant is { TaskTypes: [], Tools: [] } ? null : throw JsonRpcException.BadParams("Task types and tools require the scope 'remote'.");
+            return null;
+        }
+
+        if (scope is TokenScope.Metrics or TokenScope.Search || (scope == TokenScope.Models && grant.Tools.Count > 0))
+        {
+            throw JsonRpcException.BadParams("Task types and tools require the scope 'agent', 'provider' or 'remote'.");
         }
 
         if (grant.TaskTypes.Count == 0)
         {
-            throw JsonRpcException.BadParams("A remote token needs at least one task type. Pass --task-type, such as --task-type support.");
+            throw JsonRpcException.BadParams("A token that is remote or names tools needs a task type. Pass --task-type, such as --task-type support.");
         }
 
         return grant.TaskTypes.All(TaskTypes.IsTaskType) ? grant : throw JsonRpcException.FromRefusal(TaskTypes.CreateRefusal());
@@ -67,7 +73,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         }
 
         var lifetime = request.ExpiresInSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null;
-        return ToApi(await tokens.UpdateAsync(request.Name, request.Limit?.ToAmount(Currency.Usdc), lifetime));
+        return await WarnAsync(ToApi(await tokens.UpdateAsync(request.Name, request.Limit?.ToAmount(Currency.Usdc), lifetime)));
     }
 
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request)
@@ -82,7 +88,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         var project = directory.GetRequestScope();
 
         // A remote agent has no project, and must keep its lessons when the peer's default circle changes.
-        var isBound = grant is not null || project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 };
+        var isBound = scope == TokenScope.Remote || project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 };
         Audience? bound = isBound ? project.Audience : null;
         var audience = request.Audience is null ? bound : directory.ResolveAudience(request.Audience);
         if (audience is { IsPublic: true })
@@ -103,9 +109,49 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             throw JsonRpcException.BadParams("A provider's private offers would receive the tasks of every circle. Pass a circle's name.");
         }
 
+        var name = TaskTypes.Normalize(request.Name);
+        if (grant is null && await FindSharingAsync(request.Name, [name]) is [var other, ..] && scope is not (TokenScope.Metrics or TokenScope.Search))
+        {
+            throw JsonRpcException.BadParams(
+                $"The token '{other}' has the task type '{name}', which this token would get by its name. Choose another name, or pass --task-type."
+            );
+        }
+
         var limit = (request.Limit ?? DefaultLimitUsdc).ToAmount(Currency.Usdc);
         var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience, grant);
-        return new(ToApi(token), secret);
+        return new(await WarnAsync(ToApi(token)), secret);
+    }
+
+    private async Task<List<string>> FindSharingAsync(string name, IEnumerable<string> taskTypes) =>
+        [
+            .. from other in await tokens.ListAsync()
+            where other.Name != name && other.GetGrant()?.TaskTypes.Intersect(taskTypes).Any() == true
+            select other.Name,
+        ];
+
+    private async Task<Dto.TokenInfo> WarnAsync(Dto.TokenInfo token)
+    {
+        List<string> warnings = [];
+        var daily = (decimal)options.DailyLimitMicro / Amount.Scale;
+        var remaining = token.Limit - token.Spent;
+        var others = (await tokens.ListAsync()).Where(other => other.Name != token.Name).Sum(other => other.Remaining.ToDecimal());
+        if (remaining > Math.Max(0, (daily - others) / 2))
+        {
+            warnings.Add(
+                $"The token may not reach its limit in one day: it can spend half of what other tenants leave of the peer's daily limit of {daily} USDC. "
+                    + "To raise that, run 'hyperspace config set daily-limit USDC'."
+            );
+        }
+
+        if (await FindSharingAsync(token.Name, token.TaskTypes ?? []) is { Count: > 0 } sharing)
+        {
+            warnings.Add($"The token shares a task type, with its runs and lessons, with: {string.Join(", ", sharing)}.");
+        }
+
+        return token with
+        {
+            Warnings = warnings,
+        };
     }
 
     private async Task<Dto.DashboardAddress> CreateLinkAsync()
@@ -133,7 +179,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             token.Spent.ToDecimal(),
             token.Reserved.ToDecimal(),
             token.ExpiresAt,
-            token.Grant?.TaskTypes,
+            (token.Scope == TokenScope.Models ? token.Grant : token.GetGrant())?.TaskTypes,
             token.Grant?.Tools
         );
     }

@@ -86,11 +86,12 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);
         var command = serve with { Audience = Offers.ResolveAudience(directory, audience), TokenId = TokenId };
         var served = new TaskCompletionSource<WorkerRegistered>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var tenant = actors.Scope.Tenant;
         var topic = Topics.Tasks(serve.TaskType);
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, lessons, served));
+            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, lessons, tenant, served));
             var relay = new RelayHandle(system.StartTemporaryChild(Component.Api, props), client.Closed);
             try
             {
@@ -127,6 +128,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             WorkerCommands.Serve serve,
             INotificationSink client,
             ContextBuilder lessons,
+            string? tenant,
             TaskCompletionSource<WorkerRegistered> served
         )
         {
@@ -148,7 +150,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                         task.SessionId.Value,
                         task.Traceparent,
                         task.ReplyTo,
-                        await lessons.BuildForWorkerAsync(task, callers, Context.GetLogger())
+                        await lessons.BuildForWorkerAsync(task, callers, tenant, Context.GetLogger())
                     );
                     Deliver(task.WorkId, assigned);
                 })

@@ -17,6 +17,7 @@ internal static class AkkaCommand
         var scope = new Option<string>("--scope") { Description = "The key's purpose. A provider can also offer actors.", DefaultValueFactory = _ => "agent" };
         scope.AcceptOnlyFromAmong("agent", "provider", "search");
         var allow = new ApiCommand<TokenCreate>("allow", "Create a key for an Akka.NET application. Manage keys with 'hyperspace token'.") { scope }
+            .With(r => r.TaskTypes, r => r.Tools)
             .Option(r => r.Limit, "--limit", "The maximum amount that the key can spend in total, in USDC (default: 0).")
             .Option(r => r.ExpiresInSeconds, "--expires", "The key's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
             .Runs((cli, request) => AllowAsync(cli, request with { Scope = cli.Parsed.GetRequiredValue(scope) }, cli.Get(file)));
@@ -53,6 +54,7 @@ internal static class AkkaCommand
             token,
             $"Wrote the key '{token.Name}' to {file}. It is valid at {listener.Address} until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}.",
             token.Limit > 0 ? $"It can spend {token.Limit} USDC in total." : "It cannot spend. To allow payments, use 'hyperspace token update'.",
+            string.Join('\n', TokenCommand.DescribeAccess(token)),
             $"To revoke it, run 'hyperspace token revoke {token.Name}'."
         );
     }

@@ -34,7 +34,7 @@ internal static class RunsCommand
                 .Shows(receipt => receipt.Hint ?? "Recorded the feedback."),
             new ApiCommand<RunsErase>("erase", "Delete an end user's runs and feedback, or one run, at every member of the circle.")
                 .Argument(r => r.User)
-                .With(r => r.Id)
+                .With(r => r.Id, r => r.TaskType)
                 .Shows(FormatErased),
             new ApiCommand<SelfImprovingCurriculum>("suggest", "Suggest task inputs to practice next. Prefers inputs on which agents succeed only sometimes.")
                 .Argument(r => r.TaskType)

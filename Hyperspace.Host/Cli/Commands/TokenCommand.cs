@@ -32,6 +32,7 @@ internal static class TokenCommand
                 .Shows(token =>
                     $"The token '{token.Name}' is valid until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}."
                     + (token.Limit is null ? "" : $" It has spent {token.Spent} of {token.Limit} USDC.")
+                    + string.Concat((token.Warnings ?? []).Select(warning => $"\n{warning}"))
                 ),
             new ApiCommand<TokenRevoke>("revoke", "Revoke a token, and close its connections.").Shows(token => $"Revoked the token '{token.Name}'."),
         };
@@ -43,6 +44,12 @@ internal static class TokenCommand
             Audience = cli.Get(CommonOptions.Circle) is not RequestScope.AllCircles and var circle ? circle : null,
         };
 
+    /// <summary>Returns the sentences that name a new token's task types and warnings.</summary>
+    public static IEnumerable<string> DescribeAccess(TokenInfo token) =>
+        token.TaskTypes is { } types
+            ? [$"Its runs and lessons have the task type {string.Join(" or ", types)}. To choose others, pass --task-type.", .. token.Warnings ?? []]
+            : token.Warnings ?? [];
+
     private static Task CreateAsync(CommandContext cli, TokenCreate request) => cli.ShowAsync(BindToCircle(cli, request), created =>
         {
             // Only the secret goes to stdout, so that a shell can capture the output.
@@ -50,7 +57,8 @@ internal static class TokenCommand
             var expiry = token.ExpiresAt?.ToLocalTime();
             Print.Notices($"Created the {token.Scope} token '{token.Name}', valid until {expiry:yyyy-MM-dd HH:mm}. It is shown only once.");
             Print.Notices(token.Limit is null ? null : $"The token can spend {token.Limit} USDC in total.");
-            Print.Notices(token.TaskTypes is null ? null : $"The audience of its lessons is '{token.Audience}'. To choose another, pass --circle.");
+            Print.Notices([.. DescribeAccess(token)]);
+            Print.Notices(token.Scope != "remote" ? null : $"The audience of its lessons is '{token.Audience}'. To choose another, pass --circle.");
             Print.Verbatim(token.Scope == "models" ? ModelsCommand.FormatEnvironment(cli, created.Secret) : created.Secret);
         });
 }

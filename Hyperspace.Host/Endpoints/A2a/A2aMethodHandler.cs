@@ -39,7 +39,8 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
                 var task = await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken);
                 return ListWebhooks(task.Id, parameters);
             case "DeleteTaskPushNotificationConfig":
-                webhooks.Remove(GetRequiredId(parameters, "taskId"), GetRequiredId(parameters));
+                var owned = await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken);
+                webhooks.Remove(owned.Id.Value, GetRequiredId(parameters));
                 return [];
             case "GetExtendedAgentCard":
                 throw new A2aException(A2aError.UnsupportedOperation, "This peer has no extended agent card. Use the public agent card.");

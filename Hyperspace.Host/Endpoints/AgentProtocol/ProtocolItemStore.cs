@@ -125,12 +125,13 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
 
     private static JsonArray ToJson(IReadOnlyList<string> names) => [.. names.Select(n => JsonValue.Create(n))];
 
-    private static string GetSessionId(IReadOnlyList<string> space, string key) => SessionPrefix + ComputeHash([.. space, key]);
+    private string GetSessionId(IReadOnlyList<string> space, string key) => SessionPrefix + ComputeHash([.. space, key]);
 
-    private static string GetTag(IEnumerable<string> space) => "items-" + ComputeHash([.. space]);
+    private string GetTag(IEnumerable<string> space) => "items-" + ComputeHash([.. space]);
 
-    private static string ComputeHash(string[] names) =>
-        Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, HashBytes));
+    // The owner reads every tenant's notes, so a tenant's item must not take the name of the owner's.
+    private string ComputeHash(string[] names) =>
+        actors.Scope.TenantId + Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, HashBytes));
 
     private static AgentProtocolException CreateScanError(int maxNotes) =>
         AgentProtocolException.Invalid($"The result would be incomplete: a search reads at most {maxNotes} items. Use a longer prefix or a narrower query.");

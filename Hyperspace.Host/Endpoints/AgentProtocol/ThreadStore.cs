@@ -35,6 +35,9 @@ internal sealed record StoredThread(
     /// <summary>The audience of the scope in which the thread was created. Only that scope can see the thread.</summary>
     public string Owner { get; init; } = PeerDirectoryExtensions.PrivateName;
 
+    /// <inheritdoc cref="Contracts.Circles.ProjectScope.Tenant"/>
+    public string? Tenant { get; init; }
+
     /// <summary>The thread's messages and data as a client last wrote them.</summary>
     [JsonIgnore]
     public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values), Answers ?? []);
@@ -115,7 +118,8 @@ internal sealed partial class ThreadStore
                 throw AgentProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.");
             }
 
-            return Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values) { Owner = _directory.GetRequestScope().Audience.Value });
+            var scope = _directory.GetRequestScope();
+            return Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values) { Owner = scope.Audience.Value, Tenant = scope.Tenant });
         }
     }
 
@@ -172,7 +176,7 @@ internal sealed partial class ThreadStore
     public static AgentProtocolException CreateNotFoundError(string id) =>
         AgentProtocolException.NotFound($"Thread '{id}' not found. Create it with POST /threads, or pass \"if_not_exists\":\"create\" with the run.");
 
-    private bool IsInScope(StoredThread thread) => _directory.GetRequestScope().Includes(new(thread.Owner));
+    private bool IsInScope(StoredThread thread) => _directory.GetRequestScope() is var scope && scope.Includes(new(thread.Owner)) && scope.Owns(thread.Tenant);
 
     private StoredThread? Read(string file)
     {

@@ -133,7 +133,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         catch (HyperspaceException e) when (e.Code == ErrorCodes.Conflict && Caller.CallId is { } callId)
         {
             // The call is a repeat that arrived in another session. An error would make the model delegate, and pay, again.
-            return await run.Api.CallAsync(new RecursiveGet(TaskMethods.DeriveTaskId(callId)), cancellationToken);
+            return await run.Api.CallAsync(new RecursiveGet(TaskMethods.DeriveTaskId(callId, Caller.Scope)), cancellationToken);
         }
     }
 

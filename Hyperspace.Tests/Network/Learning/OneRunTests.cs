@@ -146,7 +146,7 @@ public sealed class OneRunTests : VirtualTimeTest
         Assert.Equal(2, (await _ada.CallAsync(new RunsList(Id: id)))[0].Feedback!.Count);
         Assert.DoesNotMatch($"{Marker}|{id}", ReadRecords(_ada) + ReadRecords(_bob));
         Assert.False(_bob.Wiretap.HasReceived(Marker));
-        var token = await _ada.CallAsPersonAsync(new TokenCreate("app", Audience: TestNetwork.CircleName));
+        var token = await _ada.CallAsPersonAsync(new TokenCreate("app", Audience: TestNetwork.CircleName, TaskTypes: [TaskType]));
         using var agent = new ApiClient(_ada.CreateHttpClient(), _ada.Api.Address.Url, token.Secret);
         foreach (var request in (RunsList[])[new(), new(Id: id), new(Id: RunKeys.GetLocator(id)), new(TaskType, Input: ToJson(Question))])
         {

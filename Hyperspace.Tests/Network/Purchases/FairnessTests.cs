@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Network.Records;
@@ -7,7 +6,6 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Host.Api;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
@@ -293,15 +291,14 @@ public sealed class FairnessTests : VirtualTimeTest
         await buyer.ReconnectAsync(seller);
         await Network.PollAsync(session.GetAsync, view => view.Trace is [{ Ok: true }]);
 
-        var created = await buyer.CallAsync(new TokenCreate("app"));
-        using var token = new ApiClient(buyer.CreateHttpClient(), buyer.Api.Address.Url, created.Secret);
-        var reader = LocalReader.ForToken(buyer.Get<ScopedTokens>().Authenticate(created.Secret)!.Id, isCodingAgent: false);
+        var client = new TestCaller(buyer, "program") { Client = "app" };
+        var reader = LocalReader.ForClient("app");
         var request = await session.CreateRecoveryAsync();
         var unknown = await Assert.ThrowsAnyAsync<Exception>(() => buyer.CallAsync(request with { SessionId = "ses_none" }));
         Assert.Contains("original call", unknown.Message, StringComparison.Ordinal);
         Assert.True(buyer.Get<ExposureLog>().GetOrigin(reader) < TextOrigin.Web);
 
-        await Network.RunAsync(token.CallAsync(request));
+        await client.CallAsync(request);
 
         Assert.Equal(TextOrigin.Web, buyer.Get<ExposureLog>().GetOrigin(reader));
     }

@@ -47,6 +47,7 @@ public sealed class TokenLimitTests : VirtualTimeTest
         {
             var before = await GetPaidAsync();
             _secret = (await _buyer.CallAsync(new TokenCreate(name, Limit: Trading.Price))).Secret;
+            _session = (await CallAsync(new StateBegin(1m))).Id;
             await buy();
             await buy().ErrorCodeAsync();
             Assert.Equal((name, Trading.Price, Trading.Price), (name, await GetPaidAsync() - before, await GetSpentAsync(name)));
@@ -110,11 +111,11 @@ public sealed class TokenLimitTests : VirtualTimeTest
         var plan = new TaskPlan([new("ok", Approval: "Buy?"), new("count", Tool: ToolId, Input: Empty, After: ["ok"])]);
         var task = await _buyer.CallAsync(new RecursiveRun(Empty, Plan: plan, Budget: 1m));
         var yes = JsonSerializer.SerializeToElement(true);
-        Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(new RecursiveAnswer(task.TaskId, Input: yes)).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.NotFound, await CallAsync(new RecursiveAnswer(task.TaskId, Input: yes)).ErrorCodeAsync());
 
-        Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(new RecursiveCancel(task.TaskId)).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.NotFound, await CallAsync(new RecursiveCancel(task.TaskId)).ErrorCodeAsync());
         await _buyer.CallAsync(new RecursiveCancel(task.TaskId));
-        Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(new RecursiveResume(task.TaskId)).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.NotFound, await CallAsync(new RecursiveResume(task.TaskId)).ErrorCodeAsync());
 
         var own = await CallAsync(new RecursiveRun(Empty, Plan: plan, Budget: 1m));
         Assert.NotNull(await CallAsync(new RecursiveAnswer(own.TaskId, Input: yes)).ErrorCodeAsync());
@@ -124,11 +125,35 @@ public sealed class TokenLimitTests : VirtualTimeTest
         Assert.Equal(Trading.Price, (await _buyer.CallAsync(new RecursiveResume(own.TaskId, Budget: 1m))).Spent);
     }
 
+    [Fact]
+    public async Task Tenant_leaves_part_of_the_daily_limit_to_others_also_after_a_restart_and_with_a_second_token()
+    {
+        (_buyer, _seller, _tool) = await Network.StartTradeAsync(payer: options => options with { DailyLimitMicro = (ulong)(4_000_000 * Trading.Price) });
+        Assert.Equal(2, await BuyAllAsync("acme", "acme"));
+        await _buyer.RestartAsync();
+        await _buyer.ReconnectAsync(_seller);
+        Assert.Equal(0, await BuyAllAsync("acme-2", "acme"));
+        Assert.Equal(1, await BuyAllAsync("globex", "globex"));
+
+        async Task<int> BuyAllAsync(string name, string taskType)
+        {
+            var created = await _buyer.CallAsync(new TokenCreate(name, Limit: 20, TaskTypes: [taskType]));
+            Assert.Contains("daily limit", created.Token.Warnings![0], StringComparison.Ordinal);
+            _secret = created.Secret;
+            var before = _tool.Served;
+            await Network.PollAsync(
+                async () => await CallAsync(new ToolInvoke(ToolId, (await CallAsync(new StateBegin(1m))).Id, MaxPrice: 1)).ErrorCodeAsync(),
+                code => code == ErrorCodes.BudgetExceeded
+            );
+            return _tool.Served - before;
+        }
+    }
+
     private async Task StartAsync(decimal limit)
     {
         (_buyer, _seller, _tool) = await Network.StartTradeAsync();
         _secret = (await _buyer.CallAsync(new TokenCreate("agent", Limit: limit))).Secret;
-        _session = (await _buyer.CallAsync(new StateBegin(1m))).Id;
+        _session = (await CallAsync(new StateBegin(1m))).Id;
     }
 
     private ApiClient Connect() => new(_buyer.CreateHttpClient(), _buyer.Api.Address.Url, _secret);

@@ -278,9 +278,9 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         var owner = (await SendAsync(null, "memory.export", new { }, circle: "all"))["result"]!["notes"]![0]!["owner"];
         await CallAsync(ProjectB, "memory.store", new { content = "Imported.", owner });
         await CallAsync(ProjectB, "memory.store", new { content = "Published.", audience = "public" });
-        await CallAsync(ProjectB, "memory.store", new { content = "Own." });
 
         var token = (await new TestCaller(_user, "person", ProjectB).CallAsync(new TokenCreate("agent"))).Secret;
+        await SendAsync(null, "memory.store", new { content = "Own." }, token: token);
         Assert.Equal(1, (int)(await SendAsync(null, "memory.forget", new { all = true }, token: token))["result"]!["forgotten"]!);
         Assert.Equal(3, (await CallAsync(ProjectA, "memory.list", new { })).AsArray().Count);
     }

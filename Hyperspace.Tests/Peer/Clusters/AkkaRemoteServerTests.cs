@@ -145,7 +145,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
 
         var approval = new RecursiveRun(JsonSerializer.SerializeToElement("secret"), Plan: new([new("ok", Approval: "Ship?")]));
         var task = await new TestCaller(peer, "person") { Circle = "b" }.CallAsync(approval);
-        Assert.Contains("another circle", (await app.FailAsync(new StateGet($"ses_{task.TaskId}"))).Message, StringComparison.Ordinal);
+        Assert.Contains("another tenant", (await app.FailAsync(new StateGet($"ses_{task.TaskId}"))).Message, StringComparison.Ordinal);
 
         var next = lessons.PullAsync();
         await peer.CallAsync(new TokenRevoke("orders"));

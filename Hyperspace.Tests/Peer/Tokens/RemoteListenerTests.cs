@@ -79,7 +79,8 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         }
 
         Assert.Equal(
-            "agent.step agent.tools learning.beginReflection learning.endReflection learning.feedback state.begin state.end state.get tool.cancel tool.invoke",
+            "agent.step agent.tools learning.beginReflection learning.endReflection learning.feedback runs.erase "
+                + "state.begin state.end state.get tool.cancel tool.invoke",
             string.Join(' ', reached.Order(StringComparer.Ordinal))
         );
         Assert.Contains(

@@ -22,7 +22,7 @@ public sealed class ScopedTokensTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _engine = await EngineFixture.StartAsync(
-            builder => builder.WithScopedTokens(payee => payee == "stranger"),
+            builder => builder.WithScopedTokens(payee => payee == "stranger", ulong.MaxValue),
             services => services.AddSingleton<ScopedTokens>()
         );
         _secret = (await Tokens.CreateAsync("app", TokenScope.Models, TimeSpan.FromDays(1), Amount.MicroUsdc(Limit))).Secret;

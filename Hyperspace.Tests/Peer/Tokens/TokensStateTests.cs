@@ -72,6 +72,16 @@ public class TokensStateTests
     }
 
     [Fact]
+    public void Daily_share_renews_on_the_next_day()
+    {
+        var reserve = new ScopedTokenCommand.Reserve(Key.Id, "r", Amount.MicroUsdc(100));
+        var state = TokensState.Empty.Apply(RoundTrip(TokensState.Empty.Apply(Key).Decide(reserve, new(Day: 1, 200)).Value!));
+
+        Assert.Equal(ErrorCodes.BudgetExceeded, state.Decide(reserve, new(Day: 1, 200)).Refusal?.Code);
+        Assert.Null(state.Decide(reserve, new(Day: 2, 200)).Refusal);
+    }
+
+    [Fact]
     public void Expired_token_frees_its_name_and_slot()
     {
         var (state, next) = (TokensState.Empty.Apply(Key with { ExpiresAt = Key.CreatedAt }), CreateKey("app", 1));

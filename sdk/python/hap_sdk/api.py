@@ -2656,9 +2656,11 @@ class TokenInfo(Record):
     expires_at: Optional[str]
     """The expiry time, or null for an inference key of an earlier version."""
     task_types: Optional[List[str]]
-    """The task types of a "remote" token. Null for other scopes."""
+    """The token's task types. Tokens with the same ones are one tenant. Null for a scope that has no runs."""
     tools: Optional[List[str]]
-    """The tools that a "remote" token may call. Null for other scopes."""
+    """The tools that were named for the token, or null."""
+    warnings: Optional[List[str]]
+    """After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null."""
 
 
 class Tool(Record):

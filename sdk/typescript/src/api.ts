@@ -310,7 +310,7 @@ export interface Api {
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
     /** Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own ledger. No payment is made. */
     debts(params?: LedgerDebtsParams, options?: CallOptions): Promise<Debt[]>
-    /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider token receives only the income of its current offers. */
+    /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider token receives only the income of its own offers. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
     /** Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The deposits of existing channels are not affected. */
     limit(params: LedgerLimitParams, options?: CallOptions): Promise<Credit[]>
@@ -1649,6 +1649,8 @@ export interface RunsEraseParams {
   user?: string | null | undefined
   /** The ID of one run that this peer recorded, instead of a user. */
   id?: string | null | undefined
+  /** The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the caller's. */
+  taskType?: string | null | undefined
 }
 
 /** The parameters of runs.list. */
@@ -1831,9 +1833,9 @@ export interface TokenCreateParams {
   audience?: string | null | undefined
   /** The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay. */
   limit?: number | string | null | undefined
-  /** A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default. */
+  /** A task type whose lessons and runs the token may use. The first is its default. A local token gets its own name. */
   taskTypes?: string[] | null | undefined
-  /** A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *. */
+  /** A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all. */
   tools?: string[] | null | undefined
 }
 
@@ -4493,10 +4495,12 @@ export interface TokenInfo {
   reserved: number
   /** The expiry time, or null for an inference key of an earlier version. */
   expiresAt: string | null
-  /** The task types of a "remote" token. Null for other scopes. */
+  /** The token's task types. Tokens with the same ones are one tenant. Null for a scope that has no runs. */
   taskTypes?: string[] | null
-  /** The tools that a "remote" token may call. Null for other scopes. */
+  /** The tools that were named for the token, or null. */
   tools?: string[] | null
+  /** After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null. */
+  warnings?: string[] | null
 }
 
 /** A tool offered by this peer or another peer. */

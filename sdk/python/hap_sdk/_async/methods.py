@@ -739,7 +739,7 @@ class LedgerMethods(Methods):
         limit: Optional[int] = None,
     ) -> List[api.Income]:
         """Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider
-        token receives only the income of its current offers.
+        token receives only the income of its own offers.
 
         by: The field to group by. Days are in UTC. Default: tool.
         since: Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.
@@ -1821,14 +1821,16 @@ class RpcMethods(Methods):
 class RunsMethods(Methods):
     """runs.*"""
 
-    async def erase(self, *, user: Optional[str] = None, id: Optional[str] = None) -> api.ErasedRuns:
+    async def erase(self, *, user: Optional[str] = None, id: Optional[str] = None, task_type: Optional[str] = None) -> api.ErasedRuns:
         """Deletes one run, or an end user's runs and feedback, at every member of the circle. A member that is offline does so when it
         returns.
 
         user: The ID with which the runs named their user, or the feedback its rater.
         id: The ID of one run that this peer recorded, instead of a user.
+        task_type: The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the
+            caller's.
         """
-        params = {"user": user, "id": id}
+        params = {"user": user, "id": id, "taskType": task_type}
         return await self._caller.call("runs.erase", params, api.ErasedRuns)
 
     async def list(
@@ -2121,8 +2123,9 @@ class TokenMethods(Methods):
         audience: The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.
         limit: The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot
             pay.
-        task_types: A task type whose lessons, runs and budgets a "remote" token may use. The first is the middleware's default.
-        tools: A tool that a "remote" token may call: an ID, or the name of a tool of this peer or its circle. A name can end in *.
+        task_types: A task type whose lessons and runs the token may use. The first is its default. A local token gets its own name.
+        tools: A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls
+            all.
         """
         params = {
             "name": name,
