@@ -32,8 +32,8 @@ internal interface ITrust
     double GetReputation(string peerId);
 
     /// <summary>
-    /// Returns true if the peer has failed this peer or a trusted one, has made false claims, or has been voted down by a majority of at least three
-    /// strangers.
+    /// Returns true if the peer has failed this peer or a trusted one, has made false claims, or if at least three raters report
+    /// that over 40 % of all calls were bad.
     /// </summary>
     bool HasNegativeEvidence(string peerId) => GetReputation(peerId) != MinReputationFilter.Unknown;
 

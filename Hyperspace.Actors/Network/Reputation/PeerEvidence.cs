@@ -38,7 +38,7 @@ internal sealed record PeerEvidence
     public ImmutableSortedDictionary<string, double> ConfidentialFailures { get; init; } =
         ImmutableSortedDictionary.Create<string, double>(StringComparer.Ordinal);
 
-    /// <summary>The number of calls whose arguments the peer has rejected since its last answer. They lose weight like <see cref="Calls"/>.</summary>
+    /// <summary>The number of calls whose arguments the peer has rejected, less those that answers offset. They lose weight like <see cref="Calls"/>.</summary>
     public double Rejections { get; init; }
 
     /// <summary>The rejections that count as failures. Otherwise a provider could avoid all failures by blaming its callers.</summary>
@@ -100,10 +100,18 @@ internal sealed record PeerEvidence
         return next with { ConfidentialFailures = ConfidentialFailures.SetItem(key, ConfidentialFailures.GetValueOrDefault(key) + Math.Min(count, Calls.For)) };
     }
 
-    /// <summary>Returns <see cref="Calls"/> without the judgements that an audience must not learn of.</summary>
+    /// <summary>Returns <see cref="Calls"/> without the calls whose judgement an audience must not learn of.</summary>
     public Tally GetCallsFor(Audience audience)
     {
         var hidden = Math.Min(Calls.Against, ConfidentialFailures.Where(failures => failures.Key != audience.Value).Sum(failures => failures.Value));
-        return new Tally(Calls.For + hidden, Calls.Against - hidden);
+        return new Tally(Calls.For, Calls.Against - hidden);
+    }
+
+    /// <summary>Returns the rating of all calls that an audience may learn of, from -1 to 1, or null if there are none.</summary>
+    public double? GetBalanceFor(Audience audience)
+    {
+        const double RoundingError = 1e-6;
+        var calls = GetCallsFor(audience) + new Tally(0, ExcessRejections);
+        return calls.Count > RoundingError ? (calls.For - calls.Against) / calls.Count : null;
     }
 }

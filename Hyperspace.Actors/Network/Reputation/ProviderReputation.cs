@@ -24,6 +24,9 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
     // More than two strangers must complain.
     private const double MaxIgnoredComplaints = 2;
 
+    // Well below a half, so that a dozen buyers of one call each expose a seller that fails every second call.
+    private const double MaxIgnoredShare = 0.4;
+
     // Otherwise a seller that turns bad would live on its earlier answers.
     private const int WrongRunsToLeave = 2;
 
@@ -45,7 +48,7 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
             score = HasTurnedBad ? Math.Min(score, MinReputationFilter.Unknown) : score;
 
             // Exactly 0.5 is reserved for unknown peers.
-            return known.Count + AnonymousRatings.Count > 0 && score == MinReputationFilter.Unknown ? Math.BitDecrement(score) : score;
+            return (HasNegativeEvidence || known.Count + AnonymousRatings.Count > 0) && score == MinReputationFilter.Unknown ? Math.BitDecrement(score) : score;
         }
     }
 
@@ -63,23 +66,25 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
         Tally trusted = default,
             verified = default,
             anonymous = default,
-            strangers = default;
-        foreach (var (rater, tally, isJudged) in state.GetVotes(peerId, now))
+            reported = default;
+        foreach (var vote in state.GetVotes(peerId, now))
         {
+            var (rater, tally, isJudged) = vote;
+            reported += vote.Outcomes;
             if (rater == state.Self || state.GetAssignedWeight(rater) > 0)
             {
                 trusted += tally;
                 continue;
             }
 
-            strangers += tally;
             if (getVerifiedWeight(rater) is > 0 and var weight)
             {
                 verified += tally * weight;
             }
             else
             {
-                anonymous += tally * (isJudged ? AnonymousWeight : UnjudgedWeight);
+                // Every bad call counts, or a seller that fails half of them would look unrated.
+                anonymous += new Tally(tally.For, vote.Outcomes.Against) * (isJudged ? AnonymousWeight : UnjudgedWeight);
             }
         }
 
@@ -88,7 +93,7 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
         var isLiar = record.LieDetectedAt is not null && honesty == 0 && state.GetAssignedWeight(peerId) is not > 0;
         var replays = isLiar ? new Tally(0, MaxReplayEvidence) : new Tally(honesty * MaxReplayEvidence, 0);
 
-        var isVotedDown = strangers.Against > Math.Max(MaxIgnoredComplaints, strangers.For) && calls.For <= calls.Against;
+        var isVotedDown = reported.Against > Math.Max(MaxIgnoredComplaints, reported.Count * MaxIgnoredShare) && calls.For <= calls.Against;
         var hasNegativeEvidence = isVotedDown || (calls + trusted + replays).Against >= MinNegativeEvidence;
         return new(calls, (trusted + verified).CappedAt(MaxRatingEvidence), anonymous, replays, hasNegativeEvidence)
         {

@@ -32,6 +32,9 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
         && IsWithin(latest, ReputationLimits.AutomaticRatingInterval, now)
         && Math.Abs(latest.Entry.Value - value) < MinChange;
 
+    /// <summary>Returns whether the latest rating of a payee is much better than a value.</summary>
+    public bool Overstates(string payee, double value) => OldestFirst.FindLast(r => r.Ratee == payee)?.Entry.Value - value >= MinChange;
+
     /// <summary>Adds a rating, and removes the ratings that have expired or were replaced. A duplicate has no effect.</summary>
     public PublishedRatings Add(VerifiedRating rating)
     {

@@ -64,7 +64,11 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
 /// <param name="Rater">The rater's peer ID.</param>
 /// <param name="Tally">The mean of the rater's ratings. Its count is at most 1, whatever the rater has paid.</param>
 /// <param name="IsJudged">Whether the rater has judged an answer. Otherwise the vote shows only whether calls returned a result.</param>
-internal readonly record struct Vote(string Rater, Tally Tally, bool IsJudged);
+internal readonly record struct Vote(string Rater, Tally Tally, bool IsJudged)
+{
+    /// <summary>The shares of good and bad calls that the vote reports. A rating of 0 means that every second call was bad.</summary>
+    public Tally Outcomes { get; init; }
+}
 
 /// <summary>
 /// An immutable collection of the ratings that one peer has received, grouped by rater. The contents do not depend on the order in which ratings arrive, and
@@ -190,7 +194,9 @@ internal sealed record RatingBook
             }
 
             var isJudged = entries.Values.Any(entry => entry.Scope != RatingScope.Automatic);
-            yield return new Vote(rater, new Tally(good, bad) * (1 / Math.Max(1, total)), isJudged);
+            var scale = 1 / Math.Max(1, total);
+            var mixed = (total - good - bad) / 2;
+            yield return new Vote(rater, new Tally(good, bad) * scale, isJudged) { Outcomes = new Tally(good + mixed, bad + mixed) * scale };
         }
     }
 

@@ -219,6 +219,10 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             foreach (var calls in recorded.GroupBy(call => call.PeerId))
             {
                 OnProviderUsed(calls.Key, calls);
+                if (calls.Any(call => !call.Ok))
+                {
+                    CorrectPublicRating(calls.Key);
+                }
             }
 
             onPersisted();
@@ -289,6 +293,17 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             {
                 PublishExperience(judged.PeerId, judged.Audience);
             }
+
+            CorrectPublicRating(judged.PeerId);
+        }
+    }
+
+    // Otherwise a seller would keep the rating of its first answer, whatever came after it.
+    private void CorrectPublicRating(string provider)
+    {
+        if (_share != ShareMode.None && _state.GetEvidence(provider).GetBalanceFor(Audience.Public) is { } balance && _published.Overstates(provider, balance))
+        {
+            PublishExperience(provider, Audience.Public);
         }
     }
 
@@ -297,9 +312,14 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         var now = _time.GetUtcNow();
         var evidence = _state.WithJudgements(_outcomes).GetEvidence(provider);
+        if (evidence.GetBalanceFor(audience) is not { } balance)
+        {
+            return;
+        }
+
         var isDue = audience.IsPublic
-            ? !_published.HasSimilar(provider, GetBalance(audience), now)
-            : _autoRatingLimiter.TryTake($"{provider} {audience.CircleId} {Math.Sign(GetBalance(audience))}", now);
+            ? !_published.HasSimilar(provider, balance, now)
+            : _autoRatingLimiter.TryTake($"{provider} {audience.CircleId} {Math.Sign(balance)}", now);
         if (!isDue || _state.FindRatable(provider, now) is not { Audience.IsPublic: true } receipt)
         {
             return;
@@ -309,14 +329,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         var informed = _directory.Circles.Select(circle => circle.Audience).Where(circle => evidence.ConfidentialFailures.ContainsKey(circle.Value));
         foreach (var recipients in audience.IsPublic ? informed.Prepend(audience) : [audience])
         {
-            TryPublishAsync(receipt with { Audience = recipients }, GetBalance(recipients), _clock.Next(), RatingScope.OfPeer)
+            TryPublishAsync(receipt with { Audience = recipients }, evidence.GetBalanceFor(recipients) ?? balance, _clock.Next(), RatingScope.OfPeer)
                 .LogFailure(Log, "publish a rating");
-        }
-
-        double GetBalance(Audience recipients)
-        {
-            var calls = evidence.GetCallsFor(recipients) + new Tally(0, evidence.ExcessRejections);
-            return (calls.For - calls.Against) / calls.Count;
         }
     }
 

@@ -24,8 +24,11 @@ internal static class ReputationLimits
     /// <summary>The maximum number of journal writes that strangers' evidence can cause between two snapshots.</summary>
     public const int MaxStrangerWrites = 12;
 
-    /// <summary>The number of calls in a row whose arguments a provider can reject before further rejections count as failures.</summary>
+    /// <summary>The number of calls whose arguments a provider can reject before further rejections count as failures.</summary>
     public const int MaxRejections = 3;
+
+    /// <summary>The number of answers that offset one rejection. A provider can therefore reject every fifth call without harm.</summary>
+    public const int AnswersPerRejection = 4;
 
     /// <summary>The maximum number of automatic public ratings in 24 hours.</summary>
     public const int MaxAutomaticRatingsPerDay = 16;

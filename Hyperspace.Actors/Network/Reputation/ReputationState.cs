@@ -329,12 +329,13 @@ internal sealed class ReputationState
         var failureWeight = call.Ok ? 0 : 1;
         var decay = EvidenceDecay.GetFactor(call.At - GetEvidence(call.PeerId).CallsUpdatedAt);
         var rejection = call.IsRejected ? 1 : 0;
+        var offset = call.Ok ? 1.0 / ReputationLimits.AnswersPerRejection : 0;
         var next = With(call.PeerId, p =>
             p with
             {
                 Calls = (p.Calls * decay) + (call.IsRejected ? default : Tally.FromOutcome(call.Ok)),
                 ConfidentialFailures = p.ConfidentialFailures.SetItems(p.ConfidentialFailures.Select(f => KeyValuePair.Create(f.Key, f.Value * decay))),
-                Rejections = call.Ok ? 0 : (p.Rejections * decay) + rejection,
+                Rejections = Math.Max(0, (p.Rejections * decay) + rejection - offset),
                 CallsUpdatedAt = call.At,
                 PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
             }

@@ -12,6 +12,31 @@ namespace Hyperspace.Tests.Loop;
 [ThoroughClass]
 public sealed class RatingAudienceTests : VirtualTimeTest
 {
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Public_rating_falls_after_failed_calls_and_counts_no_hidden_failure_as_a_success(bool answers)
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
+        var session = await buyer.BeginAsync(seller);
+        for (var i = 0; i < 13; i++)
+        {
+            tool.Break(!answers && i % 2 == 1);
+            await session.InvokeAsync();
+        }
+
+        foreach (var (wrong, audience) in answers ? new[] { (1, Audience.Public), (12, Audience.Private) } : [])
+        {
+            buyer.Get<ActorRegistry>().Get<ActorKeys.Reputation>().Tell(new ReputationCommands.Judged(seller.Id, wrong, audience));
+        }
+
+        var newcomer = await Network.StartAsync("newcomer");
+        await newcomer.ConnectAsync(buyer);
+        await newcomer.ConnectAsync(seller);
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+        Assert.InRange((await newcomer.CallAsync(new ReputationGet(seller.Id))).Reputation, 0, 0.48);
+    }
+
     [Fact]
     public async Task Circle_keeps_its_verdicts_when_a_public_rating_omits_them()
     {

@@ -17,10 +17,11 @@ public sealed class ProviderReputationTests
     [InlineData(0, 1, true)]
     [InlineData(0, 2, true)]
     [InlineData(0, 3, false)]
-    [InlineData(12, 10, true)]
-    [InlineData(12, 12, true)]
-    [InlineData(12, 13, false)]
-    public void Only_a_majority_of_at_least_three_strangers_excludes_a_seller(int good, int bad, bool passes) => Assert.Equal(passes, Passes(Rated(good, bad)));
+    [InlineData(12, 7, true)]
+    [InlineData(12, 9, false)]
+    [InlineData(6, 6, false)]
+    public void Only_three_or_more_strangers_with_over_two_fifths_of_the_votes_exclude_a_seller(int good, int bad, bool passes) =>
+        Assert.Equal(passes, Passes(Rated(good, bad)));
 
     [Theory]
     [InlineData(0, 10, 0, false)]
@@ -62,7 +63,7 @@ public sealed class ProviderReputationTests
         );
 
         var evidence = judged.GetEvidence(Shop);
-        Assert.Equal((new Tally(3, 7), new Tally(7, 3), new Tally(9, 1)), (evidence.Calls, evidence.GetCallsFor(team), evidence.GetCallsFor(Audience.Public)));
+        Assert.Equal((new Tally(3, 7), new Tally(3, 3), new Tally(3, 1)), (evidence.Calls, evidence.GetCallsFor(team), evidence.GetCallsFor(Audience.Public)));
     }
 
     [Fact]
@@ -77,8 +78,30 @@ public sealed class ProviderReputationTests
     {
         var state = Enumerable.Range(0, ReputationLimits.MaxRejections).Aggregate(Empty, (before, _) => Call(before, ok: false, isRejected: true));
         Assert.Equal((true, MinReputationFilter.Unknown), (Passes(state), Score(state)));
-        Assert.True(Passes(Call(Call(state, ok: true), ok: false, isRejected: true)));
+        Assert.True(Passes(Call(Enumerable.Range(0, 4).Aggregate(state, (before, _) => Call(before, ok: true)), ok: false, isRejected: true)));
         Assert.False(Passes(Call(state, ok: false, isRejected: true)));
+    }
+
+    [Theory]
+    [InlineData(4)]
+    [InlineData(2)]
+    public void Occasional_answers_do_not_hide_a_sellers_rejections(int callsPerAnswer)
+    {
+        var state = Enumerable.Range(1, 24).Select(i => i % callsPerAnswer == 0).Aggregate(Empty, (before, ok) => Call(before, ok, isRejected: !ok));
+
+        Assert.False(Passes(state));
+        Assert.True(Score(state) < Score(Call(Empty, ok: true)));
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(12, false)]
+    public void Buyers_who_lost_every_second_call_rank_a_seller_below_an_unrated_one(int buyers, bool passes)
+    {
+        var state = Enumerable.Range(0, buyers).Aggregate(Empty, (before, i) => Rate(before, $"p{i}", 0, RatingScope.OfPeer));
+
+        Assert.Equal(passes, Passes(state));
+        Assert.InRange(Score(state), 0, 0.48);
     }
 
     [Fact]
