@@ -114,7 +114,7 @@ public sealed record LedgerPaid(
 
 /// <summary>
 /// Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider token receives only the
-/// income of its current offers.
+/// income of its own offers.
 /// </summary>
 /// <param name="By">The field to group by. Days are in UTC.</param>
 /// <param name="Since">Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.</param>

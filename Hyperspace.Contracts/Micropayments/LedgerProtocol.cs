@@ -67,8 +67,8 @@ public static class LedgerCommands
     /// <param name="By">The field to group by.</param>
     /// <param name="Since">The first UTC day to include, or null to include all days.</param>
     /// <param name="Limit">The maximum number of totals to return, from 1 to 1000.</param>
-    /// <param name="Tools">The names of the tools to include, or null to include all income.</param>
-    public sealed record GetIncome(IncomeBy By, DateTimeOffset? Since, int Limit, IReadOnlyList<string>? Tools = null);
+    /// <param name="TokenId">The provider token whose income to include, or null to include all income.</param>
+    public sealed record GetIncome(IncomeBy By, DateTimeOffset? Since, int Limit, string? TokenId = null);
 }
 
 /// <summary>The field by which income is grouped.</summary>

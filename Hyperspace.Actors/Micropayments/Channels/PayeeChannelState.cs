@@ -642,7 +642,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         }
 
         return new PayeeDecision(
-            new PayeeChannelEvents.Refunded(refund.RequestId, micro, ByteString.CopyFrom(refund.Record), refund.Tool ?? request.Tool)
+            new PayeeChannelEvents.Refunded(refund.RequestId, micro, ByteString.CopyFrom(refund.Record), request.Tool ?? refund.Tool)
             {
                 Outcome = refund.Outcome,
                 WasServed = request.IsDelivered || refund.IsCanceled || isLostOutput,

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
@@ -22,6 +21,9 @@ internal sealed class IncomeTable(LedgerFile file)
     private const long DaySeconds = 86_400;
 
     private readonly Dictionary<(long Day, string Tool, string Buyer, string Currency), (int Calls, long Micro)> _unwritten = [];
+
+    /// <summary>Returns a tool's name in the table. It includes a provider's token, because another owner can take the tool's name later.</summary>
+    public static string GetName(string tool, string? tokenId) => tokenId is null ? tool : $"{tool}|{tokenId}";
 
     /// <summary>Adds an entry's income or refund to the daily totals.</summary>
     public void Add(DateTimeOffset time, Posting posting, Entry entry)
@@ -77,12 +79,12 @@ internal sealed class IncomeTable(LedgerFile file)
     /// <param name="by">The field to group by.</param>
     /// <param name="since">The first day to include, or null to include all days.</param>
     /// <param name="limit">The maximum number of totals to return.</param>
-    /// <param name="tools">The tools to include, or null to include all income.</param>
-    public LedgerIncome Sum(IncomeBy by, DateTimeOffset? since, int limit, IReadOnlyList<string>? tools = null)
+    /// <param name="tokenId">The provider token whose income to include, or null to include all income.</param>
+    public LedgerIncome Sum(IncomeBy by, DateTimeOffset? since, int limit, string? tokenId = null)
     {
         var (column, order) = by switch
         {
-            IncomeBy.Tool => ("tool", "micro DESC, name"),
+            IncomeBy.Tool => ("substr(tool, 1, instr(tool || '|', '|') - 1)", "micro DESC, name"),
             IncomeBy.Buyer => ("buyer", "micro DESC, name"),
             _ => ("day", "name DESC"),
         };
@@ -102,13 +104,13 @@ internal sealed class IncomeTable(LedgerFile file)
               FROM income LEFT JOIN paid USING (buyer, currency) LEFT JOIN held USING (buyer, currency))
             SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls), sum(max(0, min(total, through)) - max(0, min(total, through - micro))),
               coalesce(sum(max(unsecured, min(whole, through)) - max(unsecured, min(whole, through - micro))), 0)
-            FROM earned WHERE day >= $since AND ($tools = 'null' OR tool IN (SELECT value FROM json_each($tools)))
+            FROM earned WHERE day >= $since AND tool LIKE $tools
             GROUP BY name, currency ORDER BY {order}, currency LIMIT $limit
             """,
             ("$since", since is { } first ? ToUnixDay(first) : long.MinValue),
             ("$peers", Account.PeerPrefix),
             ("$claimable", Account.ClaimablePrefix),
-            ("$tools", JsonSerializer.Serialize(tools)),
+            ("$tools", GetName("%", tokenId)),
             ("$limit", limit)
         );
         using var reader = command.ExecuteReader();

@@ -25,7 +25,7 @@ internal static class LedgerQueryHandlers
         ?? new Refusal(ErrorCodes.Conflict, "The ledger was compacted after the previous page was read, so lines may be missing. Start again.");
 
     public static object Handle(IncomeTable income, LedgerCommands.GetIncome m) =>
-        ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit, m.Tools);
+        ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit, m.TokenId);
 
     public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m, params IEnumerable<ReceivedSettlement> fromCircles)
     {

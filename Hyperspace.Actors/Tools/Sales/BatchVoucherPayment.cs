@@ -69,7 +69,7 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         }
 
         var responses = new BatchResponses(Describe(), offer, payment);
-        var voucher = new BatchVoucherPayment(shop, payment, responses, order.Name, request.Key);
+        var voucher = new BatchVoucherPayment(shop, payment, responses, order.LedgerName, request.Key);
         var response = offer.Validate(payment) is { } invalid
             ? responses.Reject(invalid)
             : await voucher.ServeAsync(order, stop).WaitAsync(stop).ConfigureAwait(false);

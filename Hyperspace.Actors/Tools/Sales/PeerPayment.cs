@@ -62,7 +62,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         {
             IsForToolRun = true,
             Run = seller.ProcessId is { } process ? new CallLease(process, seller.Peer.Time.GetUtcNow() + seller.GetMaxDuration(order) + LeaseMargin) : null,
-            Tool = order.Name,
+            Tool = order.LedgerName,
         };
         var reply = await seller.Channels.AskChannelAsync<IVoucherReply>(accept, AcceptTimeout).ConfigureAwait(false);
         if (reply is { Refusal.Code: ErrorCodes.Timeout } or { Value: VoucherAccepted { IsRunningElsewhere: true } })
@@ -121,7 +121,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         );
         var refund = new PayeeChannelCommands.Refund(_channel, Payer, RequestId, call.Cost, record.Bytes.ToArray())
         {
-            Tool = order.Name,
+            Tool = order.LedgerName,
             IsCanceled = call.IsCanceled,
             Outcome = call.Store(WithRefund(call.Outcome, record.Bytes.Span)),
         };

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
@@ -15,6 +16,9 @@ namespace Hyperspace.Actors.Tools.Sales;
 internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller, RegisteredTool? Tool, Refusal? Refusal)
 {
     public string Fingerprint { get; } = ToolResultCache.ComputeFingerprint(Name, Parameters);
+
+    /// <summary>The name under which the ledger lists the earnings.</summary>
+    public string LedgerName => IncomeTable.GetName(Name, Tool?.Provider.TokenId);
 
     public Amount Price => Tool?.Definition.Price ?? Amount.Zero(Currency.Usdc);
 

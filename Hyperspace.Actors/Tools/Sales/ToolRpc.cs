@@ -161,7 +161,7 @@ internal sealed class ToolRpc(Seller seller)
         }
 
         var tool = order.Tool?.Definition;
-        using var stream = CreateStream(call.Caller, request.RequestId, request.Voucher, request.LimitMicro, order.Name, tool);
+        using var stream = CreateStream(call.Caller, request.RequestId, request.Voucher, request.LimitMicro, order.LedgerName, tool);
         var refusal = scope is null ? Seller.ShuttingDown : await seller.PrepareAsync(order, caller: null, stop).ConfigureAwait(false);
         var voucher = order.Price.IsZero ? null : request.Voucher;
         refusal ??= await AdmitAsync(stream, request.Opening, voucher, tool!.GetCost(1)).ConfigureAwait(false);

@@ -80,7 +80,7 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
         if (checkout.IsSession)
         {
             var unservable = request.IsBarePost ? null : await seller.PrepareAsync(order, caller: null, cancellationToken).ConfigureAwait(false);
-            var (stream, response) = await checkout.OpenSessionAsync(tool.Name, unservable, upfront: null).ConfigureAwait(false);
+            var (stream, response) = await checkout.OpenSessionAsync(order.LedgerName, unservable, upfront: null).ConfigureAwait(false);
             return response
                 ?? new SaleResponse(200, [("Cache-Control", "no-cache, no-transform, private")], StreamEvents.ContentType, default)
                 {
@@ -104,7 +104,7 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
 
     private static async Task<SaleResponse> SellAsync(Seller seller, ToolOrder order, Checkout checkout, string? key, CancellationToken cancellationToken)
     {
-        var (payment, problem) = checkout.Authorize(order.Name, order.Fingerprint, key);
+        var (payment, problem) = checkout.Authorize(order.LedgerName, order.Fingerprint, key);
         if (payment is null)
         {
             return await checkout.ChallengeAsync(problem!).ConfigureAwait(false);

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Guard.Sharing;
-using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
@@ -79,7 +78,7 @@ internal static class ApiMethods
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. ActivatorUtilities.CreateInstance<TaskMethods>(services, services.GetRequiredService<PeerOptions>().Share).All(),
             .. ActivatorUtilities.CreateInstance<WorkerMethods>(services).All(),
-            .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId, services.GetRequiredService<ScopedTokens>()),
+            .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];
         methods = methods.ConvertAll(method =>

@@ -1,9 +1,7 @@
 using System.Globalization;
-using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Libp2p;
@@ -20,13 +18,13 @@ internal static class LedgerMethods
     // An audit rereads the whole journal.
     private static readonly TimeSpan AuditTimeout = TimeSpan.FromMinutes(10);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, PeerId self, ScopedTokens tokens) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, PeerId self) =>
         [
             ApiMethod.Create((Dto.LedgerBalances request, CancellationToken ct) => GetBalancesAsync(actors, request, ct)),
             ApiMethod.Create((Dto.LedgerStatement request, CancellationToken ct) => GetStatementAsync(actors, request, ct)),
             ApiMethod.Create((Dto.LedgerLines request, CancellationToken ct) => GetLinesAsync(actors, request, ct)),
             ApiMethod.Create((Dto.LedgerAudit request, CancellationToken ct) => AuditAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.LedgerIncome request, CancellationToken ct) => GetIncomeAsync(actors, tokens, request, ct)),
+            ApiMethod.Create((Dto.LedgerIncome request, CancellationToken ct) => GetIncomeAsync(actors, request, ct)),
             ApiMethod.Create((Dto.LedgerToday _, CancellationToken ct) => GetTodayAsync(actors, ct)),
             ApiMethod.Create((Dto.LedgerSettlements request, CancellationToken ct) => GetSettlementsAsync(actors, request, ct)),
             ApiMethod.Create((Dto.LedgerCloseRound _, CancellationToken ct) => CloseRoundAsync(actors, ct)),
@@ -71,29 +69,10 @@ internal static class LedgerMethods
         return new Dto.Audit(audit.Ok, audit.Events, audit.Entries, audit.Channels, audit.Busy, skipped, audit.Differences);
     }
 
-    private static async Task<IReadOnlyList<Dto.Income>> GetIncomeAsync(PeerActors actors, ScopedTokens tokens, Dto.LedgerIncome request, CancellationToken ct)
+    private static async Task<IReadOnlyList<Dto.Income>> GetIncomeAsync(PeerActors actors, Dto.LedgerIncome request, CancellationToken ct)
     {
         var by = Enum.Parse<IncomeBy>(request.By, ignoreCase: true);
-        var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit);
-        if (RequestScope.Caller.ProviderId is { } id)
-        {
-            // The ledger knows tools by name, so the buyers may be those of an earlier tool.
-            if (by == IncomeBy.Buyer)
-            {
-                throw JsonRpcException.BadParams("A provider cannot list income by buyer. Group it by tool or by day.");
-            }
-
-            var offers = await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct);
-
-            // Earlier income belongs to another tool of the same name.
-            var createdAt = tokens.Find(id)?.CreatedAt ?? DateTimeOffset.MaxValue;
-            query = query with
-            {
-                Since = request.Since > createdAt ? request.Since : createdAt,
-                Tools = [.. offers.Tools.Select(tool => tool.Definition.Name)],
-            };
-        }
-
+        var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit, RequestScope.Caller.ProviderId);
         var income = await actors.AskAsync<ActorKeys.Ledger, LedgerIncome>(query, cancellationToken: ct);
         return ApiResults.MapAll(income.Sums, s => new Dto.Income(
             s.Name,

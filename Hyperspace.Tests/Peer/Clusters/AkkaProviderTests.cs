@@ -66,7 +66,12 @@ public sealed class AkkaProviderTests : RealTimeTest
         await (await _buyer.BeginAsync(_seller)).BuyAsync();
         var income = Assert.Single(await _app.CallAsync(new LedgerIncome()));
         Assert.Equal(("quote", "0.02"), (income.Name, income.Amount.Text.TrimEnd('0')));
-        Assert.Equal(ErrorCodes.InvalidParams, (await _app.FailAsync(new LedgerIncome("buyer"))).Code);
+
+        // So does the income of an earlier tool with the same name.
+        await _seller.CallAsync(new ToolUnregister("count"));
+        await _app.Peer.OfferAsync<GetQuote>(_actor, "count", "Counts.", Price);
+        Assert.Equal("quote", Assert.Single(await _app.CallAsync(new LedgerIncome())).Name);
+        Assert.Equal(["quote", "count"], (await _seller.CallAsync(new LedgerIncome())).Select(sum => sum.Name));
     }
 
     [Fact]
