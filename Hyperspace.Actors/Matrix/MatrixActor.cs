@@ -209,7 +209,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         if (outcomes.Count > 0 && _state.Store.PutRun(occasion))
         {
             var learned = outcomes.FindAll(outcome =>
-                _state.Learn(outcome.Subject, query, outcome.Result == OutcomeResult.Succeeded, sharing, run.HidesQuery) > 0
+                _state.Learn(outcome.Subject, query, outcome.Result == OutcomeResult.Succeeded, sharing, run.HidesQuery, run.OverturnsSuccess) > 0
             );
             records = [.. learned.Select(outcome => outcome.Subject).Distinct().SelectMany(id => Share(id, _state.Restrict(id, sharing)))];
             ReportToReputation(outcomes, sharing);

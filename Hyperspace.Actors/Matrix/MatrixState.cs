@@ -148,7 +148,7 @@ internal sealed class MatrixState : IDisposable
     /// Records a success or failure that this peer observed for a capability. Returns how many outcomes this peer has now recorded for the capability, or 0 if
     /// this one could not be recorded. If the query is hidden, its words stay in the private sums.
     /// </summary>
-    public ulong Learn(string capability, string query, bool good, OutcomeSharing? requested = null, bool hidesQuery = false)
+    public ulong Learn(string capability, string query, bool good, OutcomeSharing? requested = null, bool hidesQuery = false, bool overturns = false)
     {
         var terms = GetTerms(query);
         var outcome = new LocalOutcome(capability, [.. terms], good);
@@ -157,7 +157,7 @@ internal sealed class MatrixState : IDisposable
 
         // The private sums count every outcome. The words are in the sums of exactly one audience, so the ranking counts them once.
         var sharedTerms = hidesQuery ? [] : terms;
-        var outcomes = _model.Record(OutcomeSource.Private, capability, audience.IsPrivate || hidesQuery ? terms : [], good);
+        var outcomes = _model.Record(OutcomeSource.Private, capability, audience.IsPrivate || hidesQuery ? terms : [], good, overturns);
         if (outcomes == 0)
         {
             return 0;
@@ -165,13 +165,13 @@ internal sealed class MatrixState : IDisposable
 
         if (audience.CircleId is not null)
         {
-            _model.Record(OutcomeSource.Create(_localPeerId, audience), capability, sharedTerms, good);
+            _model.Record(OutcomeSource.Create(_localPeerId, audience), capability, sharedTerms, good, overturns);
         }
 
         if (publishesCounts)
         {
             // The public sums are ahead if this peer lost its data and fetched them back.
-            outcomes = Math.Max(outcomes, _model.Record(_localPeerId, capability, audience.IsPublic ? sharedTerms : [], good));
+            outcomes = Math.Max(outcomes, _model.Record(_localPeerId, capability, audience.IsPublic ? sharedTerms : [], good, overturns));
         }
 
         LocalOutcomes = LocalOutcomes.With(outcome);
@@ -224,7 +224,7 @@ internal sealed class MatrixState : IDisposable
             {
                 _circleRecords[record.Id] = (source, capability, sums.Outcomes);
             }
-            else if (_model.Find(source, capability).Outcomes <= sums.Outcomes)
+            else if (_model.Find(source, capability).CompareTo(sums) <= 0)
             {
                 _unsigned.Remove((source, capability));
             }

@@ -90,6 +90,9 @@ public static class MatrixCommands
     {
         /// <summary>Whether the query's words stay on this peer, so that the outcomes' circle also receives only counts.</summary>
         public bool HidesQuery { get; init; }
+
+        /// <summary>Whether the outcomes are failures that replace the successes which the run reported earlier.</summary>
+        public bool OverturnsSuccess { get; init; }
     }
 }
 

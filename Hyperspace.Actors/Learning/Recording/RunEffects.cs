@@ -43,11 +43,11 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
     public async Task<Refusal?> ChangeAsync(List<RunRated> changes)
     {
         changes.ForEach(NotifyPlaybook);
-        foreach (var (run, _, _) in changes.Where(change => change.Run.Verdict is { } verdict && verdict.IsAccepted != change.Before?.IsAccepted))
+        foreach (var (run, before, _) in changes.Where(change => change.Run.Verdict is { } verdict && verdict.IsAccepted != change.Before?.IsAccepted))
         {
             if (store.FindContent(run.Number) is { } content)
             {
-                await CreditAsync(run, content, isFirst: false).ConfigureAwait(false);
+                await CreditAsync(run, content, isFirst: false, wasAccepted: before is { IsAccepted: true }).ConfigureAwait(false);
             }
         }
 
@@ -63,7 +63,7 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
     }
 
     /// <summary>Counts a run's verdict for its tools and examples, and the first time also its failed calls. A repetition changes nothing.</summary>
-    public async Task CreditAsync(LoggedRun run, RunContent content, bool isFirst)
+    public async Task CreditAsync(LoggedRun run, RunContent content, bool isFirst, bool wasAccepted = false)
     {
         try
         {
@@ -84,7 +84,10 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
         if (GetToolOutcomes(run, content, isFirst) is { Count: > 0 } outcomes && registry.TryGet<ActorKeys.Matrix>(out var matrix))
         {
             // A conversation's task is an end user's text, so even the circle receives only counts.
-            matrix.Tell(new MatrixCommands.Observe(outcomes, content.PublishesCounts) { HidesQuery = run.IsConversation }, replyTo);
+            matrix.Tell(
+                new MatrixCommands.Observe(outcomes, content.PublishesCounts) { HidesQuery = run.IsConversation, OverturnsSuccess = wasAccepted },
+                replyTo
+            );
         }
         else
         {

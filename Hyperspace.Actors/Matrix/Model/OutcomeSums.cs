@@ -110,6 +110,14 @@ internal sealed class OutcomeSums
         return new OutcomeSums(Outcomes + 1, Good + (good ? 1UL : 0), [.. merged], [.. goods], [.. bads]);
     }
 
+    /// <summary>Returns the sums with one success turned into a failure. Without such a success, the failure is added.</summary>
+    public OutcomeSums Overturn(ReadOnlySpan<uint> terms)
+    {
+        var added = With(terms, good: false);
+        var rest = added.Since(Empty.With(terms, good: true));
+        return Good > 0 && Array.TrueForAll(rest._good, good => good <= rest.Good) ? rest : added;
+    }
+
     /// <summary>
     /// Returns the successes and failures that were added since an earlier version of these counts. Query words whose counts did not increase are omitted.
     /// </summary>
@@ -135,7 +143,7 @@ internal sealed class OutcomeSums
 
     /// <summary>
     /// Compares two versions of one author's success and failure counts for a capability. Returns a positive value if this version supersedes the other, or 0
-    /// if both are identical. The version with more outcomes wins, and ties are broken by comparing bytes.
+    /// if both are identical. The version with more outcomes wins, then the one with fewer successes, then the one with greater bytes.
     /// </summary>
     public int CompareTo(OutcomeSums other)
     {
@@ -144,9 +152,9 @@ internal sealed class OutcomeSums
             return 0;
         }
 
-        if (Outcomes != other.Outcomes)
+        if ((Outcomes, Good) != (other.Outcomes, other.Good))
         {
-            return Outcomes.CompareTo(other.Outcomes);
+            return (Outcomes, other.Good).CompareTo((other.Outcomes, Good));
         }
 
         return ToWire("").ToByteArray().AsSpan().SequenceCompareTo(other.ToWire("").ToByteArray());

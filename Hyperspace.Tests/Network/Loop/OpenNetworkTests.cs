@@ -44,11 +44,12 @@ public sealed class OpenNetworkTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData("outlines", false)]
-    [InlineData("public", true)]
-    public async Task Feedback_through_middleware_ranks_tools_for_the_circle_and_only_on_request_for_the_public(string share, bool isPublic)
+    [InlineData("outlines", false, 0.001)]
+    [InlineData("outlines", false, 0)]
+    [InlineData("public", true, 0.001)]
+    public async Task Feedback_through_middleware_ranks_tools_for_the_circle_and_only_on_request_for_the_public(string share, bool isPublic, double price)
     {
-        var good = await StartSellersAsync(0.001m);
+        var good = await StartSellersAsync((decimal)price);
         var buyer = await JoinAsync("buyer", share);
         var member = await JoinAsync("member");
         await Network.CreateCircleAsync([buyer, member]);
@@ -71,6 +72,10 @@ public sealed class OpenNetworkTests : VirtualTimeTest
                 run,
             }
         );
+
+        // The rejection must replace this success, or the tools would tie.
+        await buyer.CallAsync(new LearningFeedback(run.id, JsonSerializer.SerializeToElement(true)));
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
         await buyer.CallAsync(
             "learning.feedback",
             new
