@@ -145,9 +145,9 @@ public static class LearningExtensions
         system.EventStream.Subscribe(registry.Get<LearningKeys.Reflectors>(), typeof(CallRepaired));
 
         Observe(PeerTelemetry.RatedWith, holdout => holdout.With.Trials);
-        Observe(PeerTelemetry.AcceptedWith, holdout => holdout.With.Successes);
+        Observe(PeerTelemetry.AcceptedWith, holdout => (long)holdout.With.Successes);
         Observe(PeerTelemetry.RatedWithout, holdout => holdout.Without.Trials);
-        Observe(PeerTelemetry.AcceptedWithout, holdout => holdout.Without.Successes);
+        Observe(PeerTelemetry.AcceptedWithout, holdout => (long)holdout.Without.Successes);
         Observe(PeerTelemetry.Suspended, holdout => holdout.Verdict == HoldoutVerdict.Harm ? 1 : 0);
 
         void Observe(TaggedPeerCounter counter, Func<HoldoutResult, long> measure) =>
@@ -177,6 +177,7 @@ public static class LearningExtensions
             View(s).Catalog,
             s.GetRequiredService<ContextLog>(),
             Runs(s).Access.Directory,
+            new HoldoutGroups(Log(s)),
             s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
             Runs(s).Time
         ));

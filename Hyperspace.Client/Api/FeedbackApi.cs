@@ -158,7 +158,7 @@ public sealed record CopiedPlaybook(int Lessons);
 /// <param name="Verdict">"unknown", "gain", or "harm", which suspends the lessons. The test stays valid when it is repeated.</param>
 /// <param name="With">The conversations that received the lessons.</param>
 /// <param name="Without">The conversations that were held out.</param>
-/// <param name="Low">The lower end of the 95 % interval of the difference between the rates, from -1 to 1. Null with too few runs.</param>
+/// <param name="Low">The lower end of the 95 % interval of the difference between the mean rewards, from -1 to 1. Null without a figure.</param>
 /// <param name="High">The upper end of that interval.</param>
 /// <param name="Share">The share of conversations that this peer holds out now.</param>
 /// <param name="Active">The number of lessons that an agent receives, as in playbook.show.</param>
@@ -186,8 +186,8 @@ public sealed record PlaybookStatus(
 
 /// <summary>A number of rated conversations. Each counts with its first rated run.</summary>
 /// <param name="Rated">The number of all.</param>
-/// <param name="Accepted">The number of accepted ones.</param>
-public sealed record RatedRuns(long Rated, long Accepted);
+/// <param name="Accepted">The sum of their rewards. With ratings of true or false, that is the number of accepted ones.</param>
+public sealed record RatedRuns(long Rated, double Accepted);
 
 /// <summary>The rated conversations of one day.</summary>
 /// <param name="Day">The UTC day, as YYYY-MM-DD.</param>

@@ -41,15 +41,25 @@ public sealed class ContextBuilder
     private readonly LessonCatalog _catalog;
     private readonly ContextLog _contexts;
     private readonly IPeerDirectory _directory;
+    private readonly HoldoutGroups _groups;
     private readonly double _share;
     private readonly TimeProvider _time;
 
-    internal ContextBuilder(LessonSelector selector, LessonCatalog catalog, ContextLog contexts, IPeerDirectory directory, double share, TimeProvider time)
+    internal ContextBuilder(
+        LessonSelector selector,
+        LessonCatalog catalog,
+        ContextLog contexts,
+        IPeerDirectory directory,
+        HoldoutGroups groups,
+        double share,
+        TimeProvider time
+    )
     {
         _selector = selector;
         _catalog = catalog;
         _contexts = contexts;
         _directory = directory;
+        _groups = groups;
         _share = share;
         _time = time;
     }
@@ -65,8 +75,10 @@ public sealed class ContextBuilder
             ? [.. conventions, .. FitAdvice(advice, related.Where(lesson => !lesson.IsFromFeedback))]
             : new TokenBudget(run.MaxTokens).Take(related.UnionBy(conventions.Concat(advice), GetText), lesson => lesson.LineTokens, run.MaxLessons);
 
-        var share = conversation is not null && lessons.Exists(lesson => lesson.IsFromFeedback) ? GetShare(run.TaskType, scope) : 0;
-        var isHeldOut = share > 0 && conversation!.GetNumber(new(run.TaskType, scope.Audience), _time.GetUtcNow()) < share * long.MaxValue;
+        var (isHeldOut, share) =
+            conversation is not null && lessons.Exists(lesson => lesson.IsFromFeedback)
+                ? _groups.Assign(new(run.TaskType, scope.Audience), conversation, run.Task, GetShare(run.TaskType, scope), _time.GetUtcNow())
+                : default;
         lessons.RemoveAll(lesson => isHeldOut && lesson.IsFromFeedback);
         return new(lessons, new(lessons.ConvertAll(lesson => lesson.Entry.Id), isHeldOut, share));
     }
@@ -89,7 +101,7 @@ public sealed class ContextBuilder
     }
 
     /// <summary>Returns the share of a scope's conversations that receive no lessons from feedback.</summary>
-    internal double GetShare(string taskType, ProjectScope scope) => _catalog.GetPlaybook(taskType).GetHoldout(scope).GetShare(_share);
+    internal double GetShare(string taskType, ProjectScope scope) => _catalog.GetPlaybook(taskType).GetHoldout(scope).GetShare(_share, _time.GetUtcNow());
 
     private static string GetText(SelectedLesson lesson) => lesson.Lesson.Text;
 

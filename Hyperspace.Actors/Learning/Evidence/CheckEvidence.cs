@@ -31,7 +31,7 @@ internal sealed class CheckEvidence
         _changes = Count(covered: []);
         var people = _checks.GroupBy(peer => peer.Person, peer => peer.Check).Select(GetFailures).Where(sample => sample.Trials > 0).ToList();
         var all = Sample.Sum(people);
-        _acceptedChecked = all.Trials - all.Successes;
+        _acceptedChecked = all.Trials - (long)all.Successes;
 
         // The median, so that one member cannot choose the rate.
         var typical = people.Count > 2 ? people.OrderBy(sample => sample.Rate).ElementAt(people.Count / 2) : all;

@@ -1,10 +1,10 @@
 namespace Hyperspace.Actors.Learning.Evidence;
 
-/// <summary>A number of trials, and the number of successes among them.</summary>
-public readonly record struct Sample(long Trials, long Successes)
+/// <summary>A number of trials, and the sum of their rewards, each from 0 to 1.</summary>
+public readonly record struct Sample(long Trials, double Successes)
 {
-    /// <summary>The share of successes, or 0 without trials.</summary>
-    public double Rate => Trials == 0 ? 0 : (double)Successes / Trials;
+    /// <summary>The mean reward, or 0 without trials.</summary>
+    public double Rate => Trials == 0 ? 0 : Successes / Trials;
 
     /// <summary>Adds up samples.</summary>
     public static Sample Sum(IEnumerable<Sample> samples) =>
@@ -12,11 +12,11 @@ public readonly record struct Sample(long Trials, long Successes)
 }
 
 /// <summary>
-/// Compares the success rates of two groups with a mixture sequential probability ratio test (Johari et al., arXiv:1512.04922). Unlike an ordinary test, it
+/// Compares the mean rewards of two groups with a mixture sequential probability ratio test (Johari et al., arXiv:1512.04922). Unlike an ordinary test, it
 /// keeps its error rate when it is repeated after every trial.
 /// </summary>
-/// <param name="Treated">The success rate of the treated group.</param>
-/// <param name="Control">The success rate of the control group.</param>
+/// <param name="Treated">The mean reward of the treated group.</param>
+/// <param name="Control">The mean reward of the control group.</param>
 /// <param name="Variance">The variance of their difference.</param>
 public sealed record SequentialTest(double Treated, double Control, double Variance)
 {
@@ -65,6 +65,7 @@ public sealed record SequentialTest(double Treated, double Control, double Varia
         return Math.Max(pooled, (GetSpread(treated) / treated.Trials) + (GetSpread(control) / control.Trials));
     }
 
+    // No rewards from 0 to 1 vary more than verdicts with the same mean.
     private static double GetSpread(Sample sample)
     {
         var rate = (sample.Successes + 1.0) / (sample.Trials + 2);

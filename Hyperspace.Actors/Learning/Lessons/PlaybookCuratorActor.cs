@@ -120,6 +120,12 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
                     RequireStored(await copies.PublishAsync(Records).ConfigureAwait(false));
                     await _view.WaitForRecordsAsync().ConfigureAwait(false);
                     playbook = Select();
+
+                    // A member that sees only later counts must learn of the suspension too.
+                    foreach (var key in _runs.ListPlaybooks(_taskType).Where(key => playbook.GetPart(key.Audience).IsSuspended))
+                    {
+                        _self.Tell(new PlaybookMessages.PublishCounts(key), ActorRefs.NoSender);
+                    }
                 }
             })
             .ConfigureAwait(false);
@@ -141,7 +147,10 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
     }
 
     private Playbook Select() =>
-        new(_taskType, _view.Read(state => state.GetSources(_taskType)).ConvertAll(source => PlaybookPart.Select(source, Access.Directory)));
+        new(
+            _taskType,
+            _view.Read(state => state.GetSources(_taskType)).ConvertAll(source => PlaybookPart.Select(source, Access.Directory, _services.Time.GetUtcNow()))
+        );
 
     private PlaybookEditor Edit(Playbook playbook) => new(playbook, _view.Catalog, _runs, Access.Directory, _services.Time.GetUtcNow());
 
@@ -153,6 +162,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
                 foreach (var key in _uncounted.Where(key => Records.CanWrite(key.Audience)))
                 {
                     var counts = _runs.GetHoldoutCounts(key, _view.GetPlaybook(key).Control.ResumedMs);
+                    counts.FoundHarm = _view.GetPlaybook(key).IsSuspended;
                     var signed = Records.FindOwn(EnvelopeTypes.Holdout, key)?.TryParse(HoldoutCounts.Parser);
                     if (signed is null ? counts.Counts.Count > 0 : !counts.Equals(signed))
                     {

@@ -47,7 +47,7 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
     public bool IsPaused => Control.FrozenMs > 0 || IsSuspended;
 
     /// <summary>Evaluates a source. All members of a circle get the same selection from the same records.</summary>
-    public static PlaybookPart Select(PlaybookSource source, IPeerDirectory directory)
+    public static PlaybookPart Select(PlaybookSource source, IPeerDirectory directory, DateTimeOffset now)
     {
         // Sorted, so that ties do not depend on the order of arrival.
         var records = source.Records.OrderBy(record => record.Author, StringComparer.Ordinal).ToList();
@@ -59,7 +59,7 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
         var control = controls.OrderBy(known => known.Revision).Last();
         var people = records.ToLookup(record => directory.GetPerson(record.Author, Audience.ForCircle(source.Key.Audience.Owner)));
         var counts = people.Select(own => Get<HoldoutCounts>(own).Where(known => known.ResumedMs == control.ResumedMs).SelectMany(known => known.Counts));
-        var holdout = HoldoutResult.Evaluate(counts);
+        var holdout = HoldoutResult.Evaluate(counts, now);
         var checks = (
             from person in people
             from record in person
@@ -73,12 +73,16 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
                 IsApproved = lesson.IsApproved || inherited.Approved.Contains(lesson.Id),
             }
         );
-        var staysSuspended = inherited.IsSuspended && inherited.Control?.ResumedMs == control.ResumedMs && holdout.Verdict != HoldoutVerdict.Harm;
+
+        // Only a person ends a suspension, by starting a new comparison.
+        var wasSuspended =
+            (copy.IsSuspended && copy.Control?.ResumedMs == control.ResumedMs)
+            || Get<HoldoutCounts>(records).Any(known => known.FoundHarm && known.ResumedMs == control.ResumedMs);
         return new(source.Key, records.Count + source.Lessons.Count > 0, source.IsCircle)
         {
             Control = control,
             Copy = copy,
-            Holdout = staysSuspended ? new(HoldoutVerdict.Harm, Test: null, Counts: []) : holdout,
+            Holdout = wasSuspended && holdout.Verdict != HoldoutVerdict.Harm ? new(HoldoutVerdict.Harm, Test: null, holdout.Counts) : holdout,
             Selections = PlaybookSelection.Select(lessons),
             Kept = control.Lessons.Concat(control.Equals(copy.Control) ? copy.Kept : []).ToHashSet(),
         };

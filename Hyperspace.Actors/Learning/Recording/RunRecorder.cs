@@ -178,7 +178,7 @@ internal sealed class RunRecorder(
             Feedback = command.Adapter is null ? [new Feedback { IsReviewer = command.IsReviewed, Reward = command.Reward }] : [],
         };
         var user = command.User is null ? null : RunKeys.HashUser(command.User);
-        return new NewRun(run, content, user, conversation.GetNumber(playbook, now), getResumedMs(playbook))
+        return new NewRun(run, content, user, conversation.Find(playbook, command.Input, now, store).Number, getResumedMs(playbook))
         {
             Teaches = teaches,
             Failures = command.SkipsReflection ? null : MaskFailures(command, run.HasOutsideText),

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <param name="Run">The run. A reward that came with it is its first feedback.</param>
 /// <param name="Content">The run's ID and redacted text.</param>
 /// <param name="User">The hash of the end user's ID, or null.</param>
-/// <param name="Conversation">A hash of the playbook, the conversation and the day. The holdout counts one run for each.</param>
+/// <param name="Conversation">The conversation's number. The holdout counts one of its runs for each kind of rater.</param>
 /// <param name="ResumedMs">The start of the playbook's current comparison, in Unix milliseconds.</param>
 internal sealed record NewRun(LoggedRun Run, RunContent Content, byte[]? User, long Conversation, long ResumedMs)
 {
@@ -99,6 +99,12 @@ internal interface IRunStore
 
     /// <summary>Records that a run's first reward has reached its tools and examples.</summary>
     Task MarkCreditedAsync(string locator);
+
+    /// <summary>Returns the highest conversation number in a range, or null. The run is its latest one in a comparison, or else its latest.</summary>
+    (long Number, LoggedRun Run)? FindConversation(long first, long last);
+
+    /// <summary>Returns whether any run of a task type is part of a comparison.</summary>
+    bool HasComparedRuns(string taskType);
 
     /// <summary>Returns this peer's counts of a playbook's current comparison.</summary>
     HoldoutCounts GetHoldoutCounts(PlaybookKey playbook, long resumedMs);

@@ -11,6 +11,7 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
     public const string FileName = "runs.db";
 
     // The text has its own table, so that feedback rewrites a small row. Every run that is not a conversation has a row in examples.
+    // holdout.accepted is a sum of rewards, which SQLite stores with its fraction.
     private const string Runs = """
         CREATE TABLE IF NOT EXISTS runs (
             number INTEGER PRIMARY KEY AUTOINCREMENT, locator BLOB NOT NULL UNIQUE, task_type TEXT NOT NULL, audience TEXT NOT NULL,
@@ -19,6 +20,8 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
             feedback BLOB, rated_ms INTEGER NOT NULL DEFAULT 0, is_reflected INTEGER NOT NULL DEFAULT 0, is_counted INTEGER NOT NULL DEFAULT 0);
         CREATE INDEX IF NOT EXISTS rated_runs ON runs (task_type, audience, rated_ms) WHERE rated_ms > 0;
         CREATE INDEX IF NOT EXISTS counted_runs ON runs (conversation) WHERE is_counted;
+        CREATE INDEX IF NOT EXISTS runs_by_conversation ON runs (conversation, share);
+        CREATE INDEX IF NOT EXISTS compared_runs ON runs (task_type) WHERE share > 0;
         CREATE TABLE IF NOT EXISTS contents (number INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS holdout (
             task_type TEXT, audience TEXT, resumed_ms INTEGER, day INTEGER, share REAL, is_held_out INTEGER, is_reviewer INTEGER,

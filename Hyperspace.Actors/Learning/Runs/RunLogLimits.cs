@@ -18,6 +18,9 @@ public static class RunLogLimits
     /// <summary>The maximum size of the feedback that one remote tenant seals per day for runs that this peer does not have, in bytes.</summary>
     public const int MaxSealedBytesPerDay = 4 * 1024 * 1024;
 
+    /// <summary>The number of a playbook's first conversations with lessons from feedback that a peer never holds out.</summary>
+    public const int TrialConversations = 50;
+
     /// <summary>The number of days for which the holdout's counts and the changes of a playbook are kept.</summary>
     public const int HistoryDays = 90;
 

@@ -142,6 +142,17 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             }
         });
 
+    public (long Number, LoggedRun Run)? FindConversation(long first, long last)
+    {
+        const string Query = $"""
+            SELECT {Columns}, conversation FROM runs WHERE conversation BETWEEN $0 AND $1 ORDER BY conversation DESC, share DESC, number DESC LIMIT 1
+            """;
+        return _database.Read(file => file.Query(Query, row => ((long)row["conversation"], ToRun(row)), first, last)) is [var found] ? found : null;
+    }
+
+    public bool HasComparedRuns(string taskType) =>
+        _database.Read(file => file.Scalar("SELECT 1 FROM runs INDEXED BY compared_runs WHERE task_type = $0 AND share > 0 LIMIT 1", taskType)) is not null;
+
     public HoldoutCounts GetHoldoutCounts(PlaybookKey playbook, long resumedMs)
     {
         const string Query = $"SELECT day, share, is_held_out, is_reviewer, rated, accepted FROM holdout WHERE {OfPlaybook} AND resumed_ms = $2 AND rated > 0";
@@ -325,20 +336,27 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         return new(run with { Feedback = [] }, run.Verdict, IsErased: true) { ExampleId = exampleId };
     }
 
-    // Turns of one conversation are not independent, so only its first rated run counts.
-    private static void Count(SqliteStatements file, LoggedRun run, Verdict? verdict, int times)
+    // Turns of one conversation are not independent, so only its first rated run counts for each kind of rater. In is_counted, 2 stands for end users, 4 for
+    // reviewers, and 1 for a count that can no longer be revised.
+    private static void Count(SqliteStatements file, LoggedRun run, int times)
     {
         const string Claim = """
-            UPDATE runs SET is_counted = 1 WHERE number = $0
-            AND NOT EXISTS (SELECT 1 FROM runs AS other WHERE other.conversation = runs.conversation AND other.is_counted AND other.number <> $0)
+            UPDATE runs SET is_counted = is_counted | $1 WHERE number = $0 AND is_counted <> 1 AND NOT EXISTS (
+                SELECT 1 FROM runs AS other INDEXED BY counted_runs
+                WHERE other.conversation = runs.conversation AND other.is_counted AND other.is_counted & $1 AND other.resumed_ms = runs.resumed_ms)
             """;
+        const string Release = "UPDATE runs SET is_counted = is_counted - $1 WHERE number = $0 AND is_counted & $1";
         const string Add = """
-            INSERT INTO holdout SELECT task_type, audience, resumed_ms, $1, share, is_held_out, $2, $3, $4 FROM runs WHERE number = $0
-            ON CONFLICT DO UPDATE SET rated = rated + $3, accepted = accepted + $4
+            INSERT INTO holdout SELECT task_type, audience, resumed_ms, $1, share, is_held_out, $2, max($3, 0), max($4, 0) FROM runs WHERE number = $0
+            ON CONFLICT DO UPDATE SET rated = max(rated + $3, 0), accepted = max(min(round(accepted + $4, 6), rated + $3), 0)
             """;
-        if (run.Share > 0 && verdict is var (isAccepted, isReviewed) && file.Execute(Claim, run.Number) > 0)
+        var day = DateOnly.FromDateTime(run.RecordedAt.UtcDateTime).DayNumber;
+        foreach (var kind in run.Feedback.GroupBy(item => item.IsReviewer))
         {
-            file.Execute(Add, run.Number, DateOnly.FromDateTime(run.RecordedAt.UtcDateTime).DayNumber, isReviewed ? 1 : 0, times, isAccepted ? times : 0);
+            if (run.Share > 0 && Verdict.GetReward([.. kind]) is { } reward && file.Execute(times > 0 ? Claim : Release, run.Number, kind.Key ? 4 : 2) > 0)
+            {
+                file.Execute(Add, run.Number, day, kind.Key ? 1 : 0, times, times * reward);
+            }
         }
     }
 
@@ -352,7 +370,8 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             IsHeldOut = row.GetBoolean(2),
             IsReviewer = row.GetBoolean(3),
             Rated = (uint)row.GetInt64(4),
-            Accepted = (uint)row.GetInt64(5),
+            Accepted = (uint)row.GetDouble(5),
+            Fraction = row.GetDouble(5) % 1,
         };
 
     private static LoggedRun ToRun(SqliteDataReader row) =>
@@ -400,19 +419,19 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
 
         const string Update = "UPDATE runs SET feedback = $1, rated_ms = $2, is_reflected = 0 WHERE number = $0";
         file.Execute(Update, run.Number, new FeedbackList { Items = { feedback } }.ToByteArray(), run.RatedMs);
-        Count(file, run, before.Verdict, times: -1);
-        Count(file, run, run.Verdict, times: 1);
+        Count(file, before, times: -1);
+        Count(file, run, times: 1);
         return run;
     }
 
     private RunRated Erase(SqliteStatements file, LoggedRun run)
     {
-        Count(file, run, run.Verdict, times: -1);
+        Count(file, run, times: -1);
         _database.Erase();
         return Delete(file, run);
     }
 
-    // A playbook keeps its latest version. A comparison keeps the days before its latest count, so that time alone ends no suspension.
+    // A playbook keeps its latest version. A comparison keeps the days before its latest count.
     private void ExpireHistory(SqliteStatements file)
     {
         const string Same = "later.task_type = old.task_type AND later.audience = old.audience";

@@ -18,7 +18,7 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
             ApiMethod.Create((Dto.PlaybookList request, CancellationToken ct) => GetStatusAsync(request, ct)),
             ApiMethod.Create((Dto.PlaybookCopy request, CancellationToken ct) => CopyAsync(request, ct)),
             ApiMethod.Create((Dto.PlaybookShow request, CancellationToken ct) => ShowAsync(request, ct)),
-            ApiMethod.Create((Dto.PlaybookFreeze request, CancellationToken _) => ControlAsync(new LessonCommands.Freeze(request.TaskType, request.At))),
+            ApiMethod.Create((Dto.PlaybookFreeze request, CancellationToken _) => FreezeAsync(request)),
             ApiMethod.Create((Dto.PlaybookResume request, CancellationToken _) => ResumeAsync(request.TaskType)),
         ];
 
@@ -57,7 +57,7 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
         int Count(StageKind stage) => lessons.Count(lesson => lesson.Stage.Kind == stage);
     }
 
-    private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, sample.Successes);
+    private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, Math.Round(sample.Successes, 3));
 
     private async Task<Dto.PlaybookOverview> GetStatusAsync(Dto.PlaybookList request, CancellationToken cancellationToken) =>
         new(
@@ -76,6 +76,18 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
         await playbooks.GetAsync(actors.Scope, copy.From);
         var copied = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(copy, null, cancellationToken, actors.GetWritingScope(audience: null));
         return new(copied.Bullets.Count);
+    }
+
+    private async Task<Dto.PlaybookStatus> FreezeAsync(Dto.PlaybookFreeze request)
+    {
+        // A rollback starts a new comparison, which ends a suspension.
+        var current = request.At is null ? [] : await playbooks.ListAsync(actors.Scope, request.TaskType);
+        if (current.Any(report => report.State.Holdout.Verdict == HoldoutVerdict.Harm))
+        {
+            RequestScope.Caller.RequirePerson();
+        }
+
+        return await ControlAsync(new LessonCommands.Freeze(request.TaskType, request.At));
     }
 
     private async Task<Dto.PlaybookStatus> ResumeAsync(string taskType)

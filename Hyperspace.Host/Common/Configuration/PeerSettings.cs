@@ -329,7 +329,7 @@ internal static class PeerSettings
                 Rank = null,
             },
             "10",
-            "The percentage of conversations that receive no lessons from feedback, to measure them. After a gain, it shrinks to a fifth",
+            "The percentage of conversations that receive no lessons from feedback, to measure them. After a gain, it can shrink to a fifth",
             (o, v) => o with { Learning = o.Learning with { HoldoutPercent = (int)v } }
         ),
         Define(

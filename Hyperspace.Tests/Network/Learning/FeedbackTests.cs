@@ -258,7 +258,7 @@ public sealed class FeedbackTests : VirtualTimeTest
     }
 
     [ThoroughFact]
-    public async Task Holdout_proves_a_gain_and_then_shrinks()
+    public async Task Holdout_proves_a_gain()
     {
         await TeachAsync();
         Assert.StartsWith("Nothing is known yet", (await GetStatusAsync(_bob)).Summary, StringComparison.Ordinal);
@@ -270,7 +270,7 @@ public sealed class FeedbackTests : VirtualTimeTest
         }
 
         var status = await GetStatusAsync(_ada);
-        Assert.True(status is { Verdict: "gain", Share: 0.02, Low: > 0, Changes: [.., { Added.Count: > 0 }] });
+        Assert.True(status is { Verdict: "gain", Share: 0.1, Low: > 0, Changes: [.., { Added.Count: > 0 }] });
         Assert.StartsWith("100 % with lessons, 0 % without", status.Summary, StringComparison.Ordinal);
     }
 
@@ -291,7 +291,7 @@ public sealed class FeedbackTests : VirtualTimeTest
 
         await _bob.CallAsPersonAsync(new PlaybookResume(TaskType));
         var written = await _bob.CallAsync(new LessonsAdd("Be brief.", TaskType));
-        var runs = await _desk.WorkAsync(_bob, 100);
+        var runs = await _desk.WorkAsync(_bob, 150);
         Assert.Contains(runs, run => run.Exposure.HeldOut);
         Assert.All(runs, run => Assert.Equal(run.Exposure.HeldOut ? [written.Id] : run.Exposure.Lessons.Union([written.Id]), run.Exposure.Lessons));
     }

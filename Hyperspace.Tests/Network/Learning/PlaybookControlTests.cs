@@ -165,7 +165,7 @@ public sealed class PlaybookControlTests : VirtualTimeTest
                 return await ReviewAsync(peer, lesson, lesson.IsDown ? "takedown" : "restore");
             case 3 or 4 when known.Exists(lesson => lesson is { IsAboutTool: false, IsDown: false }):
                 var past = random.Next(2) == 0 ? Pick(_model.Past) : null;
-                await peer.CallAsync(new PlaybookFreeze(TaskType, past?.At));
+                await peer.CallAsPersonAsync(new PlaybookFreeze(TaskType, past?.At));
                 _model.Freeze(past, byAda: peer == _ada);
                 return $"freeze {past?.At:T}";
             case 5 or 6:

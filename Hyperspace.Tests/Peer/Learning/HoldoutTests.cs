@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Learning;
@@ -13,19 +14,51 @@ public class HoldoutTests
     [InlineData(0.95, 1, 0.1)]
     [InlineData(0.8, 4, 0.1)]
     [InlineData(0.3, 4, 0.5)]
-    public void Playbook_without_an_effect_gets_at_most_five_percent_false_verdicts(double rate, int members, double share)
+    public void Year_without_an_effect_gives_at_most_five_percent_of_playbooks_a_verdict(double rate, int members, double share)
     {
-        var trials = Thorough.Of(1000, 100);
-        var verdicts = Enumerable.Range(0, trials).Count(seed => Simulate(seed, rate, rate, members, share) != HoldoutVerdict.Unknown);
+        var playbooks = Thorough.Of(100, 2);
+        var years = Enumerable.Range(0, playbooks).Select(seed => Simulate(seed, _ => rate, rate, members, share, hasUsers: true).Take(365));
 
-        Assert.InRange(verdicts, 0, trials / 20);
+        Assert.InRange(years.Count(year => year.Any(verdict => verdict != HoldoutVerdict.Unknown)), 0, playbooks / 20);
+    }
+
+    [Fact]
+    public void Harm_after_eight_good_weeks_is_found_within_two_weeks()
+    {
+        var playbooks = Enumerable.Range(0, 100).Select(seed => Simulate(seed, day => day < 56 ? 0.9 : 0.2, without: 0.5).Take(70).ToList());
+
+        Assert.InRange(playbooks.Count(days => days[55] == HoldoutVerdict.Gain && days.Contains(HoldoutVerdict.Harm)), 95, 100);
+    }
+
+    [Fact]
+    public void Gain_that_has_vanished_is_no_longer_reported() =>
+        Assert.Equal(HoldoutVerdict.Unknown, EvaluateOne([.. Counts(9000, 8100, 1000, 500), .. Counts(900, 450, 100, 50, Day + 14)]).Verdict);
+
+    [Theory]
+    [InlineData(35, 0, 0.1)]
+    [InlineData(1000, 0, 0.02)]
+    [InlineData(1000, 7, 0.1)]
+    public void Share_shrinks_only_while_enough_controls_remain(uint controls, int idleDays, double expected) =>
+        Assert.Equal(expected, EvaluateOne(Counts(9 * controls, 9 * controls, controls, 0)).GetShare(0.1, ToTime(Day + idleDays)));
+
+    [Theory]
+    [InlineData(900, 0, 100, 0, "mostly failures")]
+    [InlineData(20, 1, 4, 0, "mostly failures")]
+    [InlineData(900, 900, 100, 100, "only successes")]
+    [InlineData(170, 80, 55, 5, "far more often")]
+    public void Selected_ratings_give_no_figure(uint with, uint acceptedWith, uint without, uint acceptedWithout, string reason)
+    {
+        var result = EvaluateOne(Counts(with, acceptedWith, without, acceptedWithout));
+
+        Assert.Null(result.Interval);
+        Assert.Matches($"^[^%]*{reason}[^%]*$", result.Describe());
     }
 
     [Theory]
     [InlineData(0.88, 0.54, HoldoutVerdict.Gain)]
     [InlineData(0.5, 0.8, HoldoutVerdict.Harm)]
     public void Large_effect_is_found(double with, double without, HoldoutVerdict expected) =>
-        Assert.All(Enumerable.Range(0, 20), seed => Assert.Equal(expected, Simulate(seed, with, without, members: 4, share: 0.1)));
+        Assert.All(Enumerable.Range(0, 20), seed => Assert.Equal(expected, Simulate(seed, _ => with, without, members: 4).ElementAt(40)));
 
     [Theory]
     [InlineData(900, 50, 0, 100_000, HoldoutVerdict.Gain)]
@@ -36,14 +69,14 @@ public class HoldoutTests
     {
         var honest = Enumerable.Repeat(Counts(1000, with, 100, without), 3);
 
-        Assert.Equal(expected, HoldoutResult.Evaluate([.. honest, Counts(1_000_000, claimedWith, 100_000, claimedWithout, Day - 30)]).Verdict);
+        Assert.Equal(expected, Evaluate([.. honest, Counts(1_000_000, claimedWith, 100_000, claimedWithout, Day - 30)]).Verdict);
     }
 
     [Fact]
     public void Runs_under_different_shares_are_not_compared_with_each_other()
     {
         // Pooled, the easier later runs would look like a gain, because fewer of them were held out.
-        var result = HoldoutResult.Evaluate([
+        var result = Evaluate([
             [.. Counts(1000, 500, 1000, 500, share: 0.5), .. Counts(5000, 4500, 100, 90, Day + 1, share: 0.02)],
         ]);
 
@@ -54,27 +87,27 @@ public class HoldoutTests
     public void Earlier_gains_do_not_hide_a_harmful_week() =>
         Assert.Equal(
             HoldoutVerdict.Harm,
-            HoldoutResult
-                .Evaluate([
-                    [.. Counts(90_000, 81_000, 9000, 4500), .. Counts(900, 180, 100, 55, Day + 14)],
-                ])
-                .Verdict
+            Evaluate([
+                [.. Counts(90_000, 81_000, 9000, 4500), .. Counts(900, 180, 100, 55, Day + 14)],
+            ]).Verdict
         );
 
-    [Fact]
-    public void End_users_cannot_overrule_reviewers()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Neither_kind_of_rater_hides_the_harm_that_the_other_found(bool isReviewer)
     {
-        var users = Counts(9000, 0, 1000, 1000).Select(count => new HoldoutCount(count) { IsReviewer = false });
+        var harm = Counts(900, 200, 100, 80).Select(count => new HoldoutCount(count) { IsReviewer = isReviewer });
+        var gain = Counts(900, 810, 100, 50).Select(count => new HoldoutCount(count) { IsReviewer = !isReviewer });
 
-        Assert.Equal(
-            HoldoutVerdict.Gain,
-            HoldoutResult
-                .Evaluate([
-                    [.. Counts(900, 810, 100, 50), .. users],
-                ])
-                .Verdict
-        );
+        Assert.Matches("suspended.*a gain", EvaluateOne([.. gain, .. harm]).Describe());
     }
+
+    private static DateTimeOffset ToTime(int day) => DateTimeOffset.MinValue.AddDays(day);
+
+    private static HoldoutResult Evaluate(IEnumerable<IEnumerable<HoldoutCount>> members) => HoldoutResult.Evaluate(members, ToTime(Day + 365));
+
+    private static HoldoutResult EvaluateOne(HoldoutCount[] counts) => Evaluate([counts]);
 
     private static HoldoutCount[] Counts(uint with, uint acceptedWith, uint without, uint acceptedWithout, int day = Day, double share = 0.1)
     {
@@ -96,26 +129,39 @@ public class HoldoutTests
         ];
     }
 
-    // 2,000 runs in four weeks.
-    private static HoldoutVerdict Simulate(int seed, double with, double without, int members, double share)
+    // Returns each day's verdict, with 50 ratings a day from each kind of rater.
+    private static IEnumerable<HoldoutVerdict> Simulate(
+        int seed,
+        Func<int, double> with,
+        double without,
+        int members = 1,
+        double share = 0.1,
+        bool hasUsers = false
+    )
     {
         var random = new Random(seed);
-        var counts = Enumerable
-            .Range(0, members)
-            .Select(_ => Enumerable.Range(0, 4).SelectMany(week => Counts(0, 0, 0, 0, Day + (7 * week), share)).ToList())
-            .ToList();
-        for (var run = 0; run < 2000; run++)
+        var counts = Enumerable.Range(0, members).Select(_ => new List<HoldoutCount>()).ToList();
+        var result = HoldoutResult.Empty;
+        for (var day = 0; ; day++)
         {
-            var isHeldOut = random.NextDouble() < share;
-            var count = counts[run % members][(2 * (run / 500)) + (isHeldOut ? 1 : 0)];
-            count.Rated++;
-            count.Accepted += random.NextDouble() < (isHeldOut ? without : with) ? 1U : 0;
-            if (run % 20 == 19 && HoldoutResult.Evaluate(counts).Verdict is not HoldoutVerdict.Unknown and var verdict)
+            var current = result.GetShare(share, ToTime(Day + day));
+            foreach (var isReviewer in (bool[])(hasUsers ? [true, false] : [true]))
             {
-                return verdict;
+                counts.ForEach(own =>
+                    own.AddRange(Counts(0, 0, 0, 0, Day + day, current).Select(count => new HoldoutCount(count) { IsReviewer = isReviewer }))
+                );
+                for (var run = 0; run < 50; run++)
+                {
+                    var count = counts[run % members][random.NextDouble() < current ? ^1 : ^2];
+                    var rate = count.IsHeldOut ? without : with(day);
+                    count.Rated++;
+                    count.Accepted += random.NextDouble() < rate ? 1U : 0;
+                }
             }
-        }
 
-        return HoldoutVerdict.Unknown;
+            counts.ForEach(own => own.RemoveAll(count => count.Day <= Day + day - RunLogLimits.HistoryDays));
+            result = Evaluate(counts);
+            yield return result.Verdict;
+        }
     }
 }

@@ -71,7 +71,7 @@ public sealed class ReflectionModelTests : RealTimeTest
 
         await WorkAsync(120);
         await Network.PollAsync(() => peer.CallAsync(new LessonsList(Status: "active")), page => page.Total == 1);
-        await WorkAsync(90);
+        await WorkAsync(140);
 
         var playbooks = await Network.PollAsync(
             async () => (await peer.CallAsync(new PlaybookList())).Playbooks,

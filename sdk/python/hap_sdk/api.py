@@ -1827,7 +1827,7 @@ class PlaybookStatus(Record):
     without: RatedRuns
     """The conversations that were held out."""
     low: Optional[float]
-    """The lower end of the 95 % interval of the difference between the rates, from -1 to 1. Null with too few runs."""
+    """The lower end of the 95 % interval of the difference between the mean rewards, from -1 to 1. Null without a figure."""
     high: Optional[float]
     """The upper end of that interval."""
     share: float
@@ -1920,8 +1920,8 @@ class RatedRuns(Record):
 
     rated: int
     """The number of all."""
-    accepted: int
-    """The number of accepted ones."""
+    accepted: float
+    """The sum of their rewards. With ratings of true or false, that is the number of accepted ones."""
 
 
 class RecalledItem(Record):

@@ -3729,7 +3729,7 @@ export interface PlaybookStatus {
   with: RatedRuns
   /** The conversations that were held out. */
   without: RatedRuns
-  /** The lower end of the 95 % interval of the difference between the rates, from -1 to 1. Null with too few runs. */
+  /** The lower end of the 95 % interval of the difference between the mean rewards, from -1 to 1. Null without a figure. */
   low: number | null
   /** The upper end of that interval. */
   high: number | null
@@ -3815,7 +3815,7 @@ export interface RatedPeers {
 export interface RatedRuns {
   /** The number of all. */
   rated: number
-  /** The number of accepted ones. */
+  /** The sum of their rewards. With ratings of true or false, that is the number of accepted ones. */
   accepted: number
 }
 

@@ -1,0 +1,122 @@
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Network;
+using static Hyperspace.Tests.Learning.TriageDesk;
+using BulletView = Hyperspace.Contracts.SelfImproving.BulletView;
+
+namespace Hyperspace.Tests.Learning;
+
+/// <summary>The holdout of a playbook with one lesson, at a peer that holds out half of its conversations.</summary>
+public sealed class ProofTests : VirtualTimeTest
+{
+    private TestPeer _ada = null!;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        _ada = await Network.StartAsync("ada", options => options with { Learning = options.Learning with { HoldoutPercent = 50 } });
+        await Network.CreateCircleAsync([_ada]);
+        var topic = new ReflectionTopic(TaskType, _ada.Get<IPeerDirectory>().DefaultAudience, Project: null);
+        var lesson = await _ada.AskAsync<ActorKeys.Learning, BulletView>(new PlaybookMessages.Propose(topic, "Route fees to billing.", [], []));
+        await _ada.CallAsPersonAsync(new LessonsReview([lesson.Id], "approve"));
+    }
+
+    [Fact]
+    public async Task First_trials_are_never_held_out_and_a_restart_grants_no_more()
+    {
+        var trials = await RunAsync(RunLogLimits.TrialConversations, i => new(Task: $"Trial {i}"));
+        var later = await RunAsync(1, _ => new(Task: "Later"));
+        await _ada.RestartAsync();
+        later.AddRange(await RunAsync(1, _ => new(Task: "After the restart")));
+
+        Assert.All(trials, run => Assert.True(run.Exposure is { Lessons.Count: 1, Share: 0 }));
+        Assert.All(later, run => Assert.Equal(0.5, run.Exposure!.Share));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Conversation_across_midnight_keeps_its_group_and_counts_once(bool isNamed)
+    {
+        await RunAsync(RunLogLimits.TrialConversations, i => new(Task: $"Trial {i}"));
+        var evening = await RunAsync(24, i => Say(i, ""));
+        await _ada.StopAsync();
+        await Network.PassAsync(TimeSpan.FromDays(1));
+        await _ada.StartAsync();
+        var morning = await RunAsync(24, i => Say(i, "\nAre you still there?"));
+        await RateAsync([.. evening, .. morning], "user", with: 1, without: 1);
+
+        var status = await GetStatusAsync(_ada);
+        Assert.Equal(GetGroups(evening), GetGroups(morning));
+        Assert.Equal(24, status.With.Rated + status.Without.Rated);
+        Assert.Equal(isNamed, GetGroups(evening).SequenceEqual(GetGroups(await RunAsync(24, i => Say(i, "")))));
+
+        AgentStep Say(int i, string more) =>
+            new(
+                Task: $"Hello {i}{more}",
+                Conversation: isNamed ? $"chat-{i}" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"Hello {i}")))
+            );
+
+        static List<bool> GetGroups(List<EndedRun> runs) => runs.ConvertAll(run => run.Exposure!.HeldOut);
+    }
+
+    [Fact]
+    public async Task Scores_are_compared_by_their_means_for_each_kind_of_rater()
+    {
+        var runs = await RunAsync(110, i => new(Task: $"Question {i}"));
+        await RateAsync(runs, "user", with: 0.7, without: 0.7);
+        await RateAsync(runs, "reviewer", with: 0.5, without: 0.4);
+        await RateAsync(runs, "user", with: 0.6, without: 0.9);
+
+        Assert.Matches("^50 % with lessons, 40 % without.* 60 % with lessons, 90 % without.*end users", (await GetStatusAsync(_ada)).Summary);
+    }
+
+    [Fact]
+    public async Task Suspension_outlasts_later_ratings_at_every_member_until_a_person_resumes()
+    {
+        var runs = await RunAsync(110, i => new(Task: $"Question {i}"));
+        var before = Network.Time.GetUtcNow();
+        await RateAsync(runs, "user", with: 0, without: 1);
+        Assert.Equal("harm", (await GetStatusAsync(_ada)).Verdict);
+
+        await RateAsync(runs, "reviewer", with: 0, without: 0);
+        await RateAsync(runs, "user", with: 1, without: 0);
+        await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(new PlaybookFreeze(TaskType, before)));
+        await _ada.RestartAsync();
+        Assert.True(await GetStatusAsync(_ada) is { Verdict: "harm", Active: 0 });
+        var bob = await Network.StartAsync("bob");
+        await bob.JoinAsync(_ada);
+        await Network.PollAsync(() => GetStatusAsync(bob), status => status.Verdict == "harm");
+
+        await _ada.CallAsPersonAsync(new PlaybookResume(TaskType));
+        await Network.PollAsync(() => GetStatusAsync(bob), status => status.Active == 1);
+    }
+
+    private static async Task<PlaybookStatus> GetStatusAsync(TestPeer peer) => Assert.Single((await peer.CallAsync(new PlaybookList(TaskType))).Playbooks);
+
+    private async Task<List<EndedRun>> RunAsync(int count, Func<int, AgentStep> create)
+    {
+        var runs = new List<EndedRun>();
+        foreach (var step in Enumerable.Range(0, count).Select(i => create(i) with { TaskType = TaskType, Tools = [] }))
+        {
+            runs.Add(new([], "general", Guid.NewGuid().ToString(), (await _ada.CallAsync(step)).Exposure));
+            await _ada.CallAsync(step with { Run = runs[^1] });
+        }
+
+        return runs;
+    }
+
+    private async Task RateAsync(List<EndedRun> runs, string by, double with, double without)
+    {
+        foreach (var run in runs.Where(run => run.Exposure!.Share > 0))
+        {
+            await _ada.CallAsync(new LearningFeedback(run.Id!, ToJson(run.Exposure!.HeldOut ? without : with), By: by));
+        }
+    }
+}
