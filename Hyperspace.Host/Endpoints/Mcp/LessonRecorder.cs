@@ -16,7 +16,7 @@ internal sealed record CalledTool(string Id, bool IsPrivate, bool HasFailed);
 /// <param name="trace">The steps of the current task.</param>
 internal sealed class LessonRecorder(AgentCaller caller, AgentRun run, IReadOnlyList<TraceStep> trace)
 {
-    private const int MaxSuggestedTools = 3;
+    private const int MaxSuggestedTools = 20;
 
     /// <summary>The tool calls of the current task, oldest first.</summary>
     public IReadOnlyList<CalledTool> Calls { get; } =
@@ -78,19 +78,25 @@ internal sealed class LessonRecorder(AgentCaller caller, AgentRun run, IReadOnly
         return lesson;
     }
 
-    /// <summary>Formats the lines that report an unknown tool, and that suggest the task's failed tools for a lesson without a tool.</summary>
-    public IEnumerable<string> FormatToolHints(string subject, Lesson lesson, string? tool, bool mayShare)
+    /// <summary>Formats the line that reports an unknown tool, if there is one.</summary>
+    public IEnumerable<string> FormatUnknownTool(string subject, string? tool)
     {
         if (!string.IsNullOrWhiteSpace(tool) && Resolve(tool).Count == 0)
         {
             yield return $"{subject} was saved without the tool '{tool}', because no network tool has that name. Use a name or ID from find_tools.";
         }
+    }
 
-        var failed = Calls.Where(call => call.HasFailed && IsNetworkCall(call)).Reverse().Select(call => $"\"{GetReference(call.Id)}\"").Distinct().ToList();
-        if (mayShare && !run.IsKeptPrivate(lesson.Text) && lesson.Tools.Count == 0 && failed.Count > 0)
+    /// <summary>Formats one line for all lessons without a tool, if a tool failed. It offers every called tool, because a lesson can be about any.</summary>
+    public IEnumerable<string> FormatToolHint(IEnumerable<(string Subject, Lesson Lesson)> saved)
+    {
+        var subjects = saved.Where(item => item.Lesson.Tools.Count == 0 && !run.IsKeptPrivate(item.Lesson.Text)).Select(item => item.Subject).ToList();
+        var calls = Calls.Where(IsNetworkCall).Reverse().OrderByDescending(call => call.HasFailed).DistinctBy(call => call.Id).Take(MaxSuggestedTools).ToList();
+        if (subjects.Count > 0 && calls is [{ HasFailed: true }, ..])
         {
-            yield return $"{subject} declares no tool, but a tool failed in this task. If the lesson is about that tool, you can share it with the team: "
-                + $"call remember with the same text in \"note\", \"shared\": true and \"tool\": {string.Join(" or ", failed.Take(MaxSuggestedTools))}.";
+            var tools = string.Join(" or ", calls.Select(call => $"\"{GetReference(call.Id)}\""));
+            yield return $"{string.Join(", ", subjects)} {(subjects.Count == 1 ? "declares" : "declare")} no tool. If a lesson is about a tool that you "
+                + $"called, you can share it with the team: call remember with the same text in \"note\", \"shared\": true and \"tool\": {tools}.";
         }
     }
 

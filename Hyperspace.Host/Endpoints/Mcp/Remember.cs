@@ -91,7 +91,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
                 " Kept private, for this user's agents. To share it, repeat the call with 'shared'.",
             _ => LessonText.FormatRecipients(lesson.Audience, lesson.Delivery == "waiting", Caller.Scope),
         };
-        var hints = recorder.FormatToolHints("The lesson", lesson, args.Tool, mayShare: args.Shared != false);
+        var hints = recorder.FormatUnknownTool("The lesson", args.Tool).Concat(args.Shared == false ? [] : recorder.FormatToolHint([("The lesson", lesson)]));
         return string.Join('\n', LessonText.FormatSaved("The lesson", lesson).Concat(hints).Prepend($"Recorded 1 lesson.{recipients}"));
     }
 
@@ -151,7 +151,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var add = new LessonsAdd(text, Replaces: old.Id, Tools: recorder.ResolveTools(args.Tool, args.Before), Audience: audience);
         var lesson = await run.Api.CallAsync(add with { Before = args.Before }, cancellationToken);
         run.MarkShown([lesson.Id]);
-        return string.Join('\n', recorder.FormatToolHints("The lesson", lesson, args.Tool, mayShare: false).Prepend(DescribeReplacement(old, lesson)));
+        return string.Join('\n', recorder.FormatUnknownTool("The lesson", args.Tool).Prepend(DescribeReplacement(old, lesson)));
     }
 
     private static string DescribeReplacement(Lesson old, Lesson lesson)

@@ -113,6 +113,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
     {
         var phrases = Clean([Truncation.ToBytes(outcome.Task ?? "", MaxTaskLength), .. outcome.AppliesWhen ?? []]).Take(PlaybookRules.MaxPhrases);
         var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: summary.Run?.TrajectoryId, AppliesWhen: [.. phrases]);
+        List<(string, Lesson)> saved = [];
         foreach (var (index, (text, tool, before)) in GetLessons(outcome).Index())
         {
             try
@@ -120,13 +121,16 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 var lesson = await recorder.SaveAsync(template with { Text = text, Before = before }, tool, mayShare: true, cancellationToken);
                 summary.Lessons.Add(lesson);
                 summary.Notes.AddRange(LessonText.FormatSaved($"Lesson {index + 1}", lesson));
-                summary.Notes.AddRange(recorder.FormatToolHints($"Lesson {index + 1}", lesson, tool, mayShare: true));
+                summary.Notes.AddRange(recorder.FormatUnknownTool($"Lesson {index + 1}", tool));
+                saved.Add(($"Lesson {index + 1}", lesson));
             }
             catch (HyperspaceException e)
             {
                 summary.Notes.Add($"Lesson {index + 1} was not recorded: {e.Message}");
             }
         }
+
+        summary.Notes.AddRange(recorder.FormatToolHint(saved));
     }
 
     private async Task<int> RateAsync(AgentRun run, List<string> ids, string rating, List<string> notes, CancellationToken cancellationToken)

@@ -159,6 +159,22 @@ public sealed partial class McpLessonTests : RealTimeTest
         Assert.Equal([credit, refund], shared.Tools.Order());
     }
 
+    [Fact]
+    public async Task Report_of_several_lessons_suggests_every_called_tool_once()
+    {
+        await using var backend = await CountingTool.StartAsync();
+        var peer = (await Network.StartCircleAsync(2))[0];
+        var agent = new TestCaller(peer, "agent");
+        await agent.McpAsync("call_tool", new { tool = await RegisterAsync(peer, backend, "find", "Finds a buyer."), arguments = new { fail = "404" } });
+        await agent.McpAsync("call_tool", new { tool = await RegisterAsync(peer, backend, "bill", "Bills a buyer."), arguments = new { } });
+        string[] lessons = ["Ids are zero-padded.", "Amounts are in cents."];
+
+        var reply = await agent.McpAsync("report_outcome", new { score = 1, lessons });
+
+        Assert.Matches("Lesson 1, Lesson 2 declare no tool.*find.* or .*bill", reply);
+        Assert.Equal(2, reply.Split("no tool.").Length);
+    }
+
     [Theory]
     [InlineData(null, "remember")]
     [InlineData("secret", "remember")]
