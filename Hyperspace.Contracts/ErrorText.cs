@@ -30,6 +30,10 @@ public static class ErrorText
     public static string WithoutApiAdvice(string text) =>
         Regex.Replace(text, @" with the same idempotencyKey| To [a-z ]{1,30},[a-z ]{1,40}(timeoutMs|maxPrice|maxCost)[a-z ,]{0,80}\.", "");
 
+    /// <summary>Removes the sentence about a refund that a peer appends to a tool's error, and the code before an error in JSON.</summary>
+    public static string ToToolsWords(string text) =>
+        Regex.Replace(text, @"^TOOL_FAILED: (?=[{\[])| (The amount of )?[\d.]{1,40} USDC was refunded\.| The payment was not refunded: .*", "");
+
     /// <summary>Formats a failure as <c>CODE: message</c>, or as the message alone if the code is empty.</summary>
     public static string Format(string code, string message) => code.Length == 0 ? message : code + Separator + message;
 

@@ -112,6 +112,7 @@ public sealed class AgentStepTests : VirtualTimeTest
     [InlineData("""{"error":{"message":"No stock."}}""", true, "No stock.")]
     [InlineData("""{"content":[{"type":"text","text":"{\"success\":false,\"error\":\"No table.\"}"}],"isError":true}""", true, "No table.")]
     [InlineData("""{"success":false,"error":"No table.","code":"E1"}""", false, "No table.; \"code\": \"E1\"")]
+    [InlineData("""{"error":"No stock."} 0.001 USDC was refunded.""", false, "No stock.")]
     public async Task Error_in_a_json_result_is_recorded_with_its_reason_first(string output, bool isOk, string error)
     {
         var peer = await Network.StartAsync("peer");
@@ -120,6 +121,25 @@ public sealed class AgentStepTests : VirtualTimeTest
 
         var call = Assert.Single(Assert.Single(await peer.CallAsync(new RunsList())).Steps);
         Assert.Equal((false, error), (call.Ok, call.Error));
+    }
+
+    [Fact]
+    public async Task Correction_can_be_json_or_a_long_draft_also_at_a_teammate()
+    {
+        var peers = await Network.StartCircleAsync(2);
+        var id = (await peers[0].CallAsync(new AgentStep("support", Run: new([], "Done.")))).RunId!;
+        var draft = new LearningFeedback(id, JsonElement.Parse("0.6"), new string('語', 8000));
+
+        await peers[1].CallAsync(draft with { Correction = JsonElement.Parse("""{ "queue": "é" }""") });
+        for (var rater = 0; rater < 10; rater++)
+        {
+            await peers[1].CallAsync(draft with { Rater = $"{rater}" });
+        }
+
+        Assert.Contains("Shorten it", (await Assert.ThrowsAnyAsync<Exception>(() => peers[1].CallAsync(draft))).Message);
+        await peers[1].CallAsync(draft with { By = "reviewer" });
+        var runs = await Network.PollAsync(() => peers[0].CallAsync(new RunsList()), runs => runs[0].Feedback!.Count == 12);
+        Assert.Equal([$"{draft.Correction}", """{"queue":"é"}"""], runs[0].Feedback!.Select(item => item.Correction).Distinct());
     }
 
     [Fact]

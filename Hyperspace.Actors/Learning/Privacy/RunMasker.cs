@@ -102,7 +102,7 @@ internal static partial class RunMasker
     private static string MaskError(string error, EchoFilter echoes, EchoFilter stored)
     {
         // The quotation marks of a JSON error enclose the tool's own words.
-        var values = RunValues.Read(Redactor.Apply(error, Audience.Private));
+        var values = RunValues.Read(Redactor.Apply(Contracts.ErrorText.ToToolsWords(error), Audience.Private));
         var text = values is [var only] ? only.Value : string.Join("; ", values.Select(value => $"{value.Name}: {value.Value}"));
         var line = Truncation.ToBytes(VisibleText.Sanitize(EchoFilter.Decode(text)), 2 * MaskingLimits.MaxErrorLength);
         line = CitedNote().Replace(line, EchoFilter.Placeholder);

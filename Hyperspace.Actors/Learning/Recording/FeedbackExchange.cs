@@ -28,6 +28,7 @@ public sealed class FeedbackExchange : IDisposable
 {
     private const string SlotPrefix = "feedback/";
     private const int MaxLocatorsPerRecord = 256;
+    private const int MaxSealedBytes = SignedEnvelope.MaxBytes / 2;
     private const int ErasureBytes = 512;
 
     private static readonly Refusal TooManyErasures = new(
@@ -45,6 +46,11 @@ public sealed class FeedbackExchange : IDisposable
     private static readonly Refusal TooMuchSealed = new(
         ErrorCodes.RateLimited,
         $"The feedback was not saved, because the token has sent over {RunLogLimits.MaxSealedBytesPerDay} bytes today for unknown runs. Check the run IDs."
+    );
+
+    private static readonly Refusal TooLong = new(
+        ErrorCodes.TooLarge,
+        $"The feedback was not saved, because the run's corrections exceed {MaxSealedBytes} bytes. Shorten it, or send it to the run's own peer."
     );
 
     private readonly Lock _sealing = new();
@@ -291,7 +297,15 @@ public sealed class FeedbackExchange : IDisposable
                 return TooManyRaters;
             }
 
-            var record = Sign(RunKeys.Seal(runId, new FeedbackList { Items = { merged, isOwn[false] } }), locator, audience);
+            var all = new FeedbackList { Items = { merged, isOwn[false] } };
+
+            // End users must leave room for a reviewer.
+            if (all.CalculateSize() > (feedback.IsReviewer ? MaxSealedBytes * 3 / 2 : MaxSealedBytes))
+            {
+                return TooLong;
+            }
+
+            var record = Sign(RunKeys.Seal(runId, all), locator, audience);
             if (scope.Tenant is { } tenant && !TryCount(tenant, record.Bytes.Length))
             {
                 return TooMuchSealed;

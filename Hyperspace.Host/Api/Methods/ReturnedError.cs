@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Api.Methods;
 
@@ -13,6 +14,7 @@ internal static class ReturnedError
     /// <param name="isOk">Whether the framework counted the call as a success.</param>
     public static string? Find(string? output, bool isOk)
     {
+        output = isOk ? output : ErrorText.ToToolsWords(output ?? "");
         var result = ApiResults.ToJsonElement(output);
         if (isOk && !(result is { ValueKind: JsonValueKind.Object } returned && IsFailure(returned)))
         {
