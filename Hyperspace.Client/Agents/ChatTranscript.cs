@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Client.Api;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Client.Agents;
@@ -23,7 +24,37 @@ internal static class ChatTranscript
                 }
             );
 
-    public static List<string> ReadUserMessages(IEnumerable<ChatMessage> messages) => [.. messages.Where(IsFromUser).Select(message => message.Text)];
+    /// <summary>Returns the messages of both sides, with a mark for each image or file.</summary>
+    public static List<AgentTurn> ReadTurns(IEnumerable<ChatMessage> messages) =>
+        [
+            .. from message in messages
+            where IsFromUser(message) || message.Role == ChatRole.Assistant
+            select new AgentTurn(IsFromUser(message) ? "user" : "assistant", string.Join('\n', message.Contents.Select(Describe).OfType<string>())),
+        ];
+
+    public static string ReadSystemPrompt(IEnumerable<ChatMessage> messages, string? instructions)
+    {
+        var texts = messages.Where(message => message.Role.Value is "system" or "developer").Select(message => message.Text);
+        return string.Join("\n\n", texts.Prepend(instructions).Where(text => !string.IsNullOrEmpty(text)));
+    }
+
+    /// <summary>Keeps the start and the end of a long text. It cuts no word, because the peer would not recognize a part of a secret.</summary>
+    public static string Shorten(string text, int maxLength)
+    {
+        if (text.Length <= maxLength)
+        {
+            return text;
+        }
+
+        var half = maxLength / 2;
+        var head = text[..(half - text[..half].Reverse().TakeWhile(IsInWord).Count())];
+
+        // A private key has several words, and is recognized by its first line.
+        var tail = string.Concat(text[^half..].SkipWhile(IsInWord)).Split("-----END ")[^1];
+        return $"{head}\n[truncated: {text.Length - head.Length - tail.Length} more characters]\n{tail}";
+
+        static bool IsInWord(char character) => character is '!' or (>= '#' and <= '~') || char.IsSurrogate(character);
+    }
 
     /// <summary>Returns the calls since the user's last message. A call without a result is pending, and a result without a call has no name.</summary>
     public static List<ObservedCall> ReadCalls(IEnumerable<ChatMessage> messages)
@@ -40,6 +71,14 @@ internal static class ChatTranscript
                 var call = calls.FindLast(call => call.Id == result.CallId && call.Status == CallStatus.Pending) ?? new(result.CallId, "", "");
                 calls.Remove(call);
                 calls.Add(WithResult(call, result));
+            }
+            else if (content is McpServerToolCallContent hosted)
+            {
+                calls.Add(new(hosted.CallId, hosted.Name, ToText(hosted.Arguments), Status: CallStatus.Ok));
+            }
+            else if (content is McpServerToolResultContent served && calls.FindLastIndex(call => call.Id == served.CallId) is >= 0 and var index)
+            {
+                calls[index] = WithOutput(calls[index], served.Outputs?.OfType<ErrorContent>().FirstOrDefault() ?? (object?)served.Outputs);
             }
         }
 
@@ -67,6 +106,18 @@ internal static class ChatTranscript
             IEnumerable<AIContent> parts => call with { Output = string.Join('\n', parts.OfType<TextContent>()), Status = CallStatus.Ok },
             _ => call with { Output = ToText(result), Status = CallStatus.Ok },
         };
+
+    private static string? Describe(AIContent content) =>
+        content switch
+        {
+            TextContent text => text.Text,
+            DataContent data => GetMark(data.MediaType),
+            UriContent link => GetMark(link.MediaType),
+            HostedFileContent file => GetMark(file.MediaType),
+            _ => null,
+        };
+
+    private static string GetMark(string? mediaType) => mediaType?.Split('/')[0] is ("image" or "audio" or "video") and var kind ? $"[{kind}]" : "[file]";
 
     private static bool IsFromUser(ChatMessage message) =>
         message.Role == ChatRole.User && !message.Contents.Any(content => content is ToolApprovalResponseContent);

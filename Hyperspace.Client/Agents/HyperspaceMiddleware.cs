@@ -36,11 +36,14 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
         _runs = new(_peer, _options);
     }
 
-    /// <summary>Returns the ID and the lessons of the run that produced a response.</summary>
-    /// <exception cref="ArgumentException">The response did not pass through a middleware.</exception>
-    public static RunInfo GetRun(ChatResponse response) =>
-        LearningChatClient.ReadRun(response)
-        ?? throw new ArgumentException("The response names no run. Pass the response of an agent that has the middleware, or its run ID.", nameof(response));
+    /// <summary>Returns the ID and the lessons of a response's run. After a handoff, that is the run of this middleware's task type.</summary>
+    /// <exception cref="ArgumentException">The response did not pass through such a middleware.</exception>
+    public RunInfo GetRun(ChatResponse response) =>
+        LearningChatClient.ReadRun(response, _options.TaskType)
+        ?? throw new ArgumentException(
+            $"The response names no run of the task type '{_options.TaskType}'. Pass the response of an agent that has this middleware, or its run ID.",
+            nameof(response)
+        );
 
     /// <summary>Returns a model's client with this middleware. Add function invocation on top, so that the budget is checked before every model call.</summary>
     public IChatClient Wrap(IChatClient model) => new LearningChatClient(model, _runs, _peer);
@@ -81,6 +84,7 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _runs.EndSuspended((_, _) => true);
+        _runs.Reflection.Stop();
         await FlushAsync().ConfigureAwait(false);
         if (_options.Client is null && _api is IDisposable owned)
         {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Hyperspace.Client.Api;
 using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Client.Agents;
@@ -9,14 +10,18 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     private const string RunIdKey = "hyperspace.runId";
     private const string LessonsKey = "hyperspace.lessons";
     private const string HeldOutKey = "hyperspace.heldOut";
+    private const string TaskTypeKey = "hyperspace.taskType";
     private const int CharactersPerToken = 4;
 
-    public static RunInfo? ReadRun(ChatResponse response)
+    public static RunInfo? ReadRun(ChatResponse response, string taskType)
     {
-        var properties = response
+        var marked = response
             .Messages.Select(message => message.AdditionalProperties)
             .Append(response.AdditionalProperties)
-            .LastOrDefault(properties => properties?.ContainsKey(RunIdKey) == true);
+            .Where(properties => properties?.ContainsKey(RunIdKey) == true)
+            .ToList();
+        var properties = marked.FindLast(run => $"{run!.GetValueOrDefault(TaskTypeKey)}" == taskType)
+            ?? (taskType == "general" ? marked.LastOrDefault() : null);
         var lessons = $"{properties?.GetValueOrDefault(LessonsKey)}".Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return properties is null ? null : new($"{properties[RunIdKey]}", lessons, $"{properties.GetValueOrDefault(HeldOutKey)}" == bool.TrueString);
     }
@@ -35,7 +40,9 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         ChatResponse response;
         try
         {
-            response = await InnerClient.GetResponseAsync(request, options, cancellationToken).ConfigureAwait(false);
+            response = await runs
+                .Reflection.ProtectAsync(() => InnerClient.GetResponseAsync(request, options, cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -48,6 +55,13 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         Count(request, options, response);
         Finish(run, response, reservation);
         response.AdditionalProperties = WithRun(response.AdditionalProperties, run);
+
+        // A workflow joins the messages of several agents.
+        foreach (var message in response.Messages)
+        {
+            message.AdditionalProperties = WithRun(message.AdditionalProperties, run);
+        }
+
         return response;
     }
 
@@ -64,13 +78,22 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         options = WithLimit(options, reservation.MaxOutput);
         List<ChatResponseUpdate> updates = [];
         var isComplete = false;
+        var isAtReader = false;
         try
         {
-            await foreach (var update in InnerClient.GetStreamingResponseAsync(request, options, cancellationToken).ConfigureAwait(false))
+            var (stream, hasUpdate) = await runs
+                .Reflection.ProtectAsync(() => OpenAsync(request, options, cancellationToken), cancellationToken)
+                .ConfigureAwait(false);
+            await using var open = stream.ConfigureAwait(false);
+            while (hasUpdate)
             {
+                var update = stream.Current;
                 update.AdditionalProperties = WithRun(update.AdditionalProperties, run);
                 updates.Add(update.Clone());
+                isAtReader = true;
                 yield return update;
+                isAtReader = false;
+                hasUpdate = await stream.MoveNextAsync().ConfigureAwait(false);
             }
 
             isComplete = true;
@@ -90,16 +113,36 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
             }
             else
             {
-                runs.Fail(run, isCanceled: hasStarted);
+                runs.Fail(run, isCanceled: isAtReader || cancellationToken.IsCancellationRequested);
             }
         }
     }
 
+    // A stream sends its request only when its first update is read.
+    private async Task<(IAsyncEnumerator<ChatResponseUpdate> Stream, bool HasUpdate)> OpenAsync(
+        List<ChatMessage> request,
+        ChatOptions? options,
+        CancellationToken token
+    )
+    {
+        var stream = InnerClient.GetStreamingResponseAsync(request, options, token).GetAsyncEnumerator(token);
+        try
+        {
+            return (stream, await stream.MoveNextAsync().ConfigureAwait(false));
+        }
+        catch
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
     // The values are strings, which every store of messages can serialize.
-    private static AdditionalPropertiesDictionary WithRun(AdditionalPropertiesDictionary? properties, TrackedRun run) =>
+    private AdditionalPropertiesDictionary WithRun(AdditionalPropertiesDictionary? properties, TrackedRun run) =>
         new(properties ?? [])
         {
             [RunIdKey] = run.Id,
+            [TaskTypeKey] = runs.TaskType,
             [LessonsKey] = string.Join(' ', run.Exposure?.Lessons ?? []),
             [HeldOutKey] = $"{run.Exposure?.HeldOut == true}",
         };
@@ -144,6 +187,9 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         return copy;
     }
 
+    // Google's client counts reasoning only in the total.
+    private static long? GetOutputTokens(UsageDetails? usage) => new[] { usage?.OutputTokenCount, usage?.TotalTokenCount - usage?.InputTokenCount }.Max();
+
     private static long EstimateInput(List<ChatMessage> request, ChatOptions? options)
     {
         var functions = options?.Tools?.OfType<AIFunctionDeclaration>() ?? [];
@@ -173,19 +219,21 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         return runs.BeginAsync(
             new(
                 model ?? "",
-                ChatTranscript.ReadUserMessages(messages),
+                ChatTranscript.ReadSystemPrompt(messages, options?.Instructions),
+                ChatTranscript.ReadTurns(messages),
                 [.. options?.Tools ?? []],
                 calls,
                 runOptions,
                 options?.ConversationId,
-                (prompt, maxTokens) => CompleteAsync(prompt, ReflectionOptions.Create(options, maxTokens))
+                (options?.ResponseFormat as ChatResponseFormatJson)?.Schema,
+                reflection => CompleteAsync(reflection, ReflectionOptions.Create(options, reflection.MaxTokens))
             )
         );
     }
 
     private void Finish(TrackedRun run, ChatResponse response, UsageMeter.Reservation reservation)
     {
-        if (response.Usage?.OutputTokenCount >= reservation.MaxOutput)
+        if (GetOutputTokens(response.Usage) >= reservation.MaxOutput)
         {
             peer.Warn("An answer reached the budget's limit of output tokens. Set MaxOutputTokens, or a larger budget.");
         }
@@ -193,9 +241,9 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         runs.Finish(run, response.Text, ChatTranscript.ReadCalls(response.Messages), response.ConversationId);
     }
 
-    private async Task<(string Answer, long Tokens)> CompleteAsync(string prompt, ChatOptions options)
+    private async Task<LearningEndReflection> CompleteAsync(ReflectionRequest reflection, ChatOptions options)
     {
-        List<ChatMessage> request = [new(ChatRole.User, prompt)];
+        List<ChatMessage> request = [new(ChatRole.User, reflection.Prompt)];
         var input = EstimateInput(request, options);
 
         // The agent's own calls must not have to wait for a reflection.
@@ -206,12 +254,13 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
 
         using var reservation = await peer.Meter.ReserveAsync(input, options.MaxOutputTokens, CancellationToken.None).ConfigureAwait(false);
         var response = await InnerClient.GetResponseAsync(request, options).ConfigureAwait(false);
-        return (response.Text, Count(request, options, response));
+        int? reported = response.Usage?.InputTokenCount is > 0 and long count ? int.CreateSaturating(count) : null;
+        return new(reflection.Id!, response.Text, int.CreateSaturating(Count(request, options, response)), reported);
     }
 
     private long Count(List<ChatMessage> request, ChatOptions? options, ChatResponse response)
     {
-        if (response.Usage is not { InputTokenCount: > 0 and long input, OutputTokenCount: long output })
+        if (response.Usage is not { InputTokenCount: > 0 and long input } || GetOutputTokens(response.Usage) is not { } output)
         {
             input = EstimateInput(request, options);
             output = ChatTranscript.GetLength(response.Messages) / CharactersPerToken;

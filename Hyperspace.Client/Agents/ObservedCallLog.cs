@@ -28,14 +28,7 @@ internal sealed class ObservedCallLog
     private readonly Lock _gate = new();
     private readonly List<ObservedCall> _entries = [];
 
-    /// <summary>Whether the agent has wrapped tools.</summary>
-    public bool IsUsed { get; private set; }
-
-    public AITool Wrap(AITool tool)
-    {
-        IsUsed = true;
-        return tool is AIFunction function ? new ObservedFunction(function, this) : tool;
-    }
+    public AITool Wrap(AITool tool) => tool is AIFunction function ? new ObservedFunction(function, this) : tool;
 
     public bool IsRunning(ObservedCall call)
     {

@@ -108,7 +108,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
 
     public void Warn(string message) => Warn(message, topic: message);
 
-    private void Warn(string message, string topic)
+    public void Warn(string message, string topic)
     {
         if (_warned.Count < MaxWarningTopics && _warned.TryAdd(topic, true))
         {
@@ -116,7 +116,8 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         }
     }
 
-    private async Task RunAsync(Func<Task> work)
+    /// <summary>Runs work that <see cref="FlushAsync"/> does not wait for. The returned task never fails.</summary>
+    public async Task RunAsync(Func<Task> work)
     {
         try
         {

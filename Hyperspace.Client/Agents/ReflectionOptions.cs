@@ -5,7 +5,7 @@ using Microsoft.Extensions.AI;
 
 namespace Hyperspace.Client.Agents;
 
-/// <summary>Copies an agent's options for a reflection. Unknown options are kept, because they can restrict the provider's use of the data.</summary>
+/// <summary>Copies an agent's known options for a reflection. An unknown option could continue the agent's conversation.</summary>
 internal static partial class ReflectionOptions
 {
     public static ChatOptions Create(ChatOptions? agent, int maxTokens) =>
@@ -13,19 +13,43 @@ internal static partial class ReflectionOptions
         {
             ModelId = agent?.ModelId,
             MaxOutputTokens = maxTokens,
-            AdditionalProperties = agent?.AdditionalProperties is { } properties ? new(properties.Where(property => !IsRunSpecific(property.Key))) : null,
-            RawRepresentationFactory = agent?.RawRepresentationFactory is { } create ? client => Clear(create(client)) : null,
+            AdditionalProperties = agent?.AdditionalProperties is { } properties ? new(properties.Where(property => IsKnown(property.Key))) : null,
+            RawRepresentationFactory = agent?.RawRepresentationFactory is { } create ? client => Copy(create(client)) : null,
         };
 
-    private static bool IsRunSpecific(string name) => RunSpecificName().IsMatch(string.Concat(name.Where(char.IsAsciiLetter)));
+    private static bool IsKnown(string name) => KnownName().IsMatch(string.Concat(name.Where(char.IsAsciiLetter)));
 
     // A provider's own options, such as OpenAI's StoredOutputEnabled, have no common type. A factory returns a new instance on each call.
-    private static object? Clear(object? options)
+    private static object? Copy(object? options)
     {
-        var properties = options?.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance) ?? [];
-        foreach (var property in properties.Where(property => IsRunSpecific(property.Name)))
+        if (options is null)
         {
-            if (property.CanWrite)
+            return null;
+        }
+
+        // OpenAI's Patch cannot be copied, and it can restrict a gateway's use of the data.
+        var type = options.GetType();
+        var properties = type.GetProperties(BindingFlags.Public | BindingFlags.Instance).ToLookup(property => IsKnown(property.Name));
+        if (type.GetProperty("Patch") is not null || type.GetConstructor([]) is null)
+        {
+            Clear(options, properties[false]);
+            return options;
+        }
+
+        var copy = Activator.CreateInstance(type);
+        foreach (var property in properties[true].Where(property => property.CanWrite && property.GetValue(options) is not null))
+        {
+            property.SetValue(copy, property.GetValue(options));
+        }
+
+        return copy;
+    }
+
+    private static void Clear(object options, IEnumerable<PropertyInfo> properties)
+    {
+        foreach (var property in properties)
+        {
+            if (property.SetMethod is { IsPublic: true })
             {
                 property.SetValue(options, null);
             }
@@ -34,15 +58,13 @@ internal static partial class ReflectionOptions
                 items.GetType().GetMethod(nameof(IList.Clear), [])?.Invoke(items, []);
             }
         }
-
-        return options;
     }
 
-    // The options that name a conversation, a response or a user, or that belong to the agent's task.
+    // Retention, routing, credentials and the model's setup, and the members that Anthropic's options require.
     [GeneratedRegex(
-        "conversation|^previous|(user|session|thread|response|request|trace)id$|^(end)?user$|safetyidentifier|cachekey|idempotency|^metadata$|^container$"
-            + "|cachedcontent|instructions|mcpservers|tool|prediction|contextmanagement|responseformat|^hyperspace$|^maxoutputtoken",
+        "^(store|storedoutputenabled|zerodataretention|zdr|datacollection|promptcacheretention.*|inferencegeo|provider|servicetier|apikey|httpoptions"
+            + "|safetysettings|guardrailconfig|reasoning.*|think.*|numctx|keepalive|patch|model|modelid|messages|maxtokens)$",
         RegexOptions.IgnoreCase
     )]
-    private static partial Regex RunSpecificName();
+    private static partial Regex KnownName();
 }

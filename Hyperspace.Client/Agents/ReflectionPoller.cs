@@ -6,73 +6,131 @@ namespace Hyperspace.Client.Agents;
 /// <summary>Answers the peer's reflection prompts with the agent's models, one at a time. This type is thread-safe.</summary>
 internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions options)
 {
+    private const int MaxErrorLength = 900;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(2);
+
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, Turn> _latestTurns = new();
-    private readonly HashSet<string> _dueModels = [];
-    private Task _polling = Task.CompletedTask;
 
-    /// <summary>Sets the turn whose options a model's reflections use.</summary>
-    public void Remember(Turn turn) => _latestTurns[turn.Model] = turn;
+    // The models whose background round has not started yet.
+    private readonly ConcurrentDictionary<string, bool> _queued = new();
+    private Task _rounds = Task.CompletedTask;
+    private volatile Task _request = Task.CompletedTask;
+    private volatile bool _sharesContext;
+    private ITimer? _timer;
+
+    /// <summary>Sets the turn whose options a model's reflections use. Polls from now on, because its runs can be rated elsewhere.</summary>
+    public void Remember(Turn turn)
+    {
+        if (!options.Reflect)
+        {
+            return;
+        }
+
+        _latestTurns[turn.Model] = turn;
+        lock (_gate)
+        {
+            // The timer must keep neither an abandoned middleware nor the first call's context alive.
+            using var flow = ExecutionContext.SuppressFlow();
+            _timer ??= options.Time.CreateTimer(OnTimer, new WeakReference(this), PollInterval, PollInterval);
+        }
+    }
 
     /// <summary>Polls in the background for one model, or for all. The peer lends a model only the runs that it served.</summary>
     public void Poll(string? model = null)
     {
+        foreach (var due in _latestTurns.Keys.Where(known => known == (model ?? known) && _queued.TryAdd(known, true)))
+        {
+            _ = EnqueueAsync(due, isBackground: true);
+        }
+    }
+
+    /// <summary>Waits for a round that starts after this call, and for which the peer holds nothing back.</summary>
+    public Task FlushAsync() => Task.WhenAll(_latestTurns.Keys.Select(model => EnqueueAsync(model, isBackground: false)));
+
+    public void Stop() => _timer?.Dispose();
+
+    /// <summary>Sends a call of the agent. If a reflection made it fail by filling the server's context, it is repeated, and both then take turns.</summary>
+    public async Task<T> ProtectAsync<T>(Func<Task<T>> send, CancellationToken cancellationToken)
+    {
+        await WaitForTurnAsync(cancellationToken).ConfigureAwait(false);
+        var ended = _request is { IsCompleted: true } request ? request : null;
+        try
+        {
+            return await send().ConfigureAwait(false);
+        }
+        catch (Exception e) when (_request != ended && IsSharedContextFull(e))
+        {
+            _sharesContext = true;
+            await WaitForTurnAsync(cancellationToken).ConfigureAwait(false);
+            return await send().ConfigureAwait(false);
+        }
+    }
+
+    private static void OnTimer(object? poller) => (((WeakReference)poller!).Target as ReflectionPoller)?.Poll();
+
+    // llama-server's slots share one context, and all of their requests fail with this error when it is full.
+    private static bool IsSharedContextFull(Exception error) => error.Message.Contains("context size has been exceeded", StringComparison.OrdinalIgnoreCase);
+
+    private async Task WaitForTurnAsync(CancellationToken cancellationToken)
+    {
+        if (_sharesContext)
+        {
+            await _request.WaitAsync(MaxWait, options.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private Task EnqueueAsync(string model, bool isBackground)
+    {
         lock (_gate)
         {
-            _dueModels.UnionWith(model is null ? _latestTurns.Keys : [model]);
-            if (options.Reflect && _polling.IsCompleted)
-            {
-                _polling = peer.Start(PollAsync);
-            }
+            var earlier = _rounds;
+            _rounds = peer.RunAsync(() => ReflectAsync(earlier, model, isBackground));
+            return _rounds;
         }
     }
 
-    private async Task PollAsync()
+    // The peer hands out each prompt once, caps the tokens per day, and decides what follows a failed request.
+    private async Task ReflectAsync(Task earlier, string model, bool isBackground)
     {
-        while (TakeDueModel() is { } model)
-        {
-            await ReflectAsync(_latestTurns[model]).ConfigureAwait(false);
-        }
-    }
-
-    private string? TakeDueModel()
-    {
-        lock (_gate)
-        {
-            if (_dueModels.FirstOrDefault() is { } model && _dueModels.Remove(model))
-            {
-                return model;
-            }
-
-            _polling = Task.CompletedTask;
-            return null;
-        }
-    }
-
-    // The peer hands out each prompt once, and caps the tokens per day.
-    private async Task ReflectAsync(Turn turn)
-    {
+        await earlier.ConfigureAwait(false);
+        _queued.TryRemove(model, out _);
         while (peer.Meter.CanAfford(1, 1))
         {
-            var request = await peer.CallAsync(new LearningBeginReflection(options.TaskType, turn.Model)).ConfigureAwait(false);
+            var request = await peer.CallAsync(new LearningBeginReflection(options.TaskType, model, isBackground)).ConfigureAwait(false);
             if (request.Notice is { } notice)
             {
-                peer.Warn(notice);
+                // The peer limits the repetition of its notices.
+                options.OnWarning($"Hyperspace: {notice}");
             }
 
-            if (request is not { Id: { } id, Prompt: { } prompt })
+            if (request is not { Id: { } id, Prompt: not null })
             {
                 return;
             }
 
+            if (_sharesContext)
+            {
+                await peer.Meter.WaitUntilIdleAsync().ConfigureAwait(false);
+            }
+
             var end = new LearningEndReflection(id);
+            var inFlight = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _request = inFlight.Task;
             try
             {
-                var (answer, tokens) = await turn.Complete(prompt, request.MaxTokens).ConfigureAwait(false);
-                end = new(id, answer, int.CreateSaturating(tokens));
+                end = await _latestTurns[model].Complete(request).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is not HyperspaceException)
+            {
+                _sharesContext |= IsSharedContextFull(e);
+                end = new(id, Error: ChatTranscript.Shorten(e.Message, MaxErrorLength));
+                peer.Warn($"A reflection's request failed. {end.Error}", topic: "reflection");
             }
             finally
             {
+                inFlight.SetResult();
                 await peer.CallAsync(end).ConfigureAwait(false);
             }
 

@@ -2,8 +2,9 @@ namespace Hyperspace.Client.Agents;
 
 /// <summary>The options of one run. Put them into a call's <c>ChatOptions.AdditionalProperties</c> under <see cref="Key"/>.</summary>
 /// <param name="User">The end user's ID in the application. The peer stores only its hash, by which it can erase the user's runs.</param>
-/// <param name="Conversation">An ID that all runs of one conversation share. Defaults to the call's conversation ID, or a hash of the first message.</param>
-public sealed record RunOptions(string? User = null, string? Conversation = null)
+/// <param name="Conversation">An ID that all runs of one conversation share. Defaults to the call's conversation ID, or a hash of its start.</param>
+/// <param name="Lessons">True for all lessons, or false for none, as in a test. Either keeps the run out of the measured effect.</param>
+public sealed record RunOptions(string? User = null, string? Conversation = null, bool? Lessons = null)
 {
     /// <summary>The name of the additional property.</summary>
     public const string Key = "hyperspace";
@@ -23,7 +24,7 @@ public sealed record RunRating(double Reward)
     public RunRating(bool isRight)
         : this(isRight ? 1 : 0) { }
 
-    /// <summary>A description of the right outcome.</summary>
+    /// <summary>A remark, or the right answer itself, such as an edited draft or any value that serializes to JSON.</summary>
     public object? Correction { get; init; }
 
     /// <summary>"user", the default, or "reviewer" for your own staff or checks. Lessons that rest on end users' feedback wait for a person.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 using Hyperspace.Client.Api;
 using Microsoft.Extensions.AI;
@@ -9,29 +8,41 @@ namespace Hyperspace.Client.Agents;
 
 /// <summary>A conversation before a model call.</summary>
 /// <param name="Model">The model's name.</param>
-/// <param name="Messages">The messages of the user.</param>
+/// <param name="SystemPrompt">The system and developer text, without the lessons.</param>
+/// <param name="Messages">The messages of both sides.</param>
 /// <param name="Tools">The offered tools.</param>
 /// <param name="Calls">The completed calls since the user's last message.</param>
 /// <param name="Options">The end user and the conversation.</param>
 /// <param name="StoredId">The ID under which the model's service stores the conversation, or null if each request has all messages.</param>
+/// <param name="AnswerSchema">The JSON Schema that the answer must match, or null.</param>
 /// <param name="Complete">Sends a prompt to the model with a limit of output tokens, and without tools or middleware.</param>
 internal sealed record Turn(
     string Model,
-    IReadOnlyList<string> Messages,
+    string SystemPrompt,
+    List<AgentTurn> Messages,
     IReadOnlyList<AITool> Tools,
     IReadOnlyList<ObservedCall> Calls,
     RunOptions Options,
     string? StoredId,
-    Func<string, int, Task<(string Answer, long Tokens)>> Complete
-);
+    JsonElement? AnswerSchema,
+    Func<ReflectionRequest, Task<LearningEndReflection>> Complete
+)
+{
+    /// <summary>The user's messages as one text.</summary>
+    public string UserText { get; } = string.Join('\n', Messages.Where(Conversations.IsFromUser).Select(message => message.Text));
+
+    public IEnumerable<string> ToolNames => Tools.SelectMany(tool => (tool as HostedMcpServerTool)?.AllowedTools ?? [tool.Name]);
+}
 
 /// <summary>The model calls between a user's message and its answer.</summary>
-internal sealed class TrackedRun(Turn first)
+internal sealed class TrackedRun(Turn first, TrackedConversation conversation)
 {
-    public string Id { get; set; } = CreateId();
+    public string Id { get; } = RandomNumberGenerator.GetHexString(32, lowercase: true);
+
+    public TrackedConversation Conversation { get; } = conversation;
 
     /// <summary>The first turn, which has the task. A framework can drop or summarize earlier messages.</summary>
-    public Turn First { get; } = first;
+    public Turn First { get; set; } = first;
 
     public Turn Last { get; set; } = first;
 
@@ -50,7 +61,10 @@ internal sealed class TrackedRun(Turn first)
 
     public bool IsRecorded { get; set; }
 
-    public static string CreateId() => RandomNumberGenerator.GetHexString(32, lowercase: true);
+    /// <summary>Whether the last model call failed.</summary>
+    public bool HasFailed { get; set; }
+
+    public bool IsCompared => Exposure is { Share: > 0 };
 }
 
 /// <summary>Follows an agent's runs across model calls, and records them. This type is thread-safe.</summary>
@@ -59,6 +73,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     private const int MaxRuns = 1000;
     private const int MaxCalls = 1000;
     private const int MaxTextLength = 15_000;
+    private const int MaxSystemLength = 200_000;
     private const int MaxRunLength = 500_000;
     private const int MaxCorrectionLength = 1000;
     private static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(10);
@@ -67,7 +82,14 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     private readonly OrderedDictionary<TrackedRun, long> _suspended = [];
     private readonly OrderedDictionary<string, (AgentStep Step, Task Attempt)> _unconfirmed = [];
     private readonly ConcurrentDictionary<string, string> _toolIds = new();
-    private readonly ReflectionPoller _reflection = new(peer, options);
+    private readonly Conversations _conversations = new();
+
+    // The tools that a provider ran although the request does not name them, such as those of a hosted MCP server.
+    private readonly ConcurrentDictionary<string, bool> _hostedTools = new();
+
+    public ReflectionPoller Reflection { get; } = new(peer, options);
+
+    public string TaskType => options.TaskType;
 
     public ObservedCallLog Log { get; } = new();
 
@@ -80,7 +102,13 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         EndSuspended((_, since) => options.Time.GetElapsedTime(since) > MaxIdle || _suspended.Count >= MaxRuns);
 
         // Constant instructions keep the provider's prompt cache valid.
-        var hasSameTools = run.Last.Tools.Select(tool => tool.Name).SequenceEqual(turn.Tools.Select(tool => tool.Name));
+        var hasSameTools = run.Last.ToolNames.SequenceEqual(turn.ToolNames);
+        if (!hasSameTools && !run.First.SystemPrompt.Contains(turn.SystemPrompt, StringComparison.Ordinal))
+        {
+            // Agents that share a middleware also share the run of a handoff.
+            run.First = run.First with { SystemPrompt = $"{run.First.SystemPrompt}\n\n{turn.SystemPrompt}" };
+        }
+
         run.Last = turn;
         if (run.Instructions is null || !hasSameTools)
         {
@@ -102,7 +130,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     /// <summary>Ends a run with a model's answer, or keeps it until a model call has the results of the requested calls.</summary>
     public void Finish(TrackedRun run, string text, List<ObservedCall> calls, string? storedId)
     {
-        run.Calls.AddRange(calls.Where(call => call.Status != CallStatus.Pending));
+        _conversations.Add(run.Conversation, run.First.Options.User, text, storedId);
+        calls.FindAll(call => call.Status != CallStatus.Pending).ForEach(call => AddHosted(run, call));
         var requested = calls.FindAll(call => call.Status == CallStatus.Pending);
         if (requested.Count == 0)
         {
@@ -119,7 +148,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     /// <summary>Handles a failed model call. A retry above the middleware continues the run.</summary>
     public void Fail(TrackedRun run, bool isCanceled)
     {
-        if (isCanceled || run.Requested.Count == 0)
+        run.HasFailed = !isCanceled;
+        if (isCanceled || (run.Requested.Count == 0 && !run.IsCompared))
         {
             End(run, answer: null);
         }
@@ -140,7 +170,15 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
     }
 
-    public async Task<FeedbackReceipt> SendFeedbackAsync(string runId, RunRating rating)
+    /// <summary>Rates a run. A later flush waits for the rating, even if its caller does not.</summary>
+    public Task<FeedbackReceipt> SendFeedbackAsync(string runId, RunRating rating)
+    {
+        var receipt = RateAsync(runId, rating);
+        _ = peer.Start(async () => await ((Task)receipt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
+        return receipt;
+    }
+
+    private async Task<FeedbackReceipt> RateAsync(string runId, RunRating rating)
     {
         EndSuspended((run, _) => run.Id == runId);
         if (FindUnconfirmed(runId) is { } recording)
@@ -154,7 +192,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
 
         var receipt = await SendAsync(runId, rating).ConfigureAwait(false);
-        _reflection.Poll();
+        Reflection.Poll();
         return receipt;
     }
 
@@ -173,15 +211,20 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         await peer.FlushAsync().ConfigureAwait(false);
         if (!peer.IsPeerDown)
         {
-            _reflection.Poll();
-            await peer.FlushAsync().ConfigureAwait(false);
+            await Reflection.FlushAsync().ConfigureAwait(false);
         }
     }
 
     // Some servers repeat call IDs in every conversation, so the conversation must match too.
     private static bool Continues(Turn next, TrackedRun run)
     {
-        var isSame = next.StoredId == run.Last.StoredId && (next.StoredId is not null || next.Messages.SequenceEqual(run.Last.Messages));
+        var isSame = next.StoredId == run.Last.StoredId && (next.StoredId is not null || next.UserText == run.Last.UserText);
+        if (run.Requested.Count == 0)
+        {
+            // A run whose first call failed has crashed only if no retry follows.
+            return isSame && next.Options == run.Last.Options && next.SystemPrompt == run.Last.SystemPrompt && next.Messages.SequenceEqual(run.Last.Messages);
+        }
+
         return run.Requested.Exists(call => (isSame || call.HasUniqueId) && next.Calls.Any(result => result.Id == call.Id));
     }
 
@@ -192,9 +235,41 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             ? string.Join(',', properties.EnumerateObject().Select(property => property.Name))
             : "";
 
+    // A framework parses the answer above the middleware, so the peer checks whether that fails.
+    private static StructuredAnswer? FindStructured(TrackedRun run, string? answer)
+    {
+        var (schema, json) = run.Awaited is [.., var call]
+            ? (run.Last.Tools.OfType<AIFunctionDeclaration>().FirstOrDefault(tool => tool.Name == call.Name)?.JsonSchema, call.Input)
+            : (run.Last.AnswerSchema, answer);
+        return run.IsCompared && schema is not null && json?.Length <= MaxRunLength ? new(schema.Value, json) : null;
+    }
+
+    private void AddHosted(TrackedRun run, ObservedCall call)
+    {
+        run.Calls.Add(call);
+        if (run.Last.ToolNames.Contains(call.Name) || _hostedTools.Count >= MaxCalls)
+        {
+            return;
+        }
+
+        _hostedTools[call.Name] = true;
+        if (call.Status == CallStatus.Failed)
+        {
+            const string Remedy = "List its server's allowed tools.";
+            peer.Warn($"A new process receives the lessons about the hosted tool '{call.Name}' only after it has called it. {Remedy}", topic: Remedy);
+        }
+    }
+
     private TrackedRun Start(Turn turn)
     {
-        var run = new TrackedRun(turn);
+        var conversation = _conversations.Find(turn);
+        if (conversation.Id is null && turn.Options.Lessons is null)
+        {
+            peer.Warn("A call continues a response that this process has not seen, so it is left out of the measured effect. Set RunOptions.Conversation.");
+            turn = turn with { Options = turn.Options with { Lessons = true } };
+        }
+
+        var run = new TrackedRun(turn, conversation);
         run.Calls.AddRange(turn.Calls.Select(Verify));
         return run;
     }
@@ -213,15 +288,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             }
         }
 
-        if (run.IsRecorded)
-        {
-            run.Id = TrackedRun.CreateId();
-            run.IsRecorded = false;
-            if (!Log.IsUsed)
-            {
-                peer.Warn("A run continued after FlushAsync, so it is recorded twice. Wrap the tools, so that FlushAsync leaves their runs alone.");
-            }
-        }
+        run.IsRecorded = false;
+        run.HasFailed = false;
 
         // A service that stores the conversation receives only the results.
         run.Calls.AddRange(
@@ -249,25 +317,28 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         lock (_gate)
         {
             _suspended.Remove(run);
+            var structured = FindStructured(run, answer);
             answer ??= run.Awaited.Count > 0 ? ObservedCall.Describe(run.Requested) : null;
             var results = run.Awaited.Select(Log.Take).OfType<ObservedCall>().ToList();
             run.Calls.AddRange(results);
             run.Awaited.RemoveAll(call => results.Exists(result => result.Id == call.Id));
-            if (run.IsRecorded || (answer is null && run.Calls.Count == 0))
+            var crashed = run.HasFailed || results.Exists(result => result.Status == CallStatus.Failed);
+            if (run.IsRecorded || (answer is null && run.Calls.Count == 0 && !(crashed && run.IsCompared)))
             {
                 return;
             }
 
             run.IsRecorded = true;
-            var step = Describe(run) with { Run = Shorten(run, answer) };
+            var step = Describe(run) with { Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured } };
             var denied = run.Calls.FindAll(call => call.Status == CallStatus.Denied);
             if (_unconfirmed.Count >= MaxRuns)
             {
                 _unconfirmed.RemoveAt(0);
             }
 
-            _reflection.Remember(run.Last);
-            _unconfirmed[run.Id] = (step, peer.Start(() => LearnAsync(step, denied)));
+            Reflection.Remember(run.Last);
+            var earlier = FindUnconfirmed(run.Id)?.Attempt ?? Task.CompletedTask;
+            _unconfirmed[run.Id] = (step, peer.Start(() => LearnAsync(earlier, step, denied)));
         }
     }
 
@@ -289,13 +360,19 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
 
         lock (_gate)
         {
-            _unconfirmed.Remove(step.Run!.Id!);
+            if (FindUnconfirmed(guidance.RunId)?.Step == step)
+            {
+                _unconfirmed.Remove(guidance.RunId);
+            }
+
             return true;
         }
     }
 
-    private async Task LearnAsync(AgentStep step, List<ObservedCall> denied)
+    private async Task LearnAsync(Task earlier, AgentStep step, List<ObservedCall> denied)
     {
+        // A run that went on after a flush replaces its earlier record.
+        await earlier.ConfigureAwait(false);
         if (!await RecordAsync(step).ConfigureAwait(false))
         {
             return;
@@ -308,7 +385,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             await SendAsync(step.Run!.Id!, new(false) { Correction = Shorten(correction, MaxCorrectionLength), Rater = "approval" }).ConfigureAwait(false);
         }
 
-        _reflection.Poll(step.Model);
+        Reflection.Poll(step.Model);
     }
 
     private Task<FeedbackReceipt> SendAsync(string runId, RunRating rating) =>
@@ -320,15 +397,16 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     {
         var first = run.First;
         var ownTools = run.Last.Tools.OfType<AIFunctionDeclaration>().Where(tool => !_toolIds.ContainsKey(tool.Name));
-        var opening = Encoding.UTF8.GetBytes(first.Messages is [var message, ..] ? message : "");
         return new(
             options.TaskType,
             run.Last.Model,
-            [.. run.Last.Tools.Select(tool => GetToolId(tool.Name))],
-            Shorten(string.Join('\n', first.Messages), MaxTextLength),
+            [.. run.Last.ToolNames.Union(_hostedTools.Keys).Select(GetToolId)],
+            Shorten(first.UserText, MaxTextLength),
             User: first.Options.User,
-            Conversation: first.Options.Conversation ?? first.StoredId ?? Convert.ToHexStringLower(SHA256.HashData(opening)),
-            Parameters: ownTools.DistinctBy(tool => tool.Name).ToDictionary(tool => tool.Name, ListParameters)
+            Conversation: run.Conversation.Id,
+            Parameters: ownTools.DistinctBy(tool => tool.Name).ToDictionary(tool => tool.Name, ListParameters),
+            SystemPrompt: first.SystemPrompt.Length == 0 ? null : Shorten(first.SystemPrompt, MaxSystemLength),
+            Lessons: first.Options.Lessons
         );
     }
 
@@ -347,7 +425,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             Shorten(call.Output, maxLength),
             call.Status == CallStatus.Ok
         ));
-        return new(calls, Shorten(answer, MaxTextLength), run.Id, run.Exposure);
+        return new(calls, Shorten(answer, MaxTextLength), run.Id, run.Exposure, run.Conversation.Turns.Count > 1 ? run.Conversation.Turns : null);
     }
 
     private string? Shorten(string? text, int maxLength)
@@ -358,7 +436,6 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
 
         peer.Warn("A long text was shortened in the recorded run. The model received all of it.");
-        var length = maxLength > 0 && char.IsHighSurrogate(text[maxLength - 1]) ? maxLength - 1 : maxLength;
-        return $"{text[..length]}\n[truncated: {text.Length - length} more characters]";
+        return ChatTranscript.Shorten(text, maxLength);
     }
 }

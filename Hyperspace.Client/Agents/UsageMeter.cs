@@ -73,6 +73,24 @@ internal sealed class UsageMeter(MiddlewareOptions options)
         }
     }
 
+    /// <summary>Waits a limited time until no call is in flight.</summary>
+    public async Task WaitUntilIdleAsync()
+    {
+        using var timeout = new CancellationTokenSource(MaxWait, options.Time);
+        while (!timeout.IsCancellationRequested && FindRelease() is { } release)
+        {
+            await release.Task.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        TaskCompletionSource? FindRelease()
+        {
+            lock (_gate)
+            {
+                return _reservations.Count > 0 ? _released : null;
+            }
+        }
+    }
+
     public void Update(AgentGuidance guidance)
     {
         lock (_gate)

@@ -114,6 +114,24 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
     }
 
     [ThoroughFact]
+    public async Task JavaScript_adapters_follow_hosted_tools_handoffs_and_stored_conversations()
+    {
+        await InstallAsync();
+        var node = FrameworkAgent.FindProgram("node");
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(NpmFolder.PathOf(ConformanceAgent.Folder), null, node, "features.mjs"));
+    }
+
+    [ThoroughTheory]
+    [InlineData("LangChainTests", "agent-frameworks-1")]
+    [InlineData("OpenAIAgentsTests", "openai-agents-0.10.5")]
+    public async Task Python_adapter_follows_hosted_tools_and_stored_conversations(string tests, string environment)
+    {
+        var python = FrameworkAgent.FindProgram("python", environment);
+        string[] arguments = ["-B", "-m", "unittest", $"tests.test_features.{tests}"];
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(Repository.PathOf("sdk/python"), null, python, arguments));
+    }
+
+    [ThoroughFact]
     public async Task Types_of_the_frameworks_accept_the_adapters()
     {
         await InstallAsync();

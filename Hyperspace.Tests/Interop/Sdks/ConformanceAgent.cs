@@ -104,7 +104,7 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
             foreach (var task in Tasks)
             {
                 var response = await RespondAsync(agent, [new(ChatRole.System, Instructions), new(ChatRole.User, task)], options);
-                runs.Add(HyperspaceMiddleware.GetRun(response));
+                runs.Add(hyperspace.GetRun(response));
                 if (task == "hello")
                 {
                     await hyperspace.FeedbackAsync(response, new(false) { By = "reviewer", Correction = "Greet by name." });

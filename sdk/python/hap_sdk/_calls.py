@@ -7,7 +7,7 @@ import re
 import threading
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
-from typing import Any, Generator, List, Literal, Optional
+from typing import Any, Generator, Iterable, List, Literal, Mapping, Optional
 
 _MAX_ENTRIES = 1000
 _MIN_UNIQUE_ID_LENGTH = 16
@@ -36,7 +36,6 @@ class CallLog:
     """Holds the true results of wrapped tools until their runs read them. This class is thread-safe."""
 
     def __init__(self) -> None:
-        self.is_used = False
         self._entries: List[ToolCall] = []
         self._lock = threading.Lock()
 
@@ -75,6 +74,22 @@ def parse_input(text: Optional[str]) -> Any:
         return json.loads(text or "{}")
     except ValueError:
         return text
+
+
+def read_hosted_calls(items: Iterable[Mapping[str, Any]]) -> List[ToolCall]:
+    """Return the calls that a hosted MCP server ran, from the output items of OpenAI's Responses API."""
+    return [
+        ToolCall(item.get("id"), item["name"], parse_input(item.get("arguments")), error or item.get("output"), "failed" if error else "ok")
+        for item in items
+        if item.get("type") == "mcp_call"
+        for error in [item.get("error")]
+    ]
+
+
+def read_hosted_tools(server: Mapping[str, Any]) -> List[str]:
+    """Return the allowed tools in the settings of a hosted MCP server."""
+    allowed: Any = server.get("allowed_tools") or []
+    return allowed.get("tool_names", []) if hasattr(allowed, "get") else allowed
 
 
 def _matches(entry: ToolCall, call: ToolCall) -> bool:

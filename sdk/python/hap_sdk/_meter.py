@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 import threading
+import time
 from concurrent.futures import Future, wait
 from dataclasses import dataclass, replace
 from decimal import ROUND_CEILING, Decimal
@@ -100,6 +101,12 @@ class Meter:
     def can_afford(self, input_tokens: int, max_output: int) -> bool:
         """Return whether a model call fits beside the calls in flight."""
         return self._fits(self._estimate(input_tokens, max_output))
+
+    def wait_until_idle(self) -> None:
+        """Wait a limited time until no call is in flight."""
+        deadline = time.monotonic() + _MAX_WAIT
+        while (released := self._released) and self._reservations and time.monotonic() < deadline:
+            wait([released], deadline - time.monotonic())
 
     def reserve(self, plan: Callable[[], Reservation]) -> Reservation:
         """Wait until a call fits or is alone. The remainder shrinks meanwhile, so each attempt plans the call again."""

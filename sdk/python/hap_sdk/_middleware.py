@@ -4,18 +4,25 @@ from __future__ import annotations
 
 import asyncio
 import re
-from typing import Any, Dict, Literal, Mapping, Optional, Union, cast
+from typing import Any, Dict, List, Literal, Mapping, Optional, Union, cast
 
 from . import api
 from ._meter import Meter
+from ._rpc import to_recordable
 from ._runs import RunInfo, RunTracker
 from ._sync.client import SyncHAPClient
 
-# The options and headers that name a conversation, a response or a user, or that belong to the agent's task. Each name is in lower case, without punctuation.
-_RUN_SPECIFIC_OPTION = re.compile(
-    "conversation|^previous|(user|session|thread|response|request|trace)id$|^(end)?user$|safetyidentifier|cachekey|idempotency|^metadata$|^container$"
-    "|cachedcontent|instructions|mcpservers|tool|prediction|contextmanagement|responseformat|^hyperspace$"
-)
+# The request options that a reflection copies: retention, routing, credentials and the model's setup. Each is in lower case, without punctuation.
+_KNOWN_OPTIONS = """
+    store zerodataretention zdr disallowprompttraining hipaacompliant datacollection nolog promptcacheretention inferencegeo
+    only order provider servicetier apikey apiversion apibase baseurl customllmprovider byok extraquery safetysettings guardrailconfig
+    reasoning reasoningeffort reasoningconfig effort think thinking thinkingconfig enablethinking chattemplatekwargs numctx keepalive
+""".split()
+# LiteLLM takes a cloud's credentials and region as request options.
+_CLOUD_PREFIXES = ("aws", "azure", "vertex")
+_OPTION_GROUPS = ("extrabody", "extraargs", "options", "provideroptions", "gateway")
+# Any header can be a credential, so a reflection drops only those that belong to a run.
+_RUN_SPECIFIC_HEADER = re.compile("conversation|previous|continuation|thread|(user|session|resource|response|request|trace)id$|^(end)?user$|idempotency")
 
 
 class Middleware:
@@ -47,12 +54,17 @@ class Middleware:
         """
         if not isinstance(cast(object, client), (SyncHAPClient, type(None))):
             raise TypeError("client must be a SyncHAPClient, also for an asynchronous agent. The middleware calls it from its own threads.")
+        self._task_type = task_type
         self._runs = RunTracker(client or SyncHAPClient(), Meter(budget, max_tokens, price, session_id), task_type, reflect, max_wait)
 
     def get_run(self, result: Any) -> RunInfo:
-        """Return the ID and the lessons of the run that produced an agent's result."""
-        if info := self._read_run(result):
-            return info
+        """Return the ID and the lessons of a result's run. After a handoff, that is the run of this middleware's task type."""
+        runs = self._read_runs(result)
+        own = [run for run in runs if run.task_type == self._task_type]
+        if own or (runs and self._task_type == "general"):
+            return (own or runs)[-1]
+        if runs:
+            raise ValueError(f"The result has no run of the task type '{self._task_type}'. Use the middleware of '{runs[-1].task_type}'.")
         raise ValueError("The value names no run. Pass the result of an agent that has the middleware, or its run ID.")
 
     def feedback(
@@ -60,7 +72,7 @@ class Middleware:
         run: Any,
         *,
         reward: Union[bool, float],
-        correction: Optional[str] = None,
+        correction: Any = None,
         by: Literal["user", "reviewer"] = "user",
         rater: Optional[str] = None,
     ) -> api.FeedbackReceipt:
@@ -68,19 +80,19 @@ class Middleware:
 
         run: The agent's result, or the run_id from get_run.
         reward: Whether the run was right, or a number from 0 (failed) to 1 (succeeded).
-        correction: A description of the right outcome.
+        correction: A remark, or the right answer itself, such as an edited draft or a JSON value.
         by: Pass "reviewer" only for your own staff or checks. Lessons that rest on end users' feedback wait for a person.
         rater: The rater's ID. A rater's later feedback on a run replaces their earlier one.
         """
         run_id = run if isinstance(run, str) else self.get_run(run).run_id
-        return self._runs.feedback(run_id, reward, {"correction": correction, "by": by, "rater": rater})
+        return self._runs.feedback(run_id, reward, {"correction": to_recordable(correction), "by": by, "rater": rater})
 
     async def afeedback(
         self,
         run: Any,
         *,
         reward: Union[bool, float],
-        correction: Optional[str] = None,
+        correction: Any = None,
         by: Literal["user", "reviewer"] = "user",
         rater: Optional[str] = None,
     ) -> api.FeedbackReceipt:
@@ -98,16 +110,26 @@ class Middleware:
     def close(self) -> None:
         """Record unfinished runs, and flush. A program that ends normally does not need to call this method."""
         self._runs.end_suspended()
+        self._runs.stop_polling()
         self.flush()
 
-    def _read_run(self, result: Any) -> Optional[RunInfo]:
+    def _read_runs(self, result: Any) -> List[RunInfo]:
         raise NotImplementedError
 
 
 def for_reflection(options: Mapping[str, Any]) -> Dict[str, Any]:
-    """Copy an agent's options or headers for a reflection. Unknown options are kept, because they can restrict the provider's use of the data."""
-    return {
-        name: for_reflection(cast("Mapping[str, Any]", value)) if isinstance(value, dict) else value
-        for name, value in options.items()
-        if not _RUN_SPECIFIC_OPTION.search(re.sub("[^a-z]", "", str(name).lower()))
-    }
+    """Return the request options that a reflection copies. An unknown option could continue the agent's conversation."""
+    copied: Dict[str, Any] = {}
+    for name, value in options.items():
+        key = _simplify(name)
+        if value and key.endswith("headers"):
+            copied[name] = {header: text for header, text in value.items() if not _RUN_SPECIFIC_HEADER.search(_simplify(header))}
+        elif value and key in _OPTION_GROUPS:
+            copied[name] = for_reflection(value)
+        elif key in _KNOWN_OPTIONS or key.startswith(_CLOUD_PREFIXES):
+            copied[name] = value
+    return copied
+
+
+def _simplify(name: str) -> str:
+    return re.sub("[^a-z]", "", name.lower())

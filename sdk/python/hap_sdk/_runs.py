@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import atexit
-import hashlib
 import itertools
 import json
 import logging
@@ -14,11 +13,13 @@ import time
 from concurrent.futures import Future, wait
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set, cast
+from typing import Any, Awaitable, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set, TypeVar, cast
 
 from . import api
 from ._calls import CallLog, ToolCall
+from ._conversations import Conversation, Conversations, Transcript, remember, shorten
 from ._meter import Meter, Reservation
+from ._reflection import ReflectionHost, ReflectionPoller
 from ._rpc import to_recordable
 from ._sync.client import SyncHAPClient
 from .errors import HAPError, read_tool_error
@@ -31,10 +32,12 @@ _READABLE_TYPES = ("image/png", "image/jpeg", "image/gif", "image/webp", "applic
 _MAX_RUNS = 1000
 _MAX_CALLS = 1000
 _MAX_TEXT_LENGTH = 15_000
+_MAX_SYSTEM_LENGTH = 200_000
 _MAX_RUN_LENGTH = 500_000
 _MAX_CORRECTION_LENGTH = 1000
 _CHARACTERS_PER_TOKEN = 4
 _CALLS_PER_FREE_SESSION = 5000
+_T = TypeVar("_T")
 _log = logging.getLogger("hap_sdk")
 
 
@@ -48,6 +51,8 @@ class RunInfo:
     """The IDs of the lessons that the run received."""
     held_out: bool
     """Whether the run received no lessons from feedback, in order to measure their effect."""
+    task_type: str = "general"
+    """The task type of the run's middleware."""
 
 
 @dataclass
@@ -59,6 +64,10 @@ class Reply:
     input_tokens: Optional[int] = None
     output_tokens: Optional[int] = None
     cache_write: Optional[int] = None
+    total_tokens: Optional[int] = None
+    id: Optional[str] = None
+    completed: Sequence[ToolCall] = ()
+    """The calls that the provider ran."""
 
 
 @dataclass
@@ -66,16 +75,17 @@ class Turn:
     """A conversation before a model call."""
 
     model: str
-    messages: List[str]
-    """The messages of the user."""
-    tools: Dict[str, List[str]]
-    """The offered tools, with the names of their parameters."""
+    transcript: Transcript
+    tools: Dict[str, Optional[List[str]]]
+    """The offered tools, with the names of their parameters if those are known."""
     calls: List[ToolCall]
     """The calls since the user's last message."""
     complete: Callable[[str, int], Reply]
     """Sends a prompt with a limit of output tokens, and with the agent's retention options and credentials, but without its tools or IDs."""
-    user: Optional[str] = None
-    conversation: Optional[str] = None
+    is_ready: Callable[[], bool] = lambda: True
+    """Whether complete can run now."""
+    answer_schema: Any = None
+    """The JSON Schema that the answer must match."""
 
 
 @dataclass(eq=False)
@@ -83,9 +93,10 @@ class Run:
     """The model calls between a user's message and its answer."""
 
     turn: Turn
-    """The first turn's messages and options, with the last turn's model and tools. A framework can drop or summarize earlier messages."""
-    messages: List[str]
-    """The messages of the last turn."""
+    """The last turn."""
+    first: Transcript
+    """The first turn's messages and options. A framework can drop or summarize earlier messages."""
+    conversation: Conversation
     calls: List[ToolCall]
     requested: Sequence[ToolCall]
     """The last calls that the model requested, whose results resume the run."""
@@ -95,6 +106,12 @@ class Run:
     instructions: Optional[str] = None
     exposure: Optional[Dict[str, Any]] = None
     is_recorded: bool = False
+    has_failed: bool = False
+    """Whether the last model call failed."""
+
+    @property
+    def is_compared(self) -> bool:
+        return bool(self.exposure and self.exposure.get("share"))
 
 
 @dataclass
@@ -121,8 +138,12 @@ class RunTracker:
         # The runs that the peer has not confirmed. Each function waits for the recording, and repeats it if it failed.
         self._unconfirmed: Dict[str, Callable[[], bool]] = {}
         self._latest_turns: Dict[str, Turn] = {}
-        self._due_models: Set[str] = set()
-        self._is_reflecting = False
+        self._conversations = Conversations()
+        # The tools that a provider ran although the request does not name them, such as those of a hosted MCP server.
+        self._hosted_tools: Dict[str, None] = {}
+        self._poller = ReflectionPoller(
+            ReflectionHost(self._begin_reflection, self._complete, self._end_reflection, self._list_ready_models, meter.wait_until_idle, self.warn)
+        )
         self._is_peer_down = False
         self._background: Set[Future[Any]] = set()
         self._overdue: Optional[Future[Any]] = None
@@ -153,19 +174,43 @@ class RunTracker:
             self._end(run)
             raise
 
+    def send(self, request: Callable[[], _T]) -> _T:
+        """Send a model call, and repeat it if a reflection made it fail."""
+        started = time.monotonic()
+        try:
+            return request()
+        except Exception as error:
+            if not self._poller.has_caused(error, started):
+                raise
+        self._poller.wait_for_turn()
+        return request()
+
+    async def asend(self, request: Callable[[], Awaitable[_T]]) -> _T:
+        started = time.monotonic()
+        try:
+            return await request()
+        except Exception as error:
+            if not self._poller.has_caused(error, started):
+                raise
+        await asyncio.to_thread(self._poller.wait_for_turn)
+        return await request()
+
     def finish(self, call: ModelCall, reply: Reply) -> RunInfo:
         run, limit = call.run, call.reservation.max_output
         self._count(call.input_tokens, reply)
         self._meter.release(call.reservation)
         if limit and (reply.output_tokens or 0) >= limit:
             self.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
+        for completed in reply.completed:
+            self._add_hosted(run, completed)
+        self._conversations.add(run.conversation, run.first, reply.text, reply.id)
         if reply.requested:
             run.requested = run.awaited = reply.requested
             self._suspend(run)
         else:
             self._end(run, reply.text)
         exposure = run.exposure or {}
-        return RunInfo(run.id, exposure.get("lessons", []), exposure.get("heldOut", False))
+        return RunInfo(run.id, exposure.get("lessons", []), exposure.get("heldOut", False), self._task_type)
 
     def fail(self, call: ModelCall, error: BaseException) -> None:
         # A provider charges for the prompt of a canceled call.
@@ -173,10 +218,11 @@ class RunTracker:
         self._meter.add(call.input_tokens if is_canceled else 0, 0)
         self._meter.release(call.reservation)
         # A framework retries above the middleware, and its retry continues the run.
-        if is_canceled or not call.run.requested:
-            self._end(call.run)
-        else:
+        call.run.has_failed = not is_canceled
+        if call.run.has_failed and (call.run.requested or call.run.is_compared):
             self._suspend(call.run)
+        else:
+            self._end(call.run)
 
     def feedback(self, run_id: str, reward: object, details: Mapping[str, Any]) -> api.FeedbackReceipt:
         if not isinstance(reward, (int, float)) or not 0 <= reward <= 1:
@@ -186,7 +232,7 @@ class RunTracker:
         if confirm and not confirm():
             raise HAPError("NO_PEER", "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.")
         receipt = self._call("learning.feedback", {"runId": run_id, "reward": reward, **details})
-        self._reflect_soon(list(self._latest_turns))
+        self._start(lambda: self._reflect(list(self._latest_turns), background=True))
         return receipt
 
     def list_tools(self, include: Sequence[str]) -> List[api.Tool]:
@@ -228,8 +274,10 @@ class RunTracker:
                     self._suspend(run)
         wait(self._background.copy())
         if not self._is_peer_down:
-            self._reflect_soon(list(self._latest_turns))
-        wait(self._background.copy())
+            self._start(lambda: self._reflect(list(self._latest_turns), background=False)).result()
+
+    def stop_polling(self) -> None:
+        self._poller.stop()
 
     def end_suspended(self, should_end: Callable[[Run, float], bool] = lambda _run, _since: True) -> None:
         with self._lock:
@@ -251,44 +299,65 @@ class RunTracker:
         _log.warning("Hyperspace: %s", message)
 
     def _begin(self, turn: Turn) -> Run:
-        run = self._resume(turn) or self._create_run(turn)
+        run = self._resume(turn) or self._retry(turn) or self._create_run(turn)
         self.end_suspended(lambda _, since: time.monotonic() - since > _MAX_IDLE or len(self._suspended) >= _MAX_RUNS)
         # Constant instructions keep the provider's prompt cache valid.
         if run.turn.tools != turn.tools:
             run.instructions = None
-        run.turn = replace(turn, calls=[], messages=run.turn.messages, user=run.turn.user, conversation=run.turn.conversation)
-        run.messages = turn.messages
+            # Agents that share a middleware also share the run of a handoff.
+            if turn.transcript.system not in run.first.system:
+                run.first = replace(run.first, system=f"{run.first.system}\n\n{turn.transcript.system}")
+        run.turn = replace(turn, calls=[])
+        run.is_recorded = run.has_failed = False
         if run.instructions is None:
-            reply = self._step_briefly(self._describe(run.turn))
+            reply = self._step_briefly(self._describe(run))
             run.instructions = reply.get("instructions")
             if exposure := reply.get("exposure"):
                 first = run.exposure or exposure
                 run.exposure = {**first, "lessons": list(dict.fromkeys([*first["lessons"], *exposure["lessons"]]))}
         elif self._meter.usage:
             self._step_briefly({})
+        self._poller.wait_for_turn()
         return run
 
     def _create_run(self, turn: Turn) -> Run:
         calls = [self._verify(call) for call in turn.calls]
-        conversation = turn.conversation or hashlib.sha256("".join(turn.messages[:1]).encode(errors="replace")).hexdigest()
-        return Run(replace(turn, conversation=conversation), turn.messages, calls, requested=calls[-1:])
+        first, conversation = turn.transcript, self._conversations.find(turn.transcript)
+        if conversation.id is None and first.lessons is None:
+            self.warn("A call continues a response that this process has not seen, so it is left out of the measured effect. Pass the option 'conversation'.")
+            first = replace(first, lessons=True)
+        return Run(turn, first, conversation, calls, requested=calls[-1:])
+
+    def _retry(self, turn: Turn) -> Optional[Run]:
+        """A run whose first call failed has crashed only if no retry follows."""
+        with self._lock:
+            run = next((run for run in self._suspended if not run.requested and run.first == turn.transcript), None)
+            if run:
+                self._release(run)
+            return run
+
+    def _add_hosted(self, run: Run, call: ToolCall) -> None:
+        run.calls.append(call)
+        if call.name in run.turn.tools:
+            return
+        with self._lock:
+            remember(self._hosted_tools, call.name, None, _MAX_CALLS)
+        if call.status == "failed":
+            remedy = "List its server's allowed tools."
+            self.warn(f"A new process receives the lessons about the hosted tool '{call.name}' only after it has called it. {remedy}", remedy)
 
     def _resume(self, turn: Turn) -> Optional[Run]:
         results = {call.id: call for call in turn.calls}
 
         def continues(run: Run) -> bool:
             # Some servers repeat call IDs in every conversation, so the messages must match too.
-            return any(call.id in results and (call.has_unique_id or run.messages == turn.messages) for call in run.requested)
+            return any(call.id in results and (call.has_unique_id or run.turn.transcript.task == turn.transcript.task) for call in run.requested)
 
         with self._lock:
             run = next(filter(continues, self._suspended), None)
             if run is None:
                 return None
             self._release(run)
-        if run.is_recorded:
-            if not self.log.is_used:
-                self.warn("A run continued after flush(), so it is recorded twice. Wrap the tools, so that flush() leaves their runs alone.")
-            run.id, run.is_recorded = secrets.token_hex(16), False
         for call in run.awaited:
             # A person can edit a call, and a service that stores the conversation receives only the result.
             if result := results.get(call.id):
@@ -316,15 +385,18 @@ class RunTracker:
     def _close(self, run: Run, answer: Optional[str]) -> Optional[Dict[str, Any]]:
         """Return the request that records a run, if there is anything to record. If a run ends on tool calls, they are its answer."""
         self._release(run)
+        is_parsed = run.is_compared and run.turn.answer_schema and answer is not None and len(answer) <= _MAX_RUN_LENGTH
+        structured = {"schema": run.turn.answer_schema, "json": answer} if is_parsed else None
         if run.awaited and answer is None:
             answer = _describe_calls(run.requested)
         results = {call: self.log.take(call) for call in run.awaited}
         run.calls += filter(None, results.values())
         run.awaited = [call for call, result in results.items() if not result]
-        if run.is_recorded or (answer is None and not run.calls):
+        crashed = run.has_failed or any(result and result.status == "failed" for result in results.values())
+        if run.is_recorded or (answer is None and not run.calls and not (crashed and run.is_compared)):
             return None
         run.is_recorded = True
-        return {**self._describe(run.turn), "run": self._shorten(run, answer)}
+        return {**self._describe(run), "run": {**self._shorten(run, answer), "crashed": crashed, "structured": structured}}
 
     def _end(self, run: Run, answer: Optional[str] = None) -> None:
         """Record a run and reflect, in the background. An aborted run has no answer."""
@@ -333,19 +405,26 @@ class RunTracker:
             if request is None:
                 return
             run_id, denied = run.id, [call for call in run.calls if call.status == "denied"]
+            confirm_earlier = self._unconfirmed.get(run_id)
 
             def record() -> bool:
+                # A run that went on after flush() replaces its earlier record.
+                if confirm_earlier:
+                    confirm_earlier()
                 is_stored = bool(self._step(request).get("runId"))
-                if is_stored:
-                    with self._lock:
-                        self._unconfirmed.pop(run_id, None)
+                with self._lock:
+                    if is_stored and self._unconfirmed.get(run_id) is confirm:
+                        del self._unconfirmed[run_id]
                 return is_stored
 
+            def confirm() -> bool:
+                return recorded.result() or record()
+
             recorded = self._start(record)
-            if len(self._unconfirmed) >= _MAX_RUNS:
-                del self._unconfirmed[next(iter(self._unconfirmed))]
-            self._unconfirmed[run_id] = lambda: recorded.result() or record()
-            self._latest_turns[run.turn.model] = run.turn
+            remember(self._unconfirmed, run_id, confirm, _MAX_RUNS)
+            if self._reflects:
+                self._latest_turns[run.turn.model] = run.turn
+                self._poller.start()
         self._start(lambda: recorded.result() and self._learn(run_id, request["model"], denied))
 
     def _count(self, estimated_input: int, reply: Reply) -> int:
@@ -353,18 +432,23 @@ class RunTracker:
             self.warn("The model reports no usage, so its tokens are estimated. Turn on the provider's usage in streams.")
         input_tokens = reply.input_tokens or estimated_input
         output_tokens = reply.output_tokens or estimate_tokens(reply.text + _describe_calls(reply.requested))
+        # Some providers count reasoning only in the total.
+        output_tokens = max(output_tokens, (reply.total_tokens or 0) - input_tokens)
         self._meter.add(input_tokens, output_tokens, reply.cache_write or 0)
         return input_tokens + output_tokens
 
-    def _describe(self, turn: Turn) -> Dict[str, Any]:
+    def _describe(self, run: Run) -> Dict[str, Any]:
+        turn, first = run.turn, run.first
         return {
             "taskType": self._task_type,
             "model": turn.model,
-            "task": self._to_text("\n".join(turn.messages)),
-            "tools": [self._tool_ids.get(name, name) for name in turn.tools],
-            "parameters": {name: ",".join(parameters) for name, parameters in turn.tools.items() if name not in self._tool_ids},
-            "user": turn.user and str(turn.user),
-            "conversation": str(turn.conversation),
+            "task": self._to_text(first.task),
+            "systemPrompt": self._to_text(first.system, _MAX_SYSTEM_LENGTH) or None,
+            "tools": [self._tool_ids.get(name, name) for name in {**turn.tools, **self._hosted_tools}],
+            "parameters": {name: ",".join(parameters) for name, parameters in turn.tools.items() if parameters is not None and name not in self._tool_ids},
+            "user": first.user and str(first.user),
+            "conversation": run.conversation.id,
+            "lessons": first.lessons,
         }
 
     def _shorten(self, run: Run, answer: Optional[str]) -> Dict[str, Any]:
@@ -381,14 +465,15 @@ class RunTracker:
             }
             for call in kept
         ]
-        return {"id": run.id, "calls": calls, "answer": answer and self._to_text(answer), "exposure": run.exposure}
+        turns = [turn._asdict() for turn in run.conversation.turns]
+        return {"id": run.id, "calls": calls, "answer": answer and self._to_text(answer), "exposure": run.exposure, "turns": turns if len(turns) > 1 else None}
 
     def _to_text(self, value: Any, max_length: int = _MAX_TEXT_LENGTH) -> str:
         text = value if isinstance(value, str) else json.dumps(to_recordable(value), ensure_ascii=False)
         if len(text) <= max_length:
             return text
         self.warn("A long text was shortened in the recorded run. The model received all of it.")
-        return f"{text[:max_length]}\n[truncated: {len(text) - max_length} more characters]"
+        return shorten(text, max_length)
 
     def _call(self, method: str, params: Mapping[str, Any]) -> Any:
         return self._client._caller.call(method, params, timeout=_REQUEST_TIMEOUT)
@@ -422,60 +507,40 @@ class RunTracker:
         # A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
         if denied and self._task_type != "general":
             correction = "\n".join(f"{call.output or 'Denied.'} (denied call: {_describe_calls([call])})" for call in denied)
-            self._call("learning.feedback", {"runId": run_id, "reward": False, "correction": correction[:_MAX_CORRECTION_LENGTH], "rater": "approval"})
-        if self._claim_reflection([model]):
-            self._reflect_on_due_models()
+            self._call("learning.feedback", {"runId": run_id, "reward": False, "correction": shorten(correction, _MAX_CORRECTION_LENGTH), "rater": "approval"})
+        if self._reflects:
+            self._poller.reflect(model, background=True)
 
-    def _reflect_soon(self, models: Iterable[str]) -> None:
-        if len(self._background) < _MAX_RUNS and self._claim_reflection(models):
-            self._start(self._reflect_on_due_models)
+    def _reflect(self, models: Iterable[str], background: bool) -> None:
+        for model in models:
+            self._poller.reflect(model, background)
 
-    def _claim_reflection(self, models: Iterable[str]) -> bool:
-        """Mark models as due, and return whether the caller is to reflect. One reflection runs at a time."""
-        with self._lock:
-            self._due_models.update(models)
-            is_claimed = self._reflects and not self._is_reflecting
-            self._is_reflecting |= is_claimed
-            return is_claimed
+    def _list_ready_models(self) -> List[str]:
+        return [turn.model for turn in list(self._latest_turns.values()) if turn.is_ready()]
 
-    def _reflect_on_due_models(self) -> None:
-        while True:
-            # The peer lends a model only the runs that it served.
-            with self._lock:
-                self._is_reflecting = bool(self._due_models)
-                if not self._is_reflecting:
-                    return
-                turn = self._latest_turns[self._due_models.pop()]
-            try:
-                self._reflect(turn)
-            except Exception as error:
-                self.warn(f"Learning from a run failed. {error}", "background")
+    def _begin_reflection(self, model: str, background: bool) -> Dict[str, Any]:
+        if not self._meter.can_afford(1, 1):
+            return {}
+        request = self._call("learning.beginReflection", {"taskType": self._task_type, "model": model, "background": background})
+        # The peer limits the repetition of its notices.
+        if request.get("notice"):
+            _log.warning("Hyperspace: %s", request.notice)
+        return request
 
-    def _reflect(self, turn: Turn) -> None:
-        # The peer hands out each prompt once, and caps the tokens per day.
-        while self._meter.can_afford(1, 1):
-            reflection = self._call("learning.beginReflection", {"taskType": self._task_type, "model": turn.model})
-            if reflection.get("notice"):
-                self.warn(reflection.notice)
-            if not reflection.get("id"):
-                return
-            result: Dict[str, Any] = {}
-            try:
-                result = self._complete(turn, reflection.prompt, reflection.max_tokens)
-            finally:
-                self._call("learning.endReflection", {"id": reflection.id, **result})
-            if self._meter.usage:
-                self._step({})
+    def _end_reflection(self, result: Dict[str, Any]) -> None:
+        self._call("learning.endReflection", result)
+        if self._meter.usage:
+            self._step({})
 
-    def _complete(self, turn: Turn, prompt: str, max_tokens: int) -> Dict[str, Any]:
+    def _complete(self, model: str, prompt: str, max_tokens: int) -> Dict[str, Any]:
         input_tokens = estimate_tokens(prompt)
         # The agent's own calls must not have to wait for a reflection.
         if not self._meter.can_afford(2 * input_tokens, 2 * max_tokens):
             raise HAPError("BUDGET_EXCEEDED", "The rest of the budget is too small for a reflection. Set a larger budget.")
         reservation = self._meter.reserve(lambda: self._meter.plan(input_tokens, max_tokens))
         try:
-            reply = turn.complete(prompt, max_tokens)
-            return {"answer": reply.text, "tokens": self._count(input_tokens, reply)}
+            reply = self._latest_turns[model].complete(prompt, max_tokens)
+            return {"answer": reply.text, "tokens": self._count(input_tokens, reply), "inputTokens": reply.input_tokens or None}
         finally:
             self._meter.release(reservation)
 
@@ -502,9 +567,11 @@ class RunTracker:
 
 def read_run_options(options: Dict[str, Any]) -> Dict[str, Any]:
     """Returns a call's options. A misspelled user would put the run beyond the reach of erasure, so unknown options raise a TypeError."""
-    unknown = options.keys() - {"user", "conversation"}
+    unknown = options.keys() - {"user", "conversation", "lessons"}
     if unknown:
-        raise TypeError(f"The Hyperspace option '{min(unknown)}' is unknown. Pass only user and conversation.")
+        raise TypeError(f"The Hyperspace option '{min(unknown)}' is unknown. Pass only user, conversation and lessons.")
+    if not isinstance(options.get("lessons"), (bool, type(None))):
+        raise TypeError(f"The Hyperspace option 'lessons' must be True or False, but is {options['lessons']!r}.")
     return options
 
 

@@ -17,7 +17,8 @@ from langgraph.errors import GraphBubbleUp
 from langgraph.prebuilt.tool_node import ToolCallRequest
 
 from . import api
-from ._calls import ToolCall
+from ._calls import ToolCall, read_hosted_calls, read_hosted_tools
+from ._conversations import Message, Transcript, describe_content
 from ._middleware import Middleware, for_reflection
 from ._rpc import to_recordable
 from ._runs import ModelCall, Reply, RunInfo, Turn, read_run_options
@@ -27,11 +28,14 @@ from .files import File
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
 
 _RUN = "hyperspace"
+_ROLES = {"human": "user", "ai": "assistant", "AIMessageChunk": "assistant"}
 _EXECUTED = "hyperspace_executed"
 # LangChain has no common name for a model's limit of output tokens.
 _OUTPUT_LIMITS = ("max_tokens", "max_output_tokens", "max_completion_tokens", "num_predict")
 # The fields in which models hold further parts of a request.
 _REQUEST_FIELDS = ("model_kwargs", "extra_body")
+# The fields of a model that belong to the agent's task.
+_RUN_FIELDS = "stop stop_sequences format response_schema response_mime_type cached_content mcp_servers context_management".split()
 
 
 class HyperspaceMiddleware(Middleware, AgentMiddleware):
@@ -51,7 +55,7 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     def wrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], ModelResponse]) -> ModelResponse:
         call = self._runs.begin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
         try:
-            response = handler(_with_limit(_with_instructions(request, call.run.instructions), call.reservation.max_output))
+            response = self._runs.send(lambda: handler(_prepare(request, call)))
         except BaseException as error:
             self._runs.fail(call, error)
             raise
@@ -60,7 +64,7 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     async def awrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], Awaitable[ModelResponse]]) -> ModelResponse:
         call = await self._runs.abegin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
         try:
-            response = await handler(_with_limit(_with_instructions(request, call.run.instructions), call.reservation.max_output))
+            response = await self._runs.asend(lambda: handler(_prepare(request, call)))
         except BaseException as error:
             self._runs.fail(call, error)
             raise
@@ -74,13 +78,18 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         with self._observe(request) as call:
             return _set_result(call, await handler(request))
 
-    def _read_run(self, result: Any) -> RunInfo | None:
-        messages = result.get("messages", []) if hasattr(result, "get") else []
-        return next((RunInfo(**message.response_metadata[_RUN]) for message in reversed(messages) if _RUN in message.response_metadata), None)
+    def _read_runs(self, result: Any) -> list[RunInfo]:
+        runs: list[RunInfo] = []
+        for message in reversed(result.get("messages", []) if hasattr(result, "get") else []):
+            # A thread also holds the runs of earlier questions.
+            if runs and isinstance(message, HumanMessage):
+                break
+            if _RUN in message.response_metadata:
+                runs.insert(0, RunInfo(**message.response_metadata[_RUN]))
+        return runs
 
     @contextmanager
     def _observe(self, request: ToolCallRequest) -> Iterator[ToolCall]:
-        self._runs.log.is_used = True
         with self._runs.log.observe(ToolCall(request.tool_call["id"], request.tool_call["name"], request.tool_call["args"])) as call:
             try:
                 yield call
@@ -133,15 +142,18 @@ def _set_result(call: ToolCall, result: Any) -> Any:
 def _read_turn(request: ModelRequest) -> Turn:
     model = request.model
     configurable = get_config().get("configurable", {})
-    options = read_run_options(configurable.get("hyperspace", {}))
+    system = [str(message.text) for message in (request.system_message, *request.messages) if isinstance(message, SystemMessage)]
+    messages = [Message(_ROLES[message.type], describe_content(message.content)) for message in request.messages if message.type in _ROLES]
+    transcript = Transcript("\n\n".join(system), messages, **read_run_options(configurable.get("hyperspace", {})))
+    transcript.conversation = transcript.conversation or configurable.get("thread_id")
+    transcript.previous_response = request.model_settings.get("previous_response_id")
+    hosted = {name: None for tool in request.tools if isinstance(tool, dict) for name in read_hosted_tools(tool)}
     return Turn(
         model=str(getattr(model, "model_name", None) or getattr(model, "model", None) or type(model).__name__),
-        messages=[str(message.text) for message in request.messages if isinstance(message, HumanMessage)],
-        tools={tool.name: list(tool.args) for tool in request.tools if isinstance(tool, BaseTool)},
+        transcript=transcript,
+        tools={tool.name: list(tool.args) for tool in request.tools if isinstance(tool, BaseTool)} | hosted,
         calls=_read_calls(request),
         complete=lambda prompt, max_tokens: _complete(model, request.model_settings, prompt, max_tokens),
-        user=options.get("user"),
-        conversation=options.get("conversation") or configurable.get("thread_id"),
     )
 
 
@@ -167,12 +179,15 @@ def _read_reply(message: AIMessage) -> Reply:
     usage = message.usage_metadata or {}
     requested = [ToolCall(call["id"], call["name"], call["args"]) for call in message.tool_calls]
     cache_write = usage.get("input_token_details", {}).get("cache_creation")
-    return Reply(str(message.text), requested, usage.get("input_tokens"), usage.get("output_tokens"), cache_write)
+    items = [*message.additional_kwargs.get("tool_outputs", []), *(block for block in message.content if isinstance(block, dict))]
+    tokens = usage.get("input_tokens"), usage.get("output_tokens"), cache_write, usage.get("total_tokens")
+    return Reply(str(message.text), requested, *tokens, id=message.response_metadata.get("id"), completed=read_hosted_calls(items))
 
 
 def _complete(model: BaseChatModel, settings: dict[str, Any], prompt: str, max_tokens: int) -> Reply:
     fields = {name: for_reflection(value) for name in _REQUEST_FIELDS if (value := getattr(model, name, None))}
-    options = {name: value for name, value in for_reflection(settings).items() if name not in _OUTPUT_LIMITS}
+    fields |= {name: None for name in _RUN_FIELDS if getattr(model, name, None)}
+    options = for_reflection(settings)
     # Anthropic rejects a limit below the thinking budget.
     thinking = options.get("thinking") or getattr(model, "thinking", None) or {}
     return _read_reply(_limit_model(model.model_copy(update=fields), max_tokens + thinking.get("budget_tokens", 0)).invoke(prompt, **options))
@@ -188,6 +203,10 @@ def _limit_model(model: BaseChatModel, limit: int) -> BaseChatModel:
     return model.model_copy(update=update) if update else model
 
 
+def _prepare(request: ModelRequest, call: ModelCall) -> ModelRequest:
+    return _with_limit(_with_instructions(request, call.run.instructions), call.reservation.max_output)
+
+
 def _with_limit(request: ModelRequest, limit: int | None) -> ModelRequest:
     if limit is None:
         return request
@@ -198,6 +217,10 @@ def _with_limit(request: ModelRequest, limit: int | None) -> ModelRequest:
 def _with_instructions(request: ModelRequest, instructions: str | None) -> ModelRequest:
     if not instructions:
         return request
+    # Such a model sends its system message only once. The instructions of the Responses API apply to one request.
+    if getattr(request.model, "use_previous_response_id", False):
+        own = {**request.model.model_kwargs, **request.model_settings}.get("instructions")
+        return request.override(model_settings={**request.model_settings, "instructions": "\n\n".join(filter(None, [own, instructions]))})
     system = request.system_message
     if system is None:
         return request.override(system_message=SystemMessage(instructions))

@@ -13,14 +13,17 @@ from typing import Any, AsyncIterator, Coroutine, Sequence
 from agents import FunctionTool, ItemHelpers, Model, ModelProvider, ModelResponse, ModelSettings, ModelTracing, Tool
 from agents.mcp import MCPServer
 
-from ._calls import ToolCall, parse_input
+from ._calls import ToolCall, parse_input, read_hosted_calls, read_hosted_tools
+from ._conversations import Message, Transcript, describe_content
 from ._middleware import Middleware, for_reflection
 from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options
+from .errors import HAPError
 
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
 
 _ERROR_PREFIX = "An error occurred while running the tool. Please try again. Error: "
 _DENIAL = "Tool execution was not approved."
+_LOOP_ENDED = "The agent's event loop ended before a reflection did. Await hyperspace.aflush() before it ends."
 _LOOP_POLL_INTERVAL = 0.2
 
 # A result has no field for the run, and a further field of an output item would be sent to the model. The key is the identity of that item.
@@ -49,12 +52,10 @@ class HyperspaceMiddleware(Middleware):
 
     def wrap_tools(self, tools: Sequence[Tool]) -> list[Tool]:
         """Return the same tools, whose true results the middleware observes. A model does not receive the results that end a run."""
-        self._runs.log.is_used = True
         return [self._wrap_tool(tool) if isinstance(tool, FunctionTool) else tool for tool in tools]
 
     def wrap_server(self, server: MCPServer) -> MCPServer:
         """Observe the true results of an MCP server's tools, and return the server. The framework drops their isError."""
-        self._runs.log.is_used = True
         call_tool = server.call_tool
 
         async def observe(tool_name: str, arguments: Any, *args: Any, **kwargs: Any) -> Any:
@@ -76,9 +77,9 @@ class HyperspaceMiddleware(Middleware):
         else:
             self._loop.run_until_complete(self.aflush())
 
-    def _read_run(self, result: Any) -> RunInfo | None:
+    def _read_runs(self, result: Any) -> list[RunInfo]:
         items = [item for response in getattr(result, "raw_responses", ()) for item in response.output]
-        return _runs_by_item.get(id(items[-1])) if items else None
+        return [_runs_by_item[id(item)] for item in items if id(item) in _runs_by_item]
 
     def _wrap_tool(self, tool: FunctionTool) -> FunctionTool:
         async def invoke(context: Any, arguments: str) -> Any:
@@ -116,9 +117,9 @@ class _LearningModel(Model):
     async def get_response(
         self, system_instructions: str | None, input: Any, model_settings: ModelSettings, tools: Any, *args: Any, **kwargs: Any
     ) -> ModelResponse:
-        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, kwargs.get("conversation_id"))
+        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, *args, **kwargs)
         try:
-            response = await self._model.get_response(instructions, input, settings, tools, *args, **kwargs)
+            response = await self._runs.asend(lambda: self._model.get_response(instructions, input, settings, tools, *args, **kwargs))
         except BaseException as error:
             self._runs.fail(call, error)
             raise
@@ -128,10 +129,10 @@ class _LearningModel(Model):
     async def stream_response(
         self, system_instructions: str | None, input: Any, model_settings: ModelSettings, tools: Any, *args: Any, **kwargs: Any
     ) -> AsyncIterator[Any]:
-        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, kwargs.get("conversation_id"))
+        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, *args, **kwargs)
         failure: BaseException | None = asyncio.CancelledError()
         try:
-            async for event in self._model.stream_response(instructions, input, settings, tools, *args, **kwargs):
+            async for event in await self._runs.asend(lambda: _open(self._model.stream_response(instructions, input, settings, tools, *args, **kwargs))):
                 if failure and event.type in ("response.completed", "response.incomplete"):
                     failure = None
                     self._finish(call, event.response)
@@ -144,7 +145,7 @@ class _LearningModel(Model):
                 self._runs.fail(call, failure)
 
     async def _begin(
-        self, system: str | None, input: Any, settings: ModelSettings, tools: Any, conversation: str | None
+        self, system: str | None, input: Any, settings: ModelSettings, tools: Any, output_schema: Any, handoffs: Any, *_: Any, **ids: Any
     ) -> tuple[ModelCall, Any, ModelSettings]:
         loop = self._middleware._loop = asyncio.get_running_loop()
         extra_args = dict(settings.extra_args or {})
@@ -152,14 +153,23 @@ class _LearningModel(Model):
         settings = replace(settings, extra_args=extra_args or None)
         items = ItemHelpers.input_to_new_input_list(input)
         functions = [tool for tool in tools if isinstance(tool, FunctionTool)]
+        others = [name for tool in tools for name in read_hosted_tools(getattr(tool, "tool_config", {}))] + [handoff.tool_name for handoff in handoffs]
+        messages = [Message(item["role"], describe_content(item.get("content"))) for item in items if "role" in item]
+        transcript = Transcript(
+            "\n\n".join(filter(None, [system, *(text for role, text in messages if role in ("system", "developer"))])),
+            [message for message in messages if message.role in ("user", "assistant")],
+            previous_response=ids.get("previous_response_id"),
+            stored_in=ids.get("conversation_id"),
+            **options,
+        )
         turn = Turn(
             model=str(getattr(self._model, "model", None) or type(self._model).__name__),
-            messages=[_read_text(item["content"]) for item in items if item.get("role") == "user"],
-            tools={tool.name: list(tool.params_json_schema.get("properties", ())) for tool in functions},
+            transcript=transcript,
+            tools={tool.name: list(tool.params_json_schema.get("properties", ())) for tool in functions} | dict.fromkeys(others),
             calls=_read_calls(items),
             complete=lambda prompt, max_tokens: _run_on(loop, self._complete(settings, prompt, max_tokens)),
-            user=options.get("user"),
-            conversation=options.get("conversation") or conversation,
+            is_ready=loop.is_running,
+            answer_schema=output_schema.json_schema() if output_schema and not output_schema.is_plain_text() else None,
         )
         input_tokens = estimate_tokens([system, items, [(tool.description, tool.params_json_schema) for tool in functions]])
         call = await self._runs.abegin_call(turn, input_tokens, settings.max_tokens)
@@ -178,14 +188,30 @@ class _LearningModel(Model):
         return _read_reply(await self._model.get_response(None, prompt, settings, [], None, [], ModelTracing.DISABLED, **unset))
 
 
+async def _open(stream: AsyncIterator[Any]) -> AsyncIterator[Any]:
+    """A stream sends its request only when its first event is read."""
+    first = await anext(stream, None)
+
+    async def follow() -> AsyncIterator[Any]:
+        if first is not None:
+            yield first
+        async for event in stream:
+            yield event
+
+    return follow()
+
+
 def _run_on(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Reply]) -> Reply:
     """Run a model call on the loop that owns the model's connections."""
+    if loop.is_closed():
+        work.close()
+        raise HAPError("REFUSED", _LOOP_ENDED)
     future = asyncio.run_coroutine_threadsafe(work, loop)
     while not wait([future], _LOOP_POLL_INTERVAL).done and not future.cancelled():
         if loop.is_closed() or not threading.main_thread().is_alive():
             future.cancel()
     if future.cancelled():
-        raise RuntimeError("The agent's event loop ended during a reflection. Await hyperspace.aflush() before it ends.")
+        raise HAPError("REFUSED", _LOOP_ENDED)
     return future.result()
 
 
@@ -219,4 +245,6 @@ def _read_calls(items: list[Any]) -> list[ToolCall]:
 def _read_reply(response: Any) -> Reply:
     text = "".join(part.text for item in response.output if item.type == "message" for part in item.content if part.type == "output_text")
     requested = [ToolCall(item.call_id, item.name, parse_input(item.arguments)) for item in response.output if item.type == "function_call"]
-    return Reply(text, requested, response.usage and response.usage.input_tokens, response.usage and response.usage.output_tokens)
+    usage = {name: getattr(response.usage, name, None) for name in ("input_tokens", "output_tokens", "total_tokens")}
+    response_id = getattr(response, "response_id", None) or getattr(response, "id", None)
+    return Reply(text, requested, id=response_id, completed=read_hosted_calls(map(vars, response.output)), **usage)

@@ -191,8 +191,8 @@ class Output implements Reply {
     }
   }
 
-  #setUsage({ inputTokens, outputTokens }: Response['usage']): void {
-    this.usage = { input: inputTokens.total, output: outputTokens.total, cacheWrite: inputTokens.cacheWrite }
+  #setUsage({ inputTokens, outputTokens, raw }: Response['usage']): void {
+    this.usage = { input: inputTokens.total, output: outputTokens.total, cacheWrite: inputTokens.cacheWrite, total: Number(raw?.total_tokens) || undefined }
   }
 }
 

@@ -21,7 +21,7 @@ interface Message {
   tool_call_id?: string
   name?: string
   status?: string
-  usage_metadata?: { input_tokens: number; output_tokens: number; input_token_details?: { cache_creation?: number } }
+  usage_metadata?: { input_tokens: number; output_tokens: number; total_tokens: number; input_token_details?: { cache_creation?: number } }
 }
 
 interface Model extends Record<string, unknown> {
@@ -146,7 +146,7 @@ function readReply({ text, tool_calls = [], usage_metadata: usage, response_meta
     text,
     completed: additional_kwargs.tool_outputs?.flatMap(readHostedCall) ?? [],
     requested: tool_calls.map(({ id, name, args }) => ({ id, name, input: args })),
-    usage: usage && { input: usage.input_tokens, output: usage.output_tokens, cacheWrite: usage.input_token_details?.cache_creation },
+    usage: usage && { input: usage.input_tokens, output: usage.output_tokens, total: usage.total_tokens, cacheWrite: usage.input_token_details?.cache_creation },
   }
 }
 

@@ -77,11 +77,6 @@ export class Meter {
     return { meterId: this.id, tokens: this.#tokens, cost: price && this.#cost.toFixed(6), budget: budget?.toFixed(6), maxTokens, sessionId }
   }
 
-  /** Whether a call is in flight. */
-  get isBusy(): boolean {
-    return this.#reservations.size > 0
-  }
-
   get #cost(): number {
     return Math.ceil(this.#microUnits) / 1e6
   }
@@ -105,6 +100,12 @@ export class Meter {
   /** Reserves a tool's price in USDC. The peer decides whether it is paid. */
   reservePrice(price: number, signal?: AbortSignal): Promise<Reservation> {
     return this.#admit(() => ({ tokens: 0, microUnits: price * 1e6 }), signal)
+  }
+
+  /** Waits a limited time until no call is in flight. */
+  async waitUntilIdle(): Promise<void> {
+    const deadline = Date.now() + maxWaitMs
+    while (this.#reservations.size > 0 && Date.now() < deadline) await this.#waitForRelease(undefined)
   }
 
   release(reservation: Reservation): void {

@@ -40,7 +40,7 @@ interface Response {
   id?: string
   responseId?: string
   output: Item[]
-  usage: { inputTokens: number; outputTokens: number }
+  usage: { inputTokens: number; outputTokens: number; totalTokens?: number }
   providerData?: object
   requestId?: string
 }
@@ -278,7 +278,7 @@ function readReply({ id, responseId, output, usage }: Response): Reply {
       .filter(item => item.type?.endsWith('_call') && item.callId)
       .map(item => ({ id: item.callId!, name: item.name ?? item.type!, input: parseInput(item.arguments ?? '') })),
     completed: output.flatMap(item => readHostedCall({ ...item.providerData, output: item.output })),
-    usage: { input: usage.inputTokens, output: usage.outputTokens },
+    usage: { input: usage.inputTokens, output: usage.outputTokens, total: usage.totalTokens },
   }
 }
 

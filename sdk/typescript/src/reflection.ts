@@ -9,8 +9,8 @@ export interface ReflectionHost {
   /** Sends a prompt to a model. Returns undefined if the budget does not pay for it. */
   complete(model: string, prompt: string, maxTokens: number): Promise<Completion | undefined>
   end(result: LearningEndReflectionParams): Promise<unknown>
-  /** Whether a call of the agent is in flight. */
-  isBusy(): boolean
+  /** Waits for the agent's calls in flight. */
+  waitUntilIdle(): Promise<void>
   warn(message: string, topic: string): void
 }
 
@@ -90,9 +90,10 @@ export class ReflectionPoller {
   // The peer hands out each prompt once, caps the tokens per day, and decides what follows a failed request.
   async #reflect(model: string, background: boolean): Promise<void> {
     if (background) this.#queued.delete(model)
-    while (!(background && this.#sharesContext && this.#host.isBusy())) {
+    for (;;) {
       const { id, prompt, maxTokens = 0 } = (await this.#host.begin(model, background)) ?? {}
       if (!id || !prompt) return
+      if (this.#sharesContext) await this.#host.waitUntilIdle()
       const request = this.#host.complete(model, prompt, maxTokens).catch(error => this.#fail(describeError(error)))
       this.#request = request
       const completion = await request

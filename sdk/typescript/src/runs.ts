@@ -90,7 +90,7 @@ export interface Reply {
   /** The calls that the provider ran. */
   completed?: ToolCall[]
   /** The reported tokens. The input includes cached tokens, and the output includes reasoning. */
-  usage?: { input: number | undefined; output: number | undefined; cacheWrite?: number | undefined } | undefined
+  usage?: { input: number | undefined; output: number | undefined; cacheWrite?: number | undefined; total?: number | undefined } | undefined
 }
 
 /** The model calls between a user's message and its answer. */
@@ -178,7 +178,7 @@ export class RunTracker {
       begin: (model, background) => this.#beginReflection(model, background),
       complete: (model, prompt, maxTokens) => this.#complete(this.#latestTurns.get(model)!, prompt, maxTokens),
       end: result => this.#client.learning.endReflection(result, withTimeout()).then(() => this.meter.usage && this.#step({})),
-      isBusy: () => this.meter.isBusy,
+      waitUntilIdle: () => this.meter.waitUntilIdle(),
       warn: (message, topic) => this.warn(message, topic),
     })
   }
@@ -272,10 +272,10 @@ export class RunTracker {
   end(run: Run, answer?: string): void {
     this.#release(run)
     const structured = run.exposure?.share ? findStructured(run, answer) : undefined
-    const last = run.awaited.at(-1)
-    if (last) answer ??= describeCalls(run.requested)
+    const answered = run.calls.length
+    if (run.awaited.length > 0) answer ??= describeCalls(run.requested)
     this.#collect(run, call => this.log.take(call))
-    const crashed = run.hasFailed || run.calls.some(call => call.id === last?.id && call.status === 'failed')
+    const crashed = run.hasFailed || run.calls.slice(answered).some(call => call.status === 'failed')
     if (run.isRecorded || (answer === undefined && run.calls.length === 0 && !(crashed && run.exposure?.share))) return
     run.isRecorded = true
     const request = { ...this.#describe(run), run: { ...this.#shorten(run, answer), crashed, structured } }
@@ -465,7 +465,8 @@ export class RunTracker {
   #count({ input: estimate }: CallSize, { text, requested, usage }: Reply): number {
     if (!usage?.input && this.meter.usage) this.warn("The model reports no usage, so its tokens are estimated. Turn on the provider's usage in streams.")
     const input = usage?.input || estimate
-    const output = usage?.output || estimateTokens([text, requested])
+    // Some providers count reasoning only in the total.
+    const output = Math.max(usage?.output || estimateTokens([text, requested]), (usage?.total ?? 0) - input)
     this.meter.add(input, output, usage?.cacheWrite)
     return input + output
   }

@@ -148,14 +148,15 @@ test('a reflection copies only known options, reports its error, and goes on', a
 
 test('a call that fails beside a reflection in a shared context is repeated after it', async () => {
   let endReflection
-  const serve = (_, isReflection) => {
+  const serve = async (_, isReflection) => {
     if (isReflection) return new Promise(resolve => (endReflection = resolve)).then(() => (endReflection = undefined))
+    await new Promise(setImmediate)
     if (!endReflection) return undefined
     setImmediate(endReflection)
     throw new Error('Context size has been exceeded.')
   }
   const { peer, run } = createAgent(0, {}, { serve })
-  peer.prompts.push('Reflect.')
+  peer.prompts.push('Reflect.', 'Reflect again.')
   await run()
   while (!endReflection) await new Promise(setImmediate)
   assert.equal((await run()).text, 'Done.')

@@ -1,0 +1,187 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Hyperspace.Client;
+using Hyperspace.Client.Agents;
+using Hyperspace.Client.Api;
+using Microsoft.Extensions.AI;
+
+namespace Hyperspace.Tests.Network;
+
+/// <summary>Tests the requests of the C# middleware. AdapterConformanceTests runs it with real peers.</summary>
+public sealed class ChatMiddlewareTests : VirtualTimeTest
+{
+    private const string Prompt = "Reflect.";
+    private readonly RecordingApi _api = new();
+    private Func<string, ChatOptions?, Task<ChatResponse>> _serve = (_, _) => Task.FromResult(Answer());
+
+    private HyperspaceMiddleware Middleware => field ??= Create("triage");
+
+    private IChatClient Model => Middleware.Wrap(new ScriptedChat(this));
+
+    [Fact]
+    public async Task Run_has_its_system_prompt_and_the_turns_that_the_provider_stores()
+    {
+        var first = await Model.GetResponseAsync("Hi.", new() { Instructions = "Ticket 1" });
+        await Model.GetResponseAsync([new(ChatRole.User, [new DataContent(new byte[1], "image/png")])], new() { ConversationId = first.ConversationId });
+        await Model.GetResponseAsync("Hi.", new() { Instructions = $"Ticket {string.Concat(Enumerable.Repeat("sk-secret1 ", 30_000))}2" });
+        await Middleware.FlushAsync();
+
+        var steps = _api.Requests.OfType<AgentStep>().Where(step => step.Run is null).ToList();
+        Assert.Equal([true, true, false], steps.Select(step => step.Conversation == steps[0].Conversation));
+        Assert.Matches(@"^Ticket\s+\[truncated: \d+ more characters]\s+2$", steps[2].SystemPrompt!.Replace("sk-secret1 ", ""));
+        Assert.Equal(["Hi.", "Done.", "[image]"], _api.Runs.SelectMany(run => run.Turns ?? []).Select(turn => turn.Text));
+    }
+
+    [Fact]
+    public async Task Reasoning_that_only_the_total_includes_spends_the_budget()
+    {
+        _serve = (_, _) =>
+            Task.FromResult(
+                new ChatResponse
+                {
+                    Usage = new()
+                    {
+                        InputTokenCount = 10,
+                        OutputTokenCount = 10,
+                        TotalTokenCount = 10_000,
+                    },
+                }
+            );
+        using var model = Create("triage", maxTokens: 10_000).Wrap(new ScriptedChat(this));
+
+        await model.GetResponseAsync("One.");
+
+        Assert.Equal("BUDGET_EXCEEDED", (await Assert.ThrowsAsync<HyperspaceException>(() => model.GetResponseAsync("Two."))).Code);
+    }
+
+    [Fact]
+    public async Task Feedback_after_a_handoff_rates_the_agent_of_its_middleware()
+    {
+        var routed = await Model.GetResponseAsync("Route it.");
+        var answered = await Create("billing").Wrap(new ScriptedChat(this)).GetResponseAsync("Answer it.");
+
+        await Middleware.FeedbackAsync(new ChatResponse([.. routed.Messages, .. answered.Messages]), new(false));
+
+        Assert.Equal(Middleware.GetRun(routed).RunId, Assert.Single(_api.Requests.OfType<LearningFeedback>()).RunId);
+    }
+
+    [Fact]
+    public async Task Failed_call_is_a_crash_unless_it_is_repeated()
+    {
+        var failures = 2;
+        _serve = (_, _) => failures-- > 0 ? throw new IOException() : Task.FromResult(Answer());
+
+        await Assert.ThrowsAsync<IOException>(() => Model.GetResponseAsync("Lost."));
+        await Assert.ThrowsAsync<IOException>(() => Model.GetResponseAsync("Repeated."));
+        await Model.GetResponseAsync("Repeated.");
+        await Middleware.FlushAsync();
+
+        Assert.Equal([false, true], _api.Runs.Select(run => run.Crashed).Order());
+    }
+
+    [Fact]
+    public async Task Failure_of_a_hosted_tool_is_recorded()
+    {
+        AIContent[] contents = [new McpServerToolCallContent("1", "query", "db"), new McpServerToolResultContent("1") { Outputs = [new ErrorContent("No.")] }];
+        _serve = (_, _) => Task.FromResult(new ChatResponse(new ChatMessage(ChatRole.Assistant, contents)));
+
+        await Model.GetResponseAsync("Count.");
+        await Middleware.FlushAsync();
+
+        Assert.Contains(_api.Requests, request => request is AgentStep { Tools: ["query"], Run.Calls: [{ Ok: false, Output: "No." }] });
+    }
+
+    [Fact]
+    public async Task Idle_middleware_reflects_with_known_options_and_goes_on_after_an_error()
+    {
+        await Model.GetResponseAsync(
+            "Hi.",
+            new()
+            {
+                AdditionalProperties = new() { ["store"] = false, ["novel"] = 1 },
+            }
+        );
+        await Middleware.FlushAsync();
+        _serve = (_, options) => throw new IOException(string.Concat(options!.AdditionalProperties!.Keys));
+        _api.Prompts = 2;
+
+        var ended = await Network.PollAsync(() => Task.FromResult(_api.Requests.OfType<LearningEndReflection>().ToList()), all => all.Count == 2);
+
+        Assert.All(ended, end => Assert.Equal("store", end.Error));
+        Assert.Equal([true, false, true], _api.Requests.OfType<LearningBeginReflection>().Select(poll => poll.Background).Take(3));
+    }
+
+    [Fact]
+    public async Task Stream_that_fails_beside_a_reflection_in_a_shared_context_is_repeated()
+    {
+        await Model.GetResponseAsync("Hi.");
+        await Middleware.FlushAsync();
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var reflection = new TaskCompletionSource<ChatResponse>();
+        _serve = (text, _) =>
+        {
+            started.TrySetResult();
+            return text != Prompt && reflection.TrySetResult(Answer()) ? throw new IOException("Context size has been exceeded.") : reflection.Task;
+        };
+        _api.Prompts = 1;
+        var flushed = Middleware.FlushAsync();
+        await started.Task;
+
+        Assert.Equal("Done.", (await Model.GetStreamingResponseAsync("More.").ToChatResponseAsync()).Text);
+        await flushed;
+    }
+
+    private static ChatResponse Answer() => new(new ChatMessage(ChatRole.Assistant, "Done.")) { ConversationId = $"resp_{Guid.NewGuid()}" };
+
+    private HyperspaceMiddleware Create(string taskType, long? maxTokens = null) =>
+        new(
+            new()
+            {
+                Client = _api,
+                Time = Network.Time,
+                TaskType = taskType,
+                MaxTokens = maxTokens,
+                OnWarning = _ => { },
+            }
+        );
+
+    private sealed class RecordingApi : IHyperspaceApi
+    {
+        public ConcurrentQueue<object> Requests { get; } = [];
+
+        public int Prompts { get; set; }
+
+        public IEnumerable<EndedRun> Runs => Requests.OfType<AgentStep>().Select(step => step.Run).OfType<EndedRun>();
+
+        public Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
+        {
+            Requests.Enqueue(request);
+            object? reply = (object)request switch
+            {
+                AgentStep step => new AgentGuidance("A lesson.", true, [], RunId: step.Run?.Id, Exposure: new([], Share: 0.1)),
+                LearningBeginReflection => new ReflectionRequest("id", Prompts-- > 0 ? Prompt : null, 100, null),
+                _ => null,
+            };
+            return Task.FromResult((TResult)reply!);
+        }
+    }
+
+    private sealed class ScriptedChat(ChatMiddlewareTests test) : IChatClient
+    {
+        public Task<ChatResponse> GetResponseAsync(IEnumerable<ChatMessage> messages, ChatOptions? options, CancellationToken cancellationToken) =>
+            test._serve(messages.Last().Text, options);
+
+        public async IAsyncEnumerable<ChatResponseUpdate> GetStreamingResponseAsync(
+            IEnumerable<ChatMessage> messages,
+            ChatOptions? options,
+            [EnumeratorCancellation] CancellationToken cancellationToken
+        )
+        {
+            yield return new(ChatRole.Assistant, (await GetResponseAsync(messages, options, cancellationToken)).Text);
+        }
+
+        public object? GetService(Type serviceType, object? serviceKey = null) => null;
+
+        public void Dispose() { }
+    }
+}

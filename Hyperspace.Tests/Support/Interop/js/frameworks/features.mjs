@@ -1,0 +1,88 @@
+// Tests the adapters with their real frameworks and OpenAI's Responses API. AdapterConformanceTests runs this file.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
+import { createOpenAI } from '@ai-sdk/openai'
+import { ChatOpenAI } from '@langchain/openai'
+import { Agent, OpenAIProvider, Runner, hostedMcpTool } from '@openai/agents'
+import { generateText, stepCountIs, tool } from 'ai'
+import { createAgent } from 'langchain'
+import { z } from 'zod'
+
+const answer = { type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Done.', annotations: [] }] }
+const failure = { type: 'mcp_call', id: 'mcp_1', status: 'failed', server_label: 'db', name: 'query', arguments: '{}', error: 'No such column.' }
+const server = { serverLabel: 'db', serverUrl: 'http://127.0.0.1/', allowedTools: ['query'] }
+const callOf = (name, input) => ({ type: 'function_call', id: 'fc_1', call_id: crypto.randomUUID(), name, arguments: JSON.stringify(input) })
+const outputs = []
+const usage = { input_tokens: 1, output_tokens: 1, total_tokens: 2 }
+globalThis.fetch = async () => Response.json({ id: `resp_${crypto.randomUUID()}`, created_at: 0, model: 'm', output: outputs.shift() ?? [answer], usage })
+
+const openai = createOpenAI({ apiKey: 'none' })
+const runner = new Runner({ tracingDisabled: true })
+const agentsModel = await new OpenAIProvider({ apiKey: 'none' }).getModel('m')
+
+async function attach(adapter, taskType = 'triage') {
+  const { HyperspaceMiddleware } = await import(`../../../../../sdk/typescript/dist/esm/${adapter}.js`)
+  const [sent, warnings] = [[], []]
+  const call = async request => sent.push(request) && { instructions: '', warnings: [], runId: request.run?.id }
+  const client = { agent: { step: call }, learning: { feedback: call } }
+  return { sent, warnings, hyperspace: new HyperspaceMiddleware({ client, taskType, reflect: false, onWarning: warning => warnings.push(warning) }) }
+}
+
+// Each agent has a hosted MCP server, and returns the ID of its response.
+const agents = {
+  async ai(hyperspace, prompt, previousResponseId) {
+    const agent = { model: hyperspace.wrap(openai('m')), instructions: 'Route it.', tools: { db: openai.tools.mcp(server) } }
+    return (await generateText({ ...agent, prompt, providerOptions: { openai: { previousResponseId } } })).response.id
+  },
+  async 'openai-agents'(hyperspace, prompt, previousResponseId) {
+    const agent = new Agent({ name: 'triage', model: hyperspace.wrap(agentsModel, 'm'), instructions: 'Route it.', tools: [hostedMcpTool(server)] })
+    return (await runner.run(agent, prompt, { previousResponseId })).lastResponseId
+  },
+  async langchain(hyperspace, prompt, id) {
+    const model = new ChatOpenAI({ model: 'm', apiKey: 'none', useResponsesApi: true })
+    const tools = [{ type: 'mcp', server_label: 'db', server_url: server.serverUrl, allowed_tools: ['query'] }]
+    const chain = { name: 'chain', wrapModelCall: (request, handler) => handler({ ...request, modelSettings: { previous_response_id: id } }) }
+    const { messages } = await createAgent({ model, tools, systemPrompt: 'Route it.', middleware: [chain, hyperspace] }).invoke({ messages: [prompt] })
+    return messages.at(-1).response_metadata.id
+  },
+}
+
+for (const [adapter, run] of Object.entries(agents)) {
+  test(`${adapter} records a hosted tool's failure, and follows a stored conversation`, async () => {
+    const { sent, warnings, hyperspace } = await attach(adapter)
+    outputs.push([failure, answer])
+    await run(hyperspace, 'More.', await run(hyperspace, 'Count.'))
+    await hyperspace.flush()
+    const [asked, first, , second] = sent
+    assert.deepEqual(first.run.calls.map(({ name, output, ok }) => [asked.tools.includes(name), output, ok]), [[true, failure.error, false]])
+    assert.deepEqual(second.run.turns.map(({ text }) => text), ['Count.', 'Done.', 'More.'])
+    assert.deepEqual([second.conversation, second.systemPrompt, warnings], [first.conversation, 'Route it.', []])
+  })
+}
+
+test('feedback after a handoff rates the agent of its middleware', async () => {
+  const [triage, billing] = [await attach('openai-agents'), await attach('openai-agents', 'billing')]
+  const handoffs = [new Agent({ name: 'billing', model: billing.hyperspace.wrap(agentsModel, 'm') })]
+  outputs.push([callOf('transfer_to_billing', {})])
+  const result = await runner.run(new Agent({ name: 'triage', model: triage.hyperspace.wrap(agentsModel, 'm'), handoffs }), 'Hi.')
+  for (const { hyperspace, sent } of [triage, billing]) {
+    await hyperspace.feedback(result, { reward: false })
+    assert.equal(sent[2].runId, sent[1].run.id)
+  }
+})
+
+test('code mode reveals its wrapped tools and their failures, and otherwise warns', async () => {
+  for (const [isWrapped, toolDiscovery] of [[true, 'description'], [true, 'conversation'], [false, 'description'], [false, 'conversation']]) {
+    const { sent, warnings, hyperspace } = await attach('ai')
+    const tools = { code: codeModeTool({ toolDiscovery }), query: tool({ inputSchema: z.object({}), execute: () => assert.fail(failure.error) }) }
+    const agent = { model: hyperspace.wrap(openai('m')), tools: isWrapped ? hyperspace.wrapTools(tools) : tools, stopWhen: stepCountIs(2) }
+    outputs.push([callOf('code', { js: 'return await tools.query({})' })])
+    await generateText({ ...agent, prompt: 'Count.', experimental_toolCallers: { query: ['code'] } })
+    await hyperspace.flush()
+    assert.equal(warnings.length, isWrapped ? 0 : 1)
+    if (!isWrapped) continue
+    assert.deepEqual([sent[0].task, sent[0].tools], ['Count.', ['code', 'query']])
+    assert.deepEqual(sent[1].run.calls[0], { name: 'query', input: '{}', output: failure.error, ok: false })
+  }
+})

@@ -1,0 +1,138 @@
+"""Tests the adapters with their real frameworks and OpenAI's Responses API. Each class needs its framework's environment."""
+
+import json
+import logging
+import threading
+import unittest
+import uuid
+from types import SimpleNamespace
+from unittest.mock import patch
+
+import httpx
+
+from hap_sdk import SyncHAPClient
+from hap_sdk.records import Record
+
+ANSWER = {"type": "message", "id": "msg_1", "role": "assistant", "content": [{"type": "output_text", "text": "Done.", "annotations": []}]}
+FAILURE = {"type": "mcp_call", "id": "mcp_1", "server_label": "db", "name": "query", "arguments": "{}", "error": "No such column."}
+SERVER = {"type": "mcp", "server_label": "db", "server_url": "http://127.0.0.1/", "allowed_tools": ["query"], "require_approval": "never"}
+USAGE = {"input_tokens": 7, "output_tokens": 1, "total_tokens": 90, "input_tokens_details": {"cached_tokens": 0}}
+
+
+class FeatureTest(unittest.IsolatedAsyncioTestCase):
+    def setUp(self):
+        logging.disable(logging.WARNING)
+        self.calls, self.requests, self.outputs, self.prompts = [], [], [], []
+        self.client = SyncHAPClient()
+        self.client._caller = SimpleNamespace(call=self.call)
+        self.transport = httpx.MockTransport(self.serve)
+
+    def call(self, method, params, **_):
+        self.calls.append(params)
+        if method == "learning.beginReflection" and self.prompts:
+            return Record({"id": "reflection", "prompt": self.prompts.pop(), "maxTokens": 100})
+        exposure = {"lessons": [], "share": 0.1}
+        return Record({"instructions": "A lesson.", "warnings": [], "runId": params.get("run", {}).get("id"), "exposure": exposure})
+
+    def serve(self, request):
+        self.requests.append(json.loads(request.content))
+        output = self.outputs.pop(0) if self.outputs else [ANSWER]
+        output = output() if callable(output) else output
+        if isinstance(output, str):
+            return httpx.Response(400, json={"error": {"message": output}})
+        return httpx.Response(200, json={"id": f"resp_{uuid.uuid4().hex}", "model": "m", "output": output, "usage": USAGE})
+
+    def sent(self, name):
+        return [params[name] for params in self.calls if name in params]
+
+    def assert_hosted_failure(self):
+        self.assertIn("query", self.sent("tools")[0])
+        self.assertEqual(self.sent("run")[0]["calls"], [{"name": "query", "input": "{}", "output": "No such column.", "ok": False}])
+
+
+class LangChainTests(FeatureTest):
+    def create(self, tools=(), **fields):
+        from langchain.agents import create_agent
+        from langchain_openai import ChatOpenAI
+
+        from hap_sdk.langchain import HyperspaceMiddleware
+
+        self.hyperspace = HyperspaceMiddleware(client=self.client, task_type="triage", max_wait=30)
+        self.addCleanup(self.hyperspace.close)
+        model = ChatOpenAI(model="m", api_key="none", use_responses_api=True, http_client=httpx.Client(transport=self.transport), **fields)
+        agent = create_agent(model, list(tools), system_prompt="Route it.", middleware=[self.hyperspace])
+        return lambda *messages: agent.invoke({"messages": list(messages)})["messages"]
+
+    def test_continued_response_receives_lessons_and_keeps_its_turns(self):
+        run = self.create(use_previous_response_id=True)
+        run(*run("Hi."), ("user", [{"type": "image_url", "image_url": {"url": "data:image/png;base64,AA=="}}]))
+        self.hyperspace.flush()
+        self.assertIn("previous_response_id", self.requests[1])
+        self.assertEqual(self.requests[1]["instructions"], "A lesson.")
+        self.assertEqual([turn["text"] for run in self.sent("run") for turn in run["turns"] or []], ["Hi.", "Done.", "[image]"])
+        self.assertEqual((set(self.sent("systemPrompt")), len(set(self.sent("conversation")))), ({"Route it."}, 1))
+
+    def test_hosted_failure_is_recorded(self):
+        self.outputs = [[FAILURE, ANSWER]]
+        self.create([SERVER])("Count.")
+        self.hyperspace.flush()
+        self.assert_hosted_failure()
+
+    def test_failed_call_is_a_crash_unless_it_is_repeated(self):
+        self.outputs = ["Down.", "Down."]
+        run = self.create()
+        for task in ("Lost.", "Repeated."):
+            self.assertRaisesRegex(Exception, "Down", run, task)
+        run("Repeated.")
+        self.hyperspace.flush()
+        self.assertEqual(sorted(run["crashed"] for run in self.sent("run")), [False, True])
+
+    def test_reflection_copies_known_options_and_goes_on_after_an_error(self):
+        self.prompts, self.outputs = ["Small.", "Large."], [[ANSWER], "Too long."]
+        self.create(extra_body={"novel": 1, "zdr": True})("Hi.")
+        self.hyperspace.flush()
+        self.assertEqual(self.requests[1].keys() & {"novel", "zdr"}, {"zdr"})
+        self.assertIn("Too long.", self.sent("error")[0])
+        self.assertEqual((self.sent("inputTokens"), self.sent("tokens"), self.sent("background")[-2:]), ([7], [90], [True, False]))
+
+    @patch("hap_sdk._reflection._POLL_INTERVAL", 0.01)
+    def test_call_that_fails_beside_an_idle_reflection_is_repeated(self):
+        started, failed = threading.Event(), threading.Event()
+        run = self.create()
+        run("Hi.")
+        self.hyperspace.flush()
+        self.outputs = [lambda: started.set() or (failed.wait(30) and [ANSWER]), lambda: failed.set() or "Context size has been exceeded."]
+        self.prompts = ["Reflect."]
+        self.assertTrue(started.wait(30))
+        self.assertEqual(run("More.")[-1].text, "Done.")
+
+
+class OpenAIAgentsTests(FeatureTest):
+    def create(self, name, **fields):
+        from agents import Agent, OpenAIResponsesModel, Runner, set_tracing_disabled
+        from openai import AsyncOpenAI
+
+        from hap_sdk.openai_agents import HyperspaceMiddleware
+
+        set_tracing_disabled(True)
+        self.runner = Runner
+        hyperspace = HyperspaceMiddleware(client=self.client, task_type=name, max_wait=30)
+        model = OpenAIResponsesModel("m", AsyncOpenAI(api_key="none", http_client=httpx.AsyncClient(transport=self.transport)))
+        return hyperspace, Agent(name=name, model=hyperspace.wrap(model), **fields)
+
+    async def test_feedback_after_a_handoff_rates_the_agent_of_its_middleware(self):
+        self.outputs = [[{"type": "function_call", "call_id": "call_1", "name": "transfer_to_billing", "arguments": "{}"}]]
+        hyperspace, agent = self.create("triage", handoffs=[self.create("billing")[1]])
+        await hyperspace.afeedback(await self.runner.run(agent, "Hi."), reward=False, correction={"queue": "fraud"})
+        self.assertEqual([run["answer"] for run in self.sent("run") if run["id"] in self.sent("runId")], ["transfer_to_billing({})"])
+
+    async def test_hosted_failure_is_recorded_and_a_continued_response_keeps_its_conversation(self):
+        from agents import HostedMCPTool
+
+        self.outputs = [[FAILURE, ANSWER]]
+        hyperspace, agent = self.create("triage", tools=[HostedMCPTool(SERVER)])
+        first = await self.runner.run(agent, "Count.")
+        await hyperspace.aflush()
+        await self.runner.run(agent, "More.", previous_response_id=first.last_response_id)
+        self.assert_hosted_failure()
+        self.assertEqual(len(set(self.sent("conversation"))), 1)
