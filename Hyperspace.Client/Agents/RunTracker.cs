@@ -406,7 +406,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             Conversation: run.Conversation.Id,
             Parameters: ownTools.DistinctBy(tool => tool.Name).ToDictionary(tool => tool.Name, ListParameters),
             SystemPrompt: first.SystemPrompt.Length == 0 ? null : Shorten(first.SystemPrompt, MaxSystemLength),
-            Lessons: first.Options.Lessons
+            Lessons: first.Options.Lessons,
+            Opening: run.Conversation.IsOpening
         );
     }
 

@@ -18,6 +18,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Parameters">The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name.</param>
 /// <param name="SystemPrompt">The agent's system and developer text, without the lessons. Pass it with the tools, and with the run.</param>
 /// <param name="Lessons">True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides.</param>
+/// <param name="Opening">If the conversation's ID is a hash of its start, whether this run is its first. Omit it for a unique ID.</param>
 [Method("agent.step", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
@@ -30,7 +31,8 @@ public sealed record AgentStep(
     [MaxLength(256)] string? Conversation = null,
     [MaxLength(4096)] IReadOnlyDictionary<string, string>? Parameters = null,
     [MaxLength(RunStep.MaxTextLength)] string? SystemPrompt = null,
-    bool? Lessons = null
+    bool? Lessons = null,
+    bool? Opening = null
 ) : IRequest<AgentGuidance>;
 
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>

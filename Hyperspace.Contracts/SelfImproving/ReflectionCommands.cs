@@ -11,6 +11,12 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
     /// <summary>The ID that the application chose for the run, or null for a random one.</summary>
     public string? RunId { get; init; }
 
+    /// <summary>Whether an error ended the run.</summary>
+    public bool HasCrashed { get; init; }
+
+    /// <summary>Whether the run is its conversation's first, if <see cref="Conversation"/> is derived from that start. Otherwise null.</summary>
+    public bool? IsOpening { get; init; }
+
     /// <summary>An ID that is equal for all runs of one conversation, or null.</summary>
     public string? Conversation { get; init; }
 

@@ -77,7 +77,7 @@ public sealed class ContextBuilder
 
         var (isHeldOut, share) =
             conversation is not null && lessons.Exists(lesson => lesson.IsFromFeedback)
-                ? _groups.Assign(new(run.TaskType, scope.Audience), conversation, run.Task, GetShare(run.TaskType, scope), _time.GetUtcNow())
+                ? _groups.Assign(new(run.TaskType, scope.Audience), conversation, GetShare(run.TaskType, scope), _time.GetUtcNow())
                 : default;
         lessons.RemoveAll(lesson => isHeldOut && lesson.IsFromFeedback);
         return new(lessons, new(lessons.ConvertAll(lesson => lesson.Entry.Id), isHeldOut, share));

@@ -14,11 +14,11 @@ internal sealed class HoldoutGroups(IRunStore runs)
     private readonly ConcurrentDictionary<PlaybookKey, HashSet<long>> _trials = [];
 
     /// <summary>Returns a run's group, and the probability with which it was held out. That is 0 for a run outside the comparison.</summary>
-    public (bool IsHeldOut, double Share) Assign(PlaybookKey playbook, Conversation conversation, string? task, double share, DateTimeOffset now)
+    public (bool IsHeldOut, double Share) Assign(PlaybookKey playbook, Conversation conversation, double share, DateTimeOffset now)
     {
         try
         {
-            var (number, earlier) = conversation.Find(playbook, task, now, runs);
+            var (number, earlier) = conversation.Find(playbook, now, runs);
             if (earlier is not null && (earlier.Share > 0 || now - earlier.RecordedAt < MaxPause))
             {
                 return (earlier.IsHeldOut, earlier.Share);

@@ -31,7 +31,7 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
             registry.Notify<LearningKeys.Reflectors>(new CallFailed(added.Run.Playbook.TaskType, added.Run.Number));
         }
 
-        if (added.Run.RatedMs > 0)
+        if (added.Run.RatedMs > 0 || added.Run.HasCrashed)
         {
             NotifyPlaybook(new RunRated(added.Run, Before: null));
         }
@@ -102,7 +102,7 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
     internal static List<Outcome> GetToolOutcomes(LoggedRun run, RunContent content, bool isFirst)
     {
         var calls = content.Run.Steps.Where(step => step.Kind == StepKinds.Tool).ToList();
-        var isAccepted = content.Run.Repairs.IsEmpty ? run.Verdict?.IsAccepted : null;
+        var isAccepted = content.Run.Repairs.IsEmpty && !run.HasCrashed ? run.Verdict?.IsAccepted : null;
         var isNew = isFirst || isAccepted != Verdict.Accepts(content.Run.Reward);
         var isJudged = isAccepted is true || (isAccepted is false && calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok)));
         var audience = content.IsPublic ? Audience.Public : run.Playbook.Audience;

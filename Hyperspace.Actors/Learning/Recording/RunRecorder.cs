@@ -43,7 +43,7 @@ internal sealed class RunRecorder(
 
     private LearningAccess Access => services.Access;
 
-    /// <summary>Records a run. Recording a conversation's ID again changes nothing.</summary>
+    /// <summary>Records a run. Recording a conversation's run again replaces it only if it went on.</summary>
     public async Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command)
     {
         var redacted = TrajectoryMapper.FromRecord(command, new Redactor(Audience.Private), services.Time.GetUtcNow());
@@ -164,7 +164,11 @@ internal sealed class RunRecorder(
         content.Lessons.AddRange(exposure?.Lessons ?? []);
 
         var teaches = command is { SkipsReflection: false, Repairs: null, TaskType: not TaskTypes.Default };
-        var conversation = new Conversation(command.User, command.Adapter?.Conversation ?? command.Input ?? id);
+        var conversation = new Conversation(
+            command.User,
+            command.Adapter?.Conversation ?? command.Input ?? id,
+            command.Adapter?.Conversation is null ? true : command.Adapter.IsOpening
+        );
         var run = new LoggedRun(RunKeys.GetLocator(id), playbook, now)
         {
             Model = command.Adapter?.Model,
@@ -178,9 +182,10 @@ internal sealed class RunRecorder(
             Feedback = command.Adapter is null ? [new Feedback { IsReviewer = command.IsReviewed, Reward = command.Reward }] : [],
         };
         var user = command.User is null ? null : RunKeys.HashUser(command.User);
-        return new NewRun(run, content, user, conversation.Find(playbook, command.Input, now, store).Number, getResumedMs(playbook))
+        return new NewRun(run, content, user, conversation.Find(playbook, now, store).Number, getResumedMs(playbook))
         {
             Teaches = teaches,
+            HasCrashed = command.Adapter is { HasCrashed: true },
             Failures = command.SkipsReflection ? null : MaskFailures(command, run.HasOutsideText),
         };
     }

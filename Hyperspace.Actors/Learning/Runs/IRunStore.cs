@@ -21,6 +21,9 @@ internal sealed record NewRun(LoggedRun Run, RunContent Content, byte[]? User, l
     /// <summary>Whether the run's tools and examples already have its outcome.</summary>
     public bool IsCredited { get; init; }
 
+    /// <summary>Whether an error ended the run.</summary>
+    public bool HasCrashed { get; init; }
+
     /// <summary>The masked calls of a run with a failed call, or null.</summary>
     public FailureEvidence? Failures { get; init; }
 }
@@ -31,7 +34,7 @@ internal sealed record NewRun(LoggedRun Run, RunContent Content, byte[]? User, l
 /// </summary>
 internal interface IRunStore
 {
-    /// <summary>Stores a run, and returns it. Returns null if the store already has its ID.</summary>
+    /// <summary>Stores a run, and returns it. Returns null if the store already has its ID, unless the run went on since then.</summary>
     Task<LoggedRun?> AddAsync(NewRun added);
 
     /// <summary>Adds feedback to a run, and returns the change, if any. Returns null if the run is gone or has too many raters.</summary>

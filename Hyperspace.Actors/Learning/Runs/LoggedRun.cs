@@ -93,6 +93,9 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>Returns whether a scope has the run's audience and task type.</summary>
     public bool IsIn(ProjectScope scope) => scope.Includes(Playbook.Audience) && scope.Allows(Playbook.TaskType);
 
+    /// <summary>Whether the feedback only stands for a crash. It counts in the holdout until the run is rated, and teaches nothing.</summary>
+    public bool HasCrashed => IsConversation && Feedback is [{ TimeMs: 0 }, ..];
+
     /// <summary>The mean reward of the raters who decide, or null without feedback.</summary>
     public double? Reward => Runs.Verdict.GetReward(Feedback);
 

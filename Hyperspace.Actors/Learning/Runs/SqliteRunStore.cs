@@ -28,6 +28,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
     {
         var changes = await ChangeAsync(file =>
             {
+                var feedback = DeleteUnfinished(file, added) ?? added.Run.Feedback;
                 var number = Insert(file, added);
                 if (number is null && Find(file, added.Run.Locator) is { IsConversation: false } known && TryInsertExample(file, known.Number, added))
                 {
@@ -42,7 +43,8 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
 
                 var run = added.Run with { Number = number.Value, Feedback = [] };
                 TryInsertExample(file, run.Number, added);
-                run = added.Run.Feedback.Count == 0 ? run : SetFeedback(file, run, added.Run.Feedback);
+                run = feedback.Count == 0 ? run : SetFeedback(file, run, feedback);
+                run = added.HasCrashed && run is { Share: > 0, Feedback: [] } ? CountCrash(file, run) : run;
                 return [new RunRated(run, null) { ExampleId = run.IsConversation ? null : added.Content.Id }];
             })
             .ConfigureAwait(false);
@@ -54,7 +56,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         var isStored = false;
         var changes = await ChangeAsync(file =>
             {
-                if (Find(file, locator) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
+                if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
                 {
                     return [];
                 }
@@ -286,6 +288,52 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         }
 
         return (long)number;
+    }
+
+    /// <summary>Deletes the record that a flush made before the run went on, and returns its feedback. Returns null if there is no such record.</summary>
+    private static IReadOnlyList<Feedback>? DeleteUnfinished(SqliteStatements file, NewRun added)
+    {
+        var run = added.Run;
+        if (
+            Find(file, run.Locator) is not { IsConversation: true } known
+            || (known.Playbook, known.TokenId, known.Source) != (run.Playbook, run.TokenId, run.Source)
+        )
+        {
+            return null;
+        }
+
+        // A reviewer's verdict is on the text that they saw.
+        var feedback = known.HasCrashed ? [] : known.Feedback;
+        var before = RunContent.Parser.ParseFrom(file.Scalar("SELECT bytes FROM contents WHERE number = $0", known.Number) as byte[] ?? []).Run ?? new();
+        var newSteps = added.Content.Run.Steps.Count - before.Steps.Count;
+        var wentOn = newSteps > 0 || (newSteps == 0 && feedback.Count == 0 && added.Content.Run.Output != before.Output);
+        if (!wentOn || feedback.Any(item => item.IsReviewer))
+        {
+            return null;
+        }
+
+        Count(file, known, times: -1);
+        Delete(file, known);
+        return feedback;
+    }
+
+    // Nobody rates a run that crashed, so it counts as a failure for each kind of rater that the playbook has.
+    private static LoggedRun CountCrash(SqliteStatements file, LoggedRun run)
+    {
+        const string Raters = $"SELECT DISTINCT is_reviewer FROM holdout WHERE {OfPlaybook} AND accepted > 0";
+        var failures = file.Query(Raters, row => new Feedback { IsReviewer = row.GetBoolean(0) }, run.Playbook.TaskType, run.Playbook.Audience.Value);
+        return Recount(file, run, failures.Count > 0 ? failures : [new() { IsReviewer = true }, new()]);
+    }
+
+    private static LoggedRun? ForgetCrash(SqliteStatements file, LoggedRun? run) => run is { HasCrashed: true } ? Recount(file, run, []) : run;
+
+    private static LoggedRun Recount(SqliteStatements file, LoggedRun before, List<Feedback> feedback)
+    {
+        var run = before with { Feedback = feedback };
+        file.Execute("UPDATE runs SET feedback = $1 WHERE number = $0", run.Number, new FeedbackList { Items = { feedback } }.ToByteArray());
+        Count(file, before, times: -1);
+        Count(file, run, times: 1);
+        return run;
     }
 
     private static bool TryInsertExample(SqliteStatements file, long number, NewRun added)

@@ -1,6 +1,8 @@
+using System.Text.Json;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
@@ -40,6 +42,21 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
 
     private static string? GetConversationId(Dto.AgentStep request) =>
         request.Conversation ?? (request.SystemPrompt is null ? request.Task : $"{request.SystemPrompt}\n{request.Task}");
+
+    private static bool? IsOpening(Dto.AgentStep request) => request.Conversation is null ? true : request.Opening;
+
+    private static bool ViolatesSchema(Dto.StructuredAnswer answer)
+    {
+        try
+        {
+            return JsonSchema.TryCompile(answer.Schema.GetRawText(), out var schema, out _) && schema.Validate(JsonElement.Parse(answer.Json)).Count > 0;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The answer is not JSON, or has an unpaired surrogate.
+            return true;
+        }
+    }
 
     private static Dto.AgentGuidance Warn(Dto.AgentGuidance guidance, string? warning) =>
         warning is null ? guidance : guidance with { Warnings = [.. guidance.Warnings, warning] };
@@ -139,7 +156,9 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
     )
     {
         // Without a conversation or a task, nothing tells runs apart, so each is assigned by itself.
-        var conversation = request.Lessons is null ? new Conversation(request.User, GetConversationId(request) ?? Guid.NewGuid().ToString()) : null;
+        var conversation = request.Lessons is null
+            ? new Conversation(request.User, GetConversationId(request) ?? Guid.NewGuid().ToString(), IsOpening(request))
+            : null;
         var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request));
         var built = await builder.BuildAsync(new(actors.Scope), run, conversation, cancellationToken);
         outcomes.RecordOpening(built.Lessons.Where(lesson => !lesson.IsFromFeedback), actors.Scope);
@@ -154,6 +173,8 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
             User = request.User,
             Adapter = new AdapterRun(request.Model, request.Tools ?? [])
             {
+                HasCrashed = run.Crashed || (run.Structured is { } answer && ViolatesSchema(answer)),
+                IsOpening = IsOpening(request),
                 RunId = run.Id,
                 Conversation = GetConversationId(request),
                 Signatures = GetSignatures(request),

@@ -1,5 +1,4 @@
-using System.Security.Cryptography;
-using System.Text;
+using System.Text.Json;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
@@ -57,13 +56,45 @@ public sealed class ProofTests : VirtualTimeTest
         Assert.Equal(24, status.With.Rated + status.Without.Rated);
         Assert.Equal(isNamed, GetGroups(evening).SequenceEqual(GetGroups(await RunAsync(24, i => Say(i, "")))));
 
-        AgentStep Say(int i, string more) =>
-            new(
-                Task: $"Hello {i}{more}",
-                Conversation: isNamed ? $"chat-{i}" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"Hello {i}")))
-            );
+        AgentStep Say(int i, string more) => new(Task: $"Hello {i}{more}", Conversation: $"chat-{i}", Opening: isNamed ? null : more.Length == 0);
 
         static List<bool> GetGroups(List<EndedRun> runs) => runs.ConvertAll(run => run.Exposure!.HeldOut);
+    }
+
+    [Theory]
+    [InlineData("user")]
+    [InlineData("reviewer")]
+    public async Task Crashed_run_counts_as_a_failure_until_it_is_rated_or_goes_on(string by)
+    {
+        var labels = JsonElement.Parse("""{"enum":["payments"]}""");
+        var valid = await RecordAsync(new([], "payments", Structured: new(labels, "\"payments\"")));
+        await RateAsync([await RecordAsync(new([], "payments"))], by, with: 1, without: 1);
+        var renamed = await RecordAsync(new([], "billing", Structured: new(labels, "\"billing\"")));
+        var failed = await RecordAsync(new([], Crashed: true));
+        await Network.PollAsync(() => GetStatusAsync(_ada), status => status.With is { Rated: 3, Accepted: 1 });
+
+        await RecordAsync(failed with { Answer = "payments", Crashed = false });
+        await RateAsync([renamed, valid], by, with: 1, without: 1);
+
+        await Network.PollAsync(() => GetStatusAsync(_ada), status => status.With is { Rated: 3, Accepted: 3 });
+        Assert.Equal(["billing", "payments", "payments", "payments"], (await _ada.CallAsync(new RunsList())).Select(run => $"{run.Output}").Order());
+
+        async Task<EndedRun> RecordAsync(EndedRun run)
+        {
+            run = run with { Id = run.Id ?? Guid.NewGuid().ToString(), Exposure = new([], Share: 0.5) };
+            await _ada.CallAsync(new AgentStep(TaskType, Task: "Route the ticket.", Run: run, SystemPrompt: $"Ticket {run.Id}"));
+            return run;
+        }
+    }
+
+    [Fact]
+    public async Task Call_that_chooses_its_lessons_is_not_compared()
+    {
+        var with = await RunAsync(RunLogLimits.TrialConversations + 5, i => new(Task: $"Test {i}", Lessons: true));
+        var without = await _ada.CallAsync(new AgentStep(TaskType, Tools: [], Lessons: false));
+
+        Assert.All(with, run => Assert.True(run.Exposure is { Lessons.Count: 1, Share: 0 }));
+        Assert.True(without is { Instructions: "", Exposure: null });
     }
 
     [Fact]

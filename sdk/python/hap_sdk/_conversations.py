@@ -9,6 +9,8 @@ import threading
 from dataclasses import dataclass
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, cast
 
+_HASH_PREFIX = "hash:"
+_UNKNOWN_ANSWER = ""
 _MAX_KEYS = 30_000
 _MAX_HISTORIES = 500
 _MAX_TURNS = 12
@@ -48,6 +50,8 @@ class Conversation(NamedTuple):
     """The ID, or None if the conversation continues an unknown response."""
     turns: List[Message]
     """The last turns, which end with the user's last message."""
+    opening: Optional[bool] = None
+    """Whether the run is the conversation's first, if the ID is a hash of that start."""
 
 
 class Conversations:
@@ -60,17 +64,26 @@ class Conversations:
 
     def find(self, request: Transcript) -> Conversation:
         turns = [turn for turn in _through_last("user", request.messages) if turn.text]
-        is_continued = any(turn.role == "assistant" for turn in turns)
+        is_continued = any(turn.role == "user" for turn in _through_last("assistant", turns))
         key = _hash(request.user, request.previous_response or request.stored_in)
         stored = [] if is_continued else self._histories.get(key, [])
         recent = [*stored, *(Message(role, shorten(text, _MAX_TURN_LENGTH)) for role, text in turns[-_MAX_TURNS:])][-_MAX_TURNS:]
         if named := request.conversation or request.stored_in:
             return Conversation(str(named), recent)
         if request.previous_response:
-            return Conversation(self._ids.get(key), recent)
-        opening = _hash(request.user, _TIMES.sub("", request.system), next((text for role, text in turns if role == "user"), ""))
-        linked = self._ids.get(_hash_last_exchange(request.user, recent)) if is_continued and opening not in self._ids else None
-        return Conversation(linked or opening, recent)
+            return _continue(self._ids.get(key), recent)
+        start = _hash(request.user, _TIMES.sub("", request.system), next((text for role, text in turns if role == "user"), ""))
+        if not is_continued:
+            return Conversation(start, recent, opening=True)
+        exchange = _hash_last_exchange(request.user, recent)
+        known = self._ids.get(start) or self._ids.get(exchange)
+        # An answer that this process never gave, and that precedes several questions, is an example in the prompt.
+        if known == _UNKNOWN_ANSWER:
+            return Conversation(_hash(start, request.task), recent, opening=True)
+        if known is None:
+            with self._lock:
+                remember(self._ids, exchange, _UNKNOWN_ANSWER, _MAX_KEYS)
+        return _continue(known or start, recent)
 
     def add(self, conversation: Conversation, request: Transcript, answer: str, response_id: Optional[str]) -> None:
         """Remember an answer, by which the conversation's next request is recognized."""
@@ -79,7 +92,9 @@ class Conversations:
         history = [*conversation.turns, Message("assistant", shorten(answer, _MAX_TURN_LENGTH))] if answer else conversation.turns
         names = [_hash(request.user, name) for name in (response_id, request.stored_in) if name]
         with self._lock:
-            for key in (conversation.id, _hash_last_exchange(request.user, history), *names):
+            if conversation.opening:
+                remember(self._ids, conversation.id, conversation.id, _MAX_KEYS)
+            for key in [_hash_last_exchange(request.user, history), *names] if answer else names:
                 remember(self._ids, key, conversation.id, _MAX_KEYS)
             for key in names:
                 remember(self._histories, key, history, _MAX_HISTORIES)
@@ -116,6 +131,10 @@ def shorten(text: str, max_length: int) -> str:
     return f"{head}\n[truncated: {len(text) - len(head) - len(tail)} more characters]\n{tail}"
 
 
+def _continue(name: Optional[str], turns: List[Message]) -> Conversation:
+    return Conversation(name, turns, False if name and name.startswith(_HASH_PREFIX) else None)
+
+
 def _through_last(role: str, turns: Sequence[Message]) -> Sequence[Message]:
     return turns[: max((index + 1 for index, turn in enumerate(turns) if turn.role == role), default=0)]
 
@@ -126,4 +145,4 @@ def _hash_last_exchange(user: Optional[str], turns: Sequence[Message]) -> str:
 
 
 def _hash(*parts: object) -> str:
-    return hashlib.sha256(ascii(parts).encode()).hexdigest()
+    return _HASH_PREFIX + hashlib.sha256(ascii(parts).encode()).hexdigest()

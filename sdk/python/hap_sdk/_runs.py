@@ -448,6 +448,7 @@ class RunTracker:
             "parameters": {name: ",".join(parameters) for name, parameters in turn.tools.items() if parameters is not None and name not in self._tool_ids},
             "user": first.user and str(first.user),
             "conversation": run.conversation.id,
+            "opening": run.conversation.opening,
             "lessons": first.lessons,
         }
 

@@ -597,6 +597,8 @@ export interface AgentStepParams {
   systemPrompt?: string | null | undefined
   /** True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides. */
   lessons?: boolean | null | undefined
+  /** If the conversation's ID is a hash of its start, whether this run is its first. Omit it for a unique ID. */
+  opening?: boolean | null | undefined
 }
 
 /** The parameters of agent.tools. */

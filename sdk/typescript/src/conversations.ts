@@ -18,10 +18,14 @@ export interface Transcript {
 export interface Conversation {
   /** The ID, or undefined if the conversation continues an unknown response. */
   id: string | undefined
+  /** Whether the run is the conversation's first, if the ID is a hash of that start. */
+  opening?: boolean | undefined
   /** The last turns, which end with the user's last message. */
   turns: AgentTurn[]
 }
 
+const hashPrefix = 'hash:'
+const unknownAnswer = ''
 const maxKeys = 30_000
 const maxHistories = 500
 const maxTurns = 12
@@ -36,21 +40,29 @@ export class Conversations {
 
   find({ system, messages, user, storedIn, conversation = storedIn, previousResponse }: Transcript): Conversation {
     const turns = messages.slice(0, messages.map(({ role }) => role).lastIndexOf('user') + 1).filter(({ text }) => text)
-    const isContinued = turns.some(({ role }) => role === 'assistant')
+    const first = turns.findIndex(({ role }) => role === 'user')
+    const isContinued = turns.slice(first).some(({ role }) => role === 'assistant')
     const stored = isContinued ? [] : (this.#histories.get(hash(user, previousResponse ?? storedIn)) ?? [])
     const recent = [...stored, ...turns.slice(-maxTurns).map(shortenTurn)].slice(-maxTurns)
-    if (conversation !== undefined || previousResponse) return { id: conversation ?? this.#ids.get(hash(user, previousResponse)), turns: recent }
-    const opening = hash(user, system.replace(times, ''), turns.find(({ role }) => role === 'user')?.text)
-    const linked = isContinued && !this.#ids.has(opening) ? this.#ids.get(hashLastExchange(user, recent)) : undefined
-    return { id: linked ?? opening, turns: recent }
+    const continued = (id: string | undefined) => ({ id, opening: id?.startsWith(hashPrefix) ? false : undefined, turns: recent })
+    if (conversation !== undefined || previousResponse) return continued(conversation ?? this.#ids.get(hash(user, previousResponse)))
+    const start = hash(user, system.replace(times, ''), turns[first]?.text)
+    if (!isContinued) return { id: start, opening: true, turns: recent }
+    const exchange = hashLastExchange(user, recent)
+    const known = this.#ids.get(start) ?? this.#ids.get(exchange)
+    // An answer that this process never gave, and that precedes several questions, is an example in the prompt.
+    if (known === unknownAnswer) return { id: hash(start, readTask(turns)), opening: true, turns: recent }
+    if (known === undefined) remember(this.#ids, exchange, unknownAnswer, maxKeys)
+    return continued(known ?? start)
   }
 
   /** Remembers an answer, by which the conversation's next request is recognized. */
-  add({ id, turns }: Conversation, { user, storedIn }: Transcript, answer: string, responseId: string | undefined): void {
+  add({ id, opening, turns }: Conversation, { user, storedIn }: Transcript, answer: string, responseId: string | undefined): void {
     if (id === undefined) return
     const history = answer ? [...turns, shortenTurn({ role: 'assistant', text: answer })] : turns
     const names = [responseId, storedIn].filter(Boolean).map(name => hash(user, name))
-    for (const key of [id, hashLastExchange(user, history), ...names]) remember(this.#ids, key, id, maxKeys)
+    if (opening) remember(this.#ids, id, id, maxKeys)
+    for (const key of answer ? [hashLastExchange(user, history), ...names] : names) remember(this.#ids, key, id, maxKeys)
     for (const key of names) remember(this.#histories, key, history, maxHistories)
   }
 }
@@ -109,5 +121,5 @@ function hash(...parts: (string | undefined)[]): string {
     low = Math.imul(low ^ text.charCodeAt(index), 0x01000193)
     high = Math.imul(high ^ (high >>> 15) ^ low, 0x5bd1e995)
   }
-  return `${high >>> 0}-${low >>> 0}`
+  return `${hashPrefix}${high >>> 0}-${low >>> 0}`
 }

@@ -141,12 +141,13 @@ function readStatus({ status, additional_kwargs: { lc_source, lc_data } }: Messa
 }
 
 function readReply({ text, tool_calls = [], usage_metadata: usage, response_metadata, additional_kwargs }: Message): Reply {
+  const cacheWrite = usage?.input_token_details?.cache_creation
   return {
     id: response_metadata.id as string | undefined,
     text,
     completed: additional_kwargs.tool_outputs?.flatMap(readHostedCall) ?? [],
     requested: tool_calls.map(({ id, name, args }) => ({ id, name, input: args })),
-    usage: usage && { input: usage.input_tokens, output: usage.output_tokens, total: usage.total_tokens, cacheWrite: usage.input_token_details?.cache_creation },
+    usage: usage && { input: usage.input_tokens, output: usage.output_tokens, total: usage.total_tokens, cacheWrite },
   }
 }
 

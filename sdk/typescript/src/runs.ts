@@ -481,6 +481,7 @@ export class RunTracker {
       parameters: Object.fromEntries(tools.flatMap(({ name, schema }) => (schema && !this.#toolIds.has(name) ? [[name, listParameters(schema)]] : []))),
       user,
       conversation: conversation.id,
+      opening: conversation.opening,
       lessons,
     }
   }

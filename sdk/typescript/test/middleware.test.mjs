@@ -112,9 +112,12 @@ test('a conversation keeps its ID without its first messages, and tickets in the
   await run({ instructions: 'Ticket 2' })
   for (const prompt of ['A', 'B']) await run({ prompt, providerOptions: { openai: { conversation: 'conv_1' } } })
   for (const prompt of ['A', 'B']) await run({ prompt, headers: { 'x-thread-id': 'thread' } })
+  const example = [{ role: 'user', content: 'A fee.' }, { role: 'assistant', content: 'billing' }]
+  for (const content of ['A', 'B']) await run({ prompt: [...example, { role: 'user', content }] })
   await hyperspace.flush()
   const ids = peer.runs.map(({ conversation }) => conversation)
-  assert.deepEqual(ids.map(id => ids.indexOf(id)), [0, 0, 0, 3, 4, 4, 6, 6])
+  assert.deepEqual(ids.map(id => ids.indexOf(id)), [0, 0, 0, 3, 4, 4, 6, 6, 8, 9])
+  assert.deepEqual(peer.runs.slice(0, 5).map(({ opening }) => opening), [true, false, false, true, undefined])
   assert.deepEqual(peer.runs[1].run.turns.map(({ text }) => text), ['Find it.', 'Done.', 'More.'])
 })
 

@@ -38,6 +38,7 @@ class AgentMethods(Methods):
         parameters: Optional[Mapping[str, str]] = None,
         system_prompt: Optional[str] = None,
         lessons: Optional[bool] = None,
+        opening: Optional[bool] = None,
     ) -> api.AgentGuidance:
         """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
@@ -55,6 +56,7 @@ class AgentMethods(Methods):
         parameters: The comma-separated parameter names of each own tool. A derived lesson skips an unrelated tool of the same name.
         system_prompt: The agent's system and developer text, without the lessons. Pass it with the tools, and with the run.
         lessons: True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides.
+        opening: If the conversation's ID is a hash of its start, whether this run is its first. Omit it for a unique ID.
         """
         params = {
             "taskType": task_type,
@@ -68,6 +70,7 @@ class AgentMethods(Methods):
             "parameters": parameters,
             "systemPrompt": system_prompt,
             "lessons": lessons,
+            "opening": opening,
         }
         return await self._caller.call("agent.step", params, api.AgentGuidance)
 
