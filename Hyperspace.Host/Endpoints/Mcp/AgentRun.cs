@@ -44,6 +44,9 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>The run ID.</summary>
     public string Id => id;
 
+    /// <summary>The name of the run in caches. Clients choose run IDs, so two tenants or projects can use the same one.</summary>
+    public string Key => $"{Partition}\n{id}";
+
     /// <summary>The peer's API.</summary>
     public IHyperspaceApi Api => api;
 

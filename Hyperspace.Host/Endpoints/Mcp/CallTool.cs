@@ -80,7 +80,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     {
         if (part > 1)
         {
-            return Caller.Runs.LongResults.Find(run.Id, toolId, parameters)?.Get(part, DescribePartRequest)
+            return Caller.Runs.LongResults.Find(run.Key, toolId, parameters)?.Get(part, DescribePartRequest)
                 ?? ErrorResult(
                     "No long result is stored for these arguments. Nothing was run or paid. "
                         + $"Pass the same arguments as in the first call and any run ID that it returned, or omit '{PartArgument}' to run the tool."
@@ -91,7 +91,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         {
             var (text, isTrusted) = await SkillReader.ReadAsync(run, toolId, parameters, cancellationToken);
             var parts = new ResultParts([ResultContent.CreateText(text)], isStranger: !isTrusted, isError: false);
-            Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts);
+            Caller.Runs.LongResults.Store(run.Key, toolId, parameters, parts);
             return parts.Get(1, DescribePartRequest);
         }
 
@@ -247,7 +247,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             isError: error is not null,
             defersLinks: true
         );
-        Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts, Caller.Reader);
+        Caller.Runs.LongResults.Store(run.Key, toolId, parameters, parts, Caller.Reader);
         var response = parts.Get(1, DescribePartRequest);
         if (error is null || cost > 0)
         {

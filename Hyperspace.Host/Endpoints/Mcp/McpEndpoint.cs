@@ -161,7 +161,7 @@ internal static class McpEndpoint
         var name = GetHeader(context, RunHeader) ?? context.Request.Headers.UserAgent.ToString();
         var budget = GetHeader(context, BudgetHeader);
         var folder = GetHeader(context, RequestScope.FolderHeader, MaxFolderCharacters);
-        return $"{name}\n{budget}\n{folder}";
+        return $"{RequestScope.Caller.TokenId}\n{name}\n{budget}\n{folder}";
     }
 
     private static string? GetHeader(HttpContext context, string name, int maxLength = AgentRunCache.MaxIdCharacters) =>

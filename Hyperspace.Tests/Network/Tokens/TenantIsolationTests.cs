@@ -31,6 +31,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     private TestPeer _peer = null!;
     private TestPeer _mate = null!;
     private ApiClient _acme = null!;
+    private CountingTool _tool = null!;
 
     // The dashboard acts for a person, who owns everything.
     public static TheoryData<TokenScope> Scopes => [.. Enum.GetValues<TokenScope>().Except([TokenScope.Dashboard, TokenScope.Link])];
@@ -38,7 +39,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     public override async Task InitializeAsync()
     {
         await base.InitializeAsync();
-        (_peer, _mate, _) = await Network.StartTradeAsync();
+        (_peer, _mate, _tool) = await Network.StartTradeAsync();
         await Network.CreateCircleAsync([_peer, _mate]);
         _acme = await ConnectAsync(new(Acme, "provider"));
     }
@@ -186,6 +187,33 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             var method = path == "a2a/tasks" ? HttpMethod.Get : HttpMethod.Post;
             Assert.Contains(Marker, await RequestAsync(_acme, method, path, new { }), StringComparison.Ordinal);
             Assert.DoesNotContain(Marker, await RequestAsync(rival, method, path, new { }), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task Later_part_of_an_mcp_result_belongs_to_its_tenant()
+    {
+        _tool.Padding = 200_000;
+        await ReadPartAsync(_acme, 1);
+
+        Assert.Contains(".....", await ReadPartAsync(_acme, 2), StringComparison.Ordinal);
+        Assert.Contains("No long result", await ReadPartAsync(await ConnectAsync(new("rival")), 2), StringComparison.Ordinal);
+
+        Task<string> ReadPartAsync(ApiClient token, int part)
+        {
+            var call = new { name = "call_tool", arguments = new { tool = $"{_mate.Id}/count", part } };
+            return RequestAsync(
+                token,
+                HttpMethod.Post,
+                "mcp",
+                new
+                {
+                    jsonrpc = "2.0",
+                    id = 1,
+                    method = "tools/call",
+                    @params = call,
+                }
+            );
         }
     }
 
@@ -428,7 +456,16 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     private async Task<string> RequestAsync(ApiClient token, HttpMethod method, string path, object body)
     {
         using var http = _peer.CreateHttpClient();
-        using var request = new HttpRequestMessage(method, path) { Content = JsonContent.Create(body), Headers = { { "A2A-Version", "1.0" } } };
+        using var request = new HttpRequestMessage(method, path)
+        {
+            Content = JsonContent.Create(body),
+            Headers =
+            {
+                { "A2A-Version", "1.0" },
+                { "Accept", "application/json, text/event-stream" },
+                { RequestScope.RunHeader, Key },
+            },
+        };
         request.Headers.Authorization = new("Bearer", token.Address.Token);
         using var response = await Network.RunAsync(http.SendAsync(request));
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
