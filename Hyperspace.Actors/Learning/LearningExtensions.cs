@@ -92,7 +92,13 @@ public static class LearningExtensions
             ActorProps.Create(() =>
             {
                 var failures = new FailureProposer(taskType, store, selector, writer, runs.Time);
-                var feedback = new FeedbackProposer(taskType, store, lessons, runs.Records, selector, writer, runs.Time);
+                var feedback = new FeedbackProposer(
+                    taskType,
+                    store,
+                    new(lessons, runs.Records, selector, writer, runs.Time),
+                    options.MaxReflectionTokens,
+                    runs.Time
+                );
                 return new ReflectorActor(taskType, failures, feedback, new SalesProposer(registry), budget, runs.Access, options, runs.Time, model);
             });
     }
@@ -171,7 +177,10 @@ public static class LearningExtensions
             Runs(s).Access.Directory
         ));
         services.AddSingleton(s => new FeedbackExchange(Log(s), s.GetRequiredService<RunCopies>(), s.GetRequiredService<RunEffects>(), Runs(s)));
-        services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access));
+        services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access)
+        {
+            Reflects = s.GetRequiredService<PeerOptions>().Learning.MaxReflectionTokens > 0,
+        });
         services.AddSingleton(s => new ContextBuilder(
             s.GetRequiredService<LessonSelector>(),
             View(s).Catalog,

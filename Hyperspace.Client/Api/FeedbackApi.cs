@@ -29,7 +29,7 @@ public sealed record LearningFeedback(
 /// </summary>
 /// <param name="TaskType">Selects the runs of this task type.</param>
 /// <param name="Id">Selects the run with this ID, whatever the other conditions are.</param>
-/// <param name="Lesson">Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix.</param>
+/// <param name="Lesson">Selects the runs that received this lesson, or that count for or against it. An ID or a unique prefix.</param>
 /// <param name="Verdict">Selects the runs with this verdict.</param>
 /// <param name="Limit">The maximum number of runs to return.</param>
 /// <param name="Offset">The number of runs to skip.</param>
@@ -162,11 +162,12 @@ public sealed record CopiedPlaybook(int Lessons);
 /// <param name="High">The upper end of that interval.</param>
 /// <param name="Share">The share of conversations that this peer holds out now.</param>
 /// <param name="Active">The number of lessons that an agent receives, as in playbook.show.</param>
-/// <param name="Candidates">The number of lessons that await their check.</param>
+/// <param name="Candidates">The number of lessons that their latest runs do not support.</param>
 /// <param name="Held">The number of lessons that await a person.</param>
 /// <param name="FrozenAt">The time whose lessons agents receive, or null if the playbook is not frozen.</param>
 /// <param name="Days">The counts of each UTC day that has any, oldest first.</param>
 /// <param name="Changes">The changes of the active lessons that this peer saw, oldest first.</param>
+/// <param name="Progress">This peer's progress with the feedback.</param>
 public sealed record PlaybookStatus(
     string TaskType,
     string Summary,
@@ -181,8 +182,17 @@ public sealed record PlaybookStatus(
     int Held,
     DateTimeOffset? FrozenAt,
     IReadOnlyList<DailyComparison> Days,
-    IReadOnlyList<PlaybookChange> Changes
+    IReadOnlyList<PlaybookChange> Changes,
+    PlaybookProgress Progress
 );
+
+/// <summary>One peer's progress with the feedback on a playbook.</summary>
+/// <param name="Summary">Three lines: the counts, the last reflection's result with its reasons, and the next step.</param>
+/// <param name="Rated">The number of stored runs with a rating.</param>
+/// <param name="Unread">The number of corrected or failed runs that await a reflection.</param>
+/// <param name="Skipped">The number of corrections that expired unread, or that the model could not read.</param>
+/// <param name="Tokens">The tokens that reflection has spent on this UTC day.</param>
+public sealed record PlaybookProgress(string Summary, long Rated, long Unread, long Skipped, long Tokens);
 
 /// <summary>A number of rated conversations. Each counts with its first rated run.</summary>
 /// <param name="Rated">The number of all.</param>
@@ -201,12 +211,11 @@ public sealed record DailyComparison(string Day, RatedRuns With, RatedRuns Witho
 /// <param name="Removed">The IDs of the lessons that ceased to be active.</param>
 public sealed record PlaybookChange(DateTimeOffset At, IReadOnlyList<string> Added, IReadOnlyList<string> Removed);
 
-/// <summary>The sum of a circle's checks of a lesson, on rated runs that its reflector did not see.</summary>
-/// <param name="Failed">The number of failed runs that the lesson would have changed.</param>
-/// <param name="Accepted">The number of accepted runs that the lesson would have changed.</param>
-/// <param name="Checked">The number of all runs on which the lesson was checked.</param>
-/// <param name="Peers">The number of members that checked the lesson.</param>
-public sealed record LessonCheck(int Failed, int Accepted, long Checked, int Peers);
+/// <summary>The circle's latest runs to which a lesson from feedback applies. They decide whether it is active.</summary>
+/// <param name="For">The number of runs in which following the lesson gives the right result.</param>
+/// <param name="Against">The number of the other runs.</param>
+/// <param name="Peers">The number of members that counted runs.</param>
+public sealed record LessonCheck(int For, int Against, int Peers);
 
 /// <summary>Requires a parameter to be a run's ID, which must be too long to guess.</summary>
 [AttributeUsage(AttributeTargets.Parameter)]

@@ -219,7 +219,7 @@ public sealed record LessonPage(
 /// <param name="CreatedAt">The time at which the lesson was recorded, by the author's clock.</param>
 /// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
 /// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
-/// <param name="Status">The stage: "active" (agents receive it), "candidate" (awaits its check), "held" (awaits a person) or "retired".</param>
+/// <param name="Status">The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired".</param>
 /// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
 /// <param name="Generated">Whether the lesson was derived from runs.</param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
@@ -246,7 +246,7 @@ public sealed record LessonPage(
 /// <param name="Source">The file from which the lesson was imported. Absent for other lessons.</param>
 /// <param name="Before">The lesson's triggers. Absent if it has none.</param>
 /// <param name="Stops">A sentence that says which actions the lesson stops, or why it stops nothing.</param>
-/// <param name="Check">The sum of the circle's checks. Absent if the lesson does not come from feedback.</param>
+/// <param name="Check">The latest runs for and against the lesson. Absent if the lesson does not come from feedback.</param>
 /// <param name="Subscribed">True if the lesson arrived through a subscription to its author. Absent otherwise.</param>
 /// <param name="Buyers">
 /// In a lesson for a tool's buyers, the number of buyers whose repaired calls taught it, or 0 if you wrote it. Absent otherwise. Such a lesson has the audience

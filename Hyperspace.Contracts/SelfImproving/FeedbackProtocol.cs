@@ -24,9 +24,8 @@ public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 /// <param name="Author">The member that has the run, if this peer has its copy.</param>
 public sealed record FeedbackSaved(bool IsWaiting, Audience Audience, string? Author = null);
 
-/// <summary>The sum of a circle's checks of a lesson from feedback.</summary>
-/// <param name="Failed">The number of failed runs that the lesson would have changed.</param>
-/// <param name="Accepted">The number of accepted runs that the lesson would have changed.</param>
-/// <param name="Checked">The number of all rated runs on which the lesson was checked.</param>
-/// <param name="Peers">The number of peers that checked the lesson.</param>
-public sealed record CheckCounts(int Failed, int Accepted, long Checked, int Peers);
+/// <summary>The circle's latest runs to which a lesson from feedback applies. They decide whether it is active.</summary>
+/// <param name="For">The number of runs in which following the lesson gives the right result.</param>
+/// <param name="Against">The number of the other runs.</param>
+/// <param name="Peers">The number of members that counted runs.</param>
+public sealed record CheckCounts(int For, int Against, int Peers);

@@ -9,7 +9,7 @@ public enum StageKind
     /// <summary>The lesson waits for a person. No count releases it.</summary>
     Held,
 
-    /// <summary>The lesson waits for its check on rated runs.</summary>
+    /// <summary>The lesson waits for more rated runs in its favor.</summary>
     Candidate,
 
     /// <summary>The lesson stays listed, but is out of use.</summary>
@@ -38,7 +38,7 @@ public enum StageReasons
     /// <summary>The reader's checkout lacks a file that the lesson names.</summary>
     MissingFile = 16,
 
-    /// <summary>The lesson has not passed its check on rated runs.</summary>
+    /// <summary>The latest rated runs do not support the lesson.</summary>
     AwaitsCheck = 32,
 
     /// <summary>No admin of the circle has approved the lesson yet. Only its author has it, and the author's agents need it immediately.</summary>
@@ -50,7 +50,7 @@ public enum StageReasons
     /// <summary>A person rejected the lesson, or another lesson about the same error.</summary>
     Rejected = 256,
 
-    /// <summary>The checks found that the lesson is harmful, useless or a duplicate.</summary>
+    /// <summary>The lesson is obsolete, or its corrections were withdrawn.</summary>
     FailedCheck = 512,
 
     /// <summary>The holdout found that the lesson's playbook does harm.</summary>

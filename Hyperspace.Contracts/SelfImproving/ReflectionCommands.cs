@@ -22,6 +22,12 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
 
     /// <summary>The <see cref="ToolSignature"/> of each tool whose parameters are known, or null.</summary>
     public IReadOnlyDictionary<string, string>? Signatures { get; init; }
+
+    /// <summary>The agent's system prompt without lessons, or null.</summary>
+    public string? SystemPrompt { get; init; }
+
+    /// <summary>The recent turns of both sides, oldest first. Each starts with "user: " or "assistant: ".</summary>
+    public IReadOnlyList<string> Turns { get; init; } = [];
 }
 
 /// <summary>A message for the actor that draws lessons from this peer's runs.</summary>
@@ -31,11 +37,21 @@ public interface IReflectionMessage : ITaskTypeMessage;
 public static class ReflectionCommands
 {
     /// <summary>Requests a prompt about the new failures in one model's runs. Replies with <see cref="ReflectionBegun"/>.</summary>
-    public sealed record Begin(string TaskType, string Model) : ScopedCommand, IReflectionMessage;
+    public sealed record Begin(string TaskType, string Model) : ScopedCommand, IReflectionMessage
+    {
+        /// <summary>Whether the adapter asks again soon, so that a batch can grow first.</summary>
+        public bool IsBackground { get; init; }
+    }
 
     /// <summary>Submits the model's answer, or null if it failed, and the tokens used, if known. Replies with <see cref="ReflectionEnded"/>.</summary>
     public sealed record End(string Id, string? Answer, int? Tokens) : ScopedCommand, IReflectionMessage
     {
+        /// <summary>The input tokens that the provider reported, or null.</summary>
+        public int? InputTokens { get; init; }
+
+        /// <summary>The provider's error, or null. It can hold a secret, so it is only classified.</summary>
+        public string? Error { get; init; }
+
         /// <summary>The task type with which the ID starts. Any other ID goes to the default task type, which does not know it.</summary>
         public string TaskType => Id.Split(':') is [var name, _] && TaskTypes.IsTaskType(name) && Scope.Allows(name) ? name : TaskTypes.Default;
     }

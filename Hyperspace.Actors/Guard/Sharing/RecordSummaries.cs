@@ -46,7 +46,7 @@ internal static class RecordSummaries
             EnvelopeTypes.Outcomes => [new(SharedKinds.Vote, "Automatic counts of how often a lesson, skill, example or worker was used or helped")],
             EnvelopeTypes.Feedback => [new(SharedKinds.Vote, "Encrypted feedback, which only the peer with the run can read")],
             EnvelopeTypes.Erasure => [new(SharedKinds.Retraction, "Erasure of an end user's runs, by a hash of the user's ID")],
-            EnvelopeTypes.LessonChecks => [new(SharedKinds.Vote, "Numbers of the rated runs that each candidate lesson would have changed")],
+            EnvelopeTypes.LessonChecks => [new(SharedKinds.Vote, "Numbers and times of the latest runs for and against each lesson")],
             EnvelopeTypes.Holdout => [new(SharedKinds.Vote, "Counts of accepted and failed runs with and without lessons")],
             EnvelopeTypes.PlaybookControl => [new(SharedKinds.Record, "Decision to freeze or resume a playbook")],
             EnvelopeTypes.MatrixDelta => [new(SharedKinds.Vote, "Success and failure counts of tools")],

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// <summary>The lessons that an agent receives for a run, and the run's place in the holdout.</summary>
 public sealed record AgentLessons(IReadOnlyList<SelectedLesson> Lessons, LessonExposure Exposure)
 {
-    // The conventions come first, because they are the same for every task and so extend a provider's cached prefix.
+    // The conventions come first, because they are usually the same for every task and so extend a provider's cached prefix.
     private static readonly string[] Headings =
     [
         "Conventions that your team learned from feedback on this kind of task. Follow each one where it applies. "
@@ -70,9 +70,13 @@ public sealed class ContextBuilder
         var scope = _directory.GetReaderScope(reader.Scope);
         var (conventions, advice, related) = await _selector.FindAsync(reader, run, cancellationToken).ConfigureAwait(false);
 
-        // The selection already bounds the conventions. A caller's own limits cover all lessons.
+        // A caller's own limits cover all lessons.
         var lessons = run is { MaxTokens: null, MaxLessons: null }
-            ? [.. conventions, .. FitAdvice(advice, related.Where(lesson => !lesson.IsFromFeedback))]
+            ?
+            [
+                .. new TokenBudget(DeliveryLimits.ConventionTokens).Take(conventions, lesson => lesson.LineTokens),
+                .. FitAdvice(advice, related.Where(lesson => !lesson.IsFromFeedback)),
+            ]
             : new TokenBudget(run.MaxTokens).Take(related.UnionBy(conventions.Concat(advice), GetText), lesson => lesson.LineTokens, run.MaxLessons);
 
         var (isHeldOut, share) =

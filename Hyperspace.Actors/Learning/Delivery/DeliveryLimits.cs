@@ -9,6 +9,9 @@ public static class DeliveryLimits
     /// <summary>The token budget for a project's opening lessons.</summary>
     public const int OpeningTokens = 400;
 
+    /// <summary>The token budget for a run's lessons from feedback. Of a larger playbook, a run receives those that fit its task.</summary>
+    public const int ConventionTokens = 2000;
+
     /// <summary>The token budget for a run's lessons, beside those from feedback.</summary>
     public const int AdviceTokens = 1500;
 

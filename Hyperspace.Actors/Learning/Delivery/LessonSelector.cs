@@ -19,6 +19,7 @@ public sealed class LessonSelector
 {
     private const int MaxTaskLength = 2000;
     private const int MaxRelatedLessons = 16;
+    private const int MaxRelatedConventions = 32;
     private const int MaxRankedOffers = 64;
 
     private readonly LessonCatalog _catalog;
@@ -101,7 +102,7 @@ public sealed class LessonSelector
             ? await FindAsync(Truncation.ToLength(task, MaxTaskLength), new(run.TaskType), reader, rule).ConfigureAwait(false)
             : [];
         var advice = matches.Where(entry => !PlaybookSections.IsFromFeedback(entry.Lesson)).Concat(Admit(offer.Advice, reader, rule));
-        return new(Wrap(Admit(offer.Conventions, reader, rule)), Wrap(advice), Wrap(Admit(FindRelated(run, offer), reader, rule)));
+        return new(Wrap(Admit(RankConventions(run, offer), reader, rule)), Wrap(advice), Wrap(Admit(FindRelated(run, offer), reader, rule)));
     }
 
     /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
@@ -204,7 +205,8 @@ public sealed class LessonSelector
         var playbook = _catalog.GetPlaybook(offer.TaskType);
         var conventions = own[true]
             .Where(entry => playbook.MayActivate(entry.Id))
-            .OrderBy(entry => entry.CreatedAt)
+            .OrderByDescending(entry => playbook.CountSupport(entry.Id))
+            .ThenBy(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal)
             .ToList();
 
@@ -213,9 +215,20 @@ public sealed class LessonSelector
         var lists = offer.Tools?.Select(tool => FindAbout(tool, offer.Signatures)).Append(general) ?? [own[false]];
 
         // The tools take turns, so that one tool's lessons cannot fill the budget.
-        var ranks = lists.SelectMany(list => BestFirst(list).Index()).OrderBy(ranked => ranked.Index);
-        var advice = ranks.Select(ranked => ranked.Item).DistinctBy(entry => entry.Id).ToList();
+        var advice = Rankings.Interleave(lists.Select(BestFirst)).DistinctBy(entry => entry.Id).ToList();
         return _offers[key] = new RankedOffer(conventions, advice, [.. conventions.Concat(advice).Select(entry => entry.Id)], nextChange);
+    }
+
+    // The best supported lessons take turns with the matches, because a rule for every task shares no word with it.
+    private IEnumerable<LessonEntry> RankConventions(Occasion.Run run, RankedOffer offer)
+    {
+        return offer.AllConventionsFit ? offer.Conventions : Rankings.Interleave([Match(run.Task), offer.Conventions, Match(run.SystemPrompt)]);
+
+        // A query keeps its first words, and the request is in the last lines.
+        IEnumerable<LessonEntry> Match(string? text) =>
+            _search.FindSimilar(string.Join('\n', Enumerable.Reverse($"{text}".Split('\n'))), IsConvention, MaxRelatedConventions).Cast<LessonEntry>();
+
+        bool IsConvention(LessonEntry entry) => offer.Ids.Contains(entry.Id) && PlaybookSections.IsFromFeedback(entry.Lesson);
     }
 
     private IEnumerable<LessonEntry> FindRelated(Occasion.Run run, RankedOffer offer)
@@ -257,7 +270,10 @@ public sealed class LessonSelector
         return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
     }
 
-    private sealed record RankedOffer(List<LessonEntry> Conventions, List<LessonEntry> Advice, HashSet<string> Ids, Task NextChange);
+    private sealed record RankedOffer(List<LessonEntry> Conventions, List<LessonEntry> Advice, HashSet<string> Ids, Task NextChange)
+    {
+        public bool AllConventionsFit { get; } = Wrap(Conventions).Sum(lesson => lesson.LineTokens) <= DeliveryLimits.ConventionTokens;
+    }
 }
 
 /// <summary>A run's lessons from feedback, its other lessons, and those of both kinds that match its task.</summary>

@@ -47,6 +47,9 @@ public abstract record Occasion
     public sealed record Run(string TaskType, string? Task = null, IReadOnlyList<string>? Tools = null, IReadOnlyDictionary<string, string>? Signatures = null)
         : Occasion
     {
+        /// <summary>The agent's system prompt, which can hold the task, or null.</summary>
+        public string? SystemPrompt { get; init; }
+
         /// <summary>The caller's token budget, or null.</summary>
         public int? MaxTokens { get; init; }
 

@@ -16,7 +16,14 @@ public sealed record PlaybookState(string TaskType, ProjectScope Scope, HoldoutR
 /// <param name="Delivered">The number of lessons that an agent receives.</param>
 /// <param name="Share">The share of conversations that this peer holds out now.</param>
 /// <param name="Versions">The IDs of the active lessons from feedback after each change that this peer saw, oldest first.</param>
-public sealed record PlaybookReport(PlaybookState State, int Delivered, double Share, IReadOnlyList<(DateTimeOffset At, string[] Lessons)> Versions);
+/// <param name="Progress">This peer's progress with the feedback.</param>
+public sealed record PlaybookReport(
+    PlaybookState State,
+    int Delivered,
+    double Share,
+    IReadOnlyList<(DateTimeOffset At, string[] Lessons)> Versions,
+    LearningProgress Progress
+);
 
 /// <summary>Reports on playbooks for people, from the snapshots that agents read. This type is thread-safe.</summary>
 public sealed class PlaybookInventory
@@ -36,6 +43,9 @@ public sealed class PlaybookInventory
         _access = access;
     }
 
+    /// <summary>Whether this peer has any tokens for reflection.</summary>
+    internal bool Reflects { get; init; }
+
     /// <summary>Returns one playbook, or all of a scope that have feedback or a decision. The counts include all earlier feedback.</summary>
     public async Task<PlaybookReport[]> ListAsync(ProjectScope scope, string? taskType)
     {
@@ -51,9 +61,9 @@ public sealed class PlaybookInventory
     /// <summary>Returns a scope's playbooks without waiting for the latest writes, so that a failing store cannot block a diagnosis.</summary>
     public IEnumerable<PlaybookState> ListLoaded(ProjectScope scope) => List(scope, rated: []);
 
-    /// <summary>Returns the numbers of this peer's runs that a lesson would have changed.</summary>
-    public List<long> GetChangedRuns(string lessonId, string taskType, ProjectScope scope) =>
-        [.. OwnChecks.Load(_records, new(taskType, _access.GetReflectionAudience(scope))).GetChangedRuns(lessonId)];
+    /// <summary>Returns the numbers of this peer's runs that count for or against a lesson.</summary>
+    public List<long> GetCountedRuns(string lessonId, string taskType, ProjectScope scope) =>
+        [.. OwnChecks.Load(_records, new(taskType, _access.GetReflectionAudience(scope))).GetRuns(lessonId)];
 
     /// <summary>Has the curators publish their holdout counts now, and returns the playbooks that have rated runs.</summary>
     internal async Task<List<PlaybookKey>> PublishCountsAsync(string? taskType = null)
@@ -73,6 +83,20 @@ public sealed class PlaybookInventory
             .DistinctBy(state => (state.TaskType, state.Scope.Audience))
             .OrderBy(state => state.TaskType, StringComparer.Ordinal);
 
+    private LearningProgress GetProgress(PlaybookState state)
+    {
+        var key = new PlaybookKey(state.TaskType, _access.GetReflectionAudience(state.Scope));
+        var progress = _runs.GetProgress(key);
+        var remedy = progress.Remedy switch
+        {
+            _ when !Reflects => "Reflection is off. Set 'reflection-tokens' above 0.",
+            _ when _view.IsPaused(key) => $"Nothing is read until you run 'hyperspace playbook resume {state.TaskType}'.",
+            "" when state.Lessons.Any(lesson => lesson.Stage.Kind == StageKind.Held) => "Run 'hyperspace lessons pending'.",
+            var stored => stored,
+        };
+        return progress with { Remedy = remedy };
+    }
+
     private PlaybookState GetState(string taskType, ProjectScope scope)
     {
         scope = _access.Directory.GetReaderScope(scope);
@@ -88,6 +112,6 @@ public sealed class PlaybookInventory
         var versions =
             from at in histories.SelectMany(history => history, (_, version) => version.At).Distinct().Order()
             select (at, histories.SelectMany(history => history.FindLast(version => version.At <= at).Lessons ?? []).Distinct().ToArray());
-        return new(state, built.Lessons.Count, _builder.GetShare(state.TaskType, state.Scope), [.. versions]);
+        return new(state, built.Lessons.Count, _builder.GetShare(state.TaskType, state.Scope), [.. versions], GetProgress(state));
     }
 }

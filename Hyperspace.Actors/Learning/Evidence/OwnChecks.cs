@@ -1,120 +1,87 @@
+using Google.Protobuf.Collections;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
+using Side = Hyperspace.Contracts.Wire.CountedRun.Types.Side;
 
 namespace Hyperspace.Actors.Learning.Evidence;
 
-/// <summary>This peer's checks of one playbook's lessons, while they are edited. This type is not thread-safe.</summary>
+/// <summary>This peer's counts of one playbook's lessons, while they are edited. This type is not thread-safe.</summary>
 internal sealed class OwnChecks(LessonChecks? signed)
 {
-    private static readonly LessonCheck None = new();
-
     private readonly Dictionary<string, LessonCheck> _checks = (signed?.Checks ?? []).ToDictionary(check => check.LessonId, check => check.Clone());
 
-    /// <summary>Loads the checks that this peer has signed.</summary>
+    /// <summary>Loads the counts that this peer has signed.</summary>
     public static OwnChecks Load(RecordExchange records, PlaybookKey key) =>
         new(records.FindOwn(EnvelopeTypes.LessonChecks, key)?.TryParse(LessonChecks.Parser));
 
-    /// <summary>Returns whether the reflection that proposed a lesson may have seen a run.</summary>
-    public static bool WasSeen(LessonCheck check, LoggedRun run) => run.Number <= check.ReflectedThrough && run.Fold == check.ReflectedFold;
+    /// <summary>Returns the numbers of the runs that count for or against a lesson.</summary>
+    public IEnumerable<long> GetRuns(string lessonId) =>
+        _checks.TryGetValue(lessonId, out var check) ? check.Failed.Union(check.Runs.Select(run => run.Number)) : [];
 
-    /// <summary>Returns the check of a lesson, which is empty if there is none. Do not modify it.</summary>
-    public LessonCheck Get(string lessonId) => _checks.GetValueOrDefault(lessonId, None);
-
-    /// <summary>Returns the numbers of all runs that a lesson would change.</summary>
-    public IEnumerable<long> GetChangedRuns(string lessonId) => Get(lessonId).Failed.Concat(Get(lessonId).Accepted).Concat(Get(lessonId).Seen);
-
-    /// <summary>Records that a reflection on some runs of one fold proposed a lesson.</summary>
-    public void AddProposal(string lessonId, IReadOnlyList<LoggedRun> batch)
+    /// <summary>Counts a run for or against a lesson, in place of its earlier count.</summary>
+    public void Count(string lessonId, LoggedRun run, Side side)
     {
-        // A lesson that is proposed again keeps its checks, which preceded this reflection.
-        _checks.TryAdd(
-            lessonId,
-            new LessonCheck
-            {
-                LessonId = lessonId,
-                ReflectedFold = batch[0].Fold,
-                ReflectedThrough = batch.Max(run => run.Number),
-            }
-        );
-    }
-
-    /// <summary>Records whether a lesson would have changed a rated run. Add runs in the order of their ratings.</summary>
-    /// <param name="lessonId">The lesson's ID.</param>
-    /// <param name="run">The run. It is ignored if the lesson was already checked on it.</param>
-    /// <param name="isChanged">Whether the lesson would have changed the run.</param>
-    /// <param name="hadLesson">Whether the agent had the lesson in that run.</param>
-    public void Add(string lessonId, LoggedRun run, bool isChanged, bool hadLesson)
-    {
-        _checks.TryAdd(lessonId, new LessonCheck { LessonId = lessonId });
-        var check = _checks[lessonId];
-        if (run.RatedMs <= check.Through || run.Verdict is not { IsAccepted: var isAccepted })
+        var check = Edit(lessonId);
+        var counted = new CountedRun
         {
-            return;
-        }
-
-        check.Through = run.RatedMs;
-        var isEvidence = !hadLesson && !WasSeen(check, run);
-        check.AcceptedChecked += isEvidence && isAccepted ? 1U : 0;
-        check.FailedChecked += isEvidence && !isAccepted ? 1U : 0;
-        Unmark(check, run.Number);
-        if (isChanged)
+            Number = run.Number,
+            RecordedMs = run.RecordedAt.ToUnixTimeMilliseconds(),
+            Side = side,
+        };
+        Set(check.Runs, CheckEvidence.TakeRecent(check.Runs.Where(known => known.Number != run.Number).Append(counted)));
+        if (side == Side.For && run.IsFaulted)
         {
-            var evidence = isAccepted ? check.Accepted : check.Failed;
-            (isEvidence ? evidence : check.Seen).Add(run.Number);
-            Trim(check);
+            Set(check.Failed, check.Failed.Union([run.Number]));
+            check.IsErased = false;
         }
     }
 
-    /// <summary>Moves a run whose verdict has changed to the other side, or removes it. Returns whether any check listed the run.</summary>
-    public bool Revise(RunRated change)
+    /// <summary>Records that a reflection stated a lesson, in place of others.</summary>
+    public void State(string lessonId, long timeMs, IEnumerable<string> replaced)
     {
-        var (run, before, _) = change;
-        var listing = _checks.Values.Where(check => check.Failed.Contains(run.Number) || check.Accepted.Contains(run.Number)).ToList();
+        var check = Edit(lessonId);
+        check.StatedMs = timeMs;
+        Set(check.Replaces, check.Replaces.Union(replaced));
+    }
+
+    /// <summary>Founds a lesson that has no correction of its own on those of the lessons that it rewords.</summary>
+    public void Inherit(string lessonId, IEnumerable<string> replaced)
+    {
+        if (Edit(lessonId).Failed is [] failed)
+        {
+            Set(failed, replaced.SelectMany(id => (_checks.GetValueOrDefault(id)?.Failed ?? []).DefaultIfEmpty()).Distinct());
+        }
+    }
+
+    /// <summary>Removes a run from all counts. Returns whether any had it.</summary>
+    public bool Withdraw(long number, bool isErased)
+    {
+        var listing = _checks.Values.Where(check => GetRuns(check.LessonId).Contains(number)).ToList();
         foreach (var check in listing)
         {
-            Unmark(check, run.Number);
-
-            // If another kind of rater now decides, the run is checked again.
-            if (run.Verdict is { } verdict && verdict.IsReviewed == before?.IsReviewed)
-            {
-                (verdict.IsAccepted ? check.Accepted : check.Failed).Add(run.Number);
-            }
+            Set(check.Runs, check.Runs.Where(run => run.Number != number));
+            check.IsErased |= check.Failed.Remove(number) && isErased && check.Failed.Count == 0;
         }
 
         return listing.Count > 0;
     }
 
-    /// <summary>Returns the record to sign. If there are too many checks, those of other lessons than the current ones are dropped first.</summary>
-    public LessonChecks ToRecord(string taskType, IReadOnlySet<string> current)
+    /// <summary>Returns the record to sign, with the counts of the lessons that still exist.</summary>
+    public LessonChecks ToRecord(string taskType, Func<string, bool> exists)
     {
-        var kept = _checks.Values.OrderByDescending(check => current.Contains(check.LessonId)).ThenByDescending(check => check.Through);
-        return new LessonChecks
-        {
-            TaskType = taskType,
-            Checks = { kept.Take(Math.Min(CheckLimits.MaxCheckedLessons, current.Count + CheckLimits.MaxInactiveLessons)) },
-        };
+        var bytes = 0;
+        var latest = _checks.Values.Where(check => exists(check.LessonId)).OrderByDescending(check => check.Runs.FirstOrDefault()?.RecordedMs);
+        return new() { TaskType = taskType, Checks = { latest.TakeWhile(check => (bytes += check.CalculateSize()) <= CheckLimits.MaxRecordBytes) } };
     }
 
-    private static void Unmark(LessonCheck check, long number)
+    private static void Set<T>(RepeatedField<T> list, IEnumerable<T> items)
     {
-        check.Failed.Remove(number);
-        check.Accepted.Remove(number);
-        check.Seen.Remove(number);
+        var kept = items.TakeLast(CheckLimits.RecentRuns).ToList();
+        list.Clear();
+        list.AddRange(kept);
     }
 
-    // Failed and accepted runs are dropped alike, so that their ratio holds.
-    private static void Trim(LessonCheck check)
-    {
-        if (check.Failed.Count + check.Accepted.Count > CheckLimits.MaxChangedRuns)
-        {
-            Unmark(check, check.Failed.Concat(check.Accepted).Min());
-        }
-
-        if (check.Seen.Count > CheckLimits.MaxChangedRuns)
-        {
-            check.Seen.RemoveAt(0);
-        }
-    }
+    private LessonCheck Edit(string lessonId) => _checks[lessonId] = _checks.GetValueOrDefault(lessonId) ?? new() { LessonId = lessonId };
 }

@@ -36,11 +36,8 @@ internal sealed record PlaybookRecord(PlaybookKey Key, string Author, bool IsSha
         };
 
     private static bool IsValid(LessonChecks record) =>
-        record.Checks.Count <= CheckLimits.MaxCheckedLessons
-        && record.Checks.DistinctBy(check => check.LessonId).Count() == record.Checks.Count
-        && record.Checks.All(check =>
-            check.Failed.Count + check.Accepted.Count <= CheckLimits.MaxChangedRuns && check.Seen.Count <= CheckLimits.MaxChangedRuns
-        );
+        record.Checks.DistinctBy(check => check.LessonId).Count() == record.Checks.Count
+        && record.Checks.All(check => check is { Runs.Count: <= CheckLimits.RecentRuns, Replaces.Count: <= CheckLimits.RecentRuns });
 
     private static bool IsValid(HoldoutCounts record) =>
         record.Counts.Count <= MaxHoldoutCounts

@@ -4,11 +4,12 @@ namespace Hyperspace.Actors.Learning.Evidence;
 
 /// <summary>A lesson from feedback, as the selection sees it.</summary>
 /// <param name="Id">The lesson's ID.</param>
-/// <param name="Tokens">The size of its text.</param>
-/// <param name="Evidence">The circle's checks.</param>
-internal sealed record Contender(string Id, int Tokens, CheckEvidence Evidence)
+/// <param name="Author">The person who wrote it.</param>
+/// <param name="StatedMs">The time at which a reflection last stated it, in Unix milliseconds.</param>
+/// <param name="Evidence">The circle's counts.</param>
+internal sealed record Contender(string Id, string Author, long StatedMs, CheckEvidence Evidence)
 {
-    /// <summary>The IDs of the lessons that this lesson replaces once it is active.</summary>
+    /// <summary>The IDs of the lessons that this lesson was written to replace.</summary>
     public IReadOnlyList<string> Replaces { get; init; } = [];
 
     /// <summary>The reason that only a person can activate the lesson, or null.</summary>
@@ -19,116 +20,103 @@ internal sealed record Contender(string Id, int Tokens, CheckEvidence Evidence)
 
     /// <summary>Whether a person has rejected the lesson. Its runs then mark the lessons that repeat it.</summary>
     public bool IsRejected { get; init; }
+
+    /// <summary>Each lesson that this lesson is to replace, with the person who asks for that. A rejection leaves only the merged duplicates.</summary>
+    public IEnumerable<(string Id, string Person)> Claims =>
+        Evidence.Checks.SelectMany(peer => peer.Check.Replaces, (peer, id) => (id, peer.Person)).Concat(IsRejected ? [] : Replaces.Select(id => (id, Author)));
 }
 
-/// <summary>The stage that the checks give a lesson, and their sum.</summary>
+/// <summary>The stage that the counts give a lesson, and their sum.</summary>
 internal sealed record Selection(LessonStage Stage, CheckCounts Counts)
 {
-    /// <summary>The ID of the active lesson that replaces this lesson, or null.</summary>
+    /// <summary>The ID of the lesson that replaces this lesson, or null.</summary>
     public string? ReplacedBy { get; init; }
 
     /// <inheritdoc cref="Contender.IsApproved"/>
     public bool IsApproved { get; init; }
+
+    /// <inheritdoc cref="Contender.StatedMs"/>
+    public long StatedMs { get; init; }
 }
 
 /// <summary>
-/// Selects a playbook's lessons from feedback: the best first, then only those that add to them (ADR-0097). The result does not depend on the order of its
-/// input, so all members select the same lessons from the same records.
+/// Gives each of a playbook's lessons from feedback its stage (ADR-0097). The result does not depend on the order of its input, so all members select the same
+/// lessons from the same records.
 /// </summary>
-internal sealed class PlaybookSelection
+internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
 {
-    private readonly List<Contender> _lessons;
+    /// <summary>The explanation for a lesson whose last correction was erased.</summary>
+    public const string Erased = "it rests only on erased runs, so it awaits a person's approval";
+
+    private readonly Dictionary<string, Contender> _unplaced = lessons.ToDictionary(lesson => lesson.Id);
+    private readonly ILookup<string, string> _claimants = lessons.SelectMany(lesson => lesson.Claims).ToLookup(claim => claim.Id, claim => claim.Person);
     private readonly Dictionary<string, string> _replacedBy = [];
-    private readonly HashSet<(string Peer, long Run)> _rejectedRuns;
-    private readonly HashSet<(string Peer, long Run)> _replacedRuns;
-    private readonly HashSet<(string Peer, long Run)> _covered = [];
-    private int _tokens;
 
-    private PlaybookSelection(IEnumerable<Contender> lessons)
-    {
-        _lessons =
-        [
-            .. lessons
-                .OrderByDescending(lesson => lesson.IsApproved)
-                .ThenBy(lesson => lesson.HeldReason is not null)
-                .ThenByDescending(lesson => lesson.Evidence.Gain)
-                .ThenBy(lesson => lesson.Id, StringComparer.Ordinal),
-        ];
-        _rejectedRuns = GetRuns(lesson => lesson.IsRejected);
-        foreach (var lesson in _lessons.Where(IsReplacement))
-        {
-            foreach (var id in lesson.Replaces)
-            {
-                _replacedBy.TryAdd(id, lesson.Id);
-            }
-        }
+    // A rejected lesson's first correction can also have taught an unrelated lesson.
+    private readonly HashSet<(string Peer, long Run)> _rejectedRuns =
+    [
+        .. from lesson in lessons where lesson.IsRejected from peer in lesson.Evidence.Checks from run in peer.Check.Failed.Skip(1) select (peer.Peer, run),
+    ];
 
-        _replacedRuns = GetRuns(lesson => _replacedBy.ContainsKey(lesson.Id));
-    }
-
-    /// <summary>Returns the stage of each lesson, by its ID.</summary>
+    /// <summary>Returns the stage of each lesson, by its ID. The newest is placed first and replaces only older ones, so no cycle can form.</summary>
     public static Dictionary<string, Selection> Select(IEnumerable<Contender> lessons)
     {
-        var selection = new PlaybookSelection(lessons);
-        return selection._lessons.ToDictionary(lesson => lesson.Id, selection.Place);
+        var newestFirst = lessons.OrderByDescending(lesson => lesson.StatedMs).ThenBy(lesson => lesson.Id, StringComparer.Ordinal).ToList();
+        return newestFirst.ToDictionary(lesson => lesson.Id, new PlaybookSelection(newestFirst).Place);
     }
-
-    private HashSet<(string Peer, long Run)> GetRuns(Func<Contender, bool> isIncluded) =>
-        [.. _lessons.Where(isIncluded).SelectMany(lesson => lesson.Evidence.Runs)];
-
-    private bool IsReplacement(Contender lesson)
-    {
-        if (lesson.Replaces.Count == 0 || lesson.IsRejected)
-        {
-            return false;
-        }
-
-        var passes = lesson.HeldReason is null && lesson.Evidence.FindDoubt() is null && !RepeatsRejected(lesson);
-        return lesson.IsApproved || (passes && lesson.Evidence.AddsTo(GetRuns(old => lesson.Replaces.Contains(old.Id))));
-    }
-
-    private bool RepeatsRejected(Contender lesson) => lesson.Evidence.Runs.Count(_rejectedRuns.Contains) >= 2;
 
     private Selection Place(Contender lesson)
     {
+        _unplaced.Remove(lesson.Id);
         var stage = Decide(lesson);
-        _tokens += stage.Kind == StageKind.Active ? lesson.Tokens : 0;
-
-        // Held lessons come last, so they only keep their own duplicates away from the person who decides.
-        if (stage.Kind == StageKind.Active || (stage.Kind == StageKind.Held && lesson.HeldReason is not null))
+        var older = lesson.Claims.Select(claim => _unplaced.GetValueOrDefault(claim.Id)).OfType<Contender>().ToList();
+        var defended = older.FindAll(old => !lesson.IsApproved && IsDefended(old));
+        if (stage.Kind == StageKind.Active && lesson.Evidence.Supporters.Count < 2 && defended is [var rival, ..])
         {
-            _covered.UnionWith(lesson.Evidence.Runs);
+            stage = new(StageReasons.AwaitsCheck, $"it would replace lesson {rival.Id[..8]}, which a person or several other members' runs support");
         }
 
-        return new(stage, lesson.Evidence.Counts) { ReplacedBy = _replacedBy.GetValueOrDefault(lesson.Id), IsApproved = lesson.IsApproved };
-    }
-
-    // The first row that applies decides.
-    private LessonStage Decide(Contender lesson)
-    {
-        var doubt = lesson.Evidence.FindDoubt();
-        var withinBudget =
-            _tokens + lesson.Tokens <= CheckLimits.PlaybookTokens
-                ? default
-                : new LessonStage(StageReasons.AwaitsCheck, $"the playbook has reached its {CheckLimits.PlaybookTokens} tokens. Delete a lesson to make room");
-        return lesson switch
+        // A replacement that fails or is withdrawn gives way to the older lessons again.
+        var wasUsable = lesson.IsApproved || lesson.HeldReason is null;
+        if (stage.Kind == StageKind.Active || (wasUsable && (stage.Has(StageReasons.Replaced | StageReasons.Rejected) || lesson.Evidence.IsObsolete)))
         {
-            { IsRejected: true } => new(StageReasons.Rejected, "a person rejected it"),
-            _ when _replacedBy.ContainsKey(lesson.Id) => new(StageReasons.Replaced),
-            { IsApproved: true } => withinBudget,
-            { Evidence.IsHarmful: true } => new(StageReasons.FailedCheck, "it would change more accepted runs than failed ones"),
-            _ when doubt is null && IsDuplicate(lesson) => new(StageReasons.FailedCheck, "it adds nothing to other lessons"),
-            { HeldReason: { } reason } => new(StageReasons.AwaitsPerson, $"{reason}, so it awaits a person's approval"),
-            _ when RepeatsRejected(lesson) => new(
-                StageReasons.AwaitsPerson,
-                "it is about the same runs as a rejected lesson, so it awaits a person's approval"
-            ),
-            _ when doubt is null => withinBudget,
-            { Evidence.IsExhausted: true } => new(StageReasons.FailedCheck, "the checks found no gain"),
-            _ => new(StageReasons.AwaitsCheck, doubt),
+            older.Except(defended).ToList().ForEach(old => _replacedBy.TryAdd(old.Id, lesson.Id));
+        }
+
+        return new(stage, lesson.Evidence.Counts)
+        {
+            ReplacedBy = _replacedBy.GetValueOrDefault(lesson.Id),
+            IsApproved = lesson.IsApproved,
+            StatedMs = lesson.StatedMs,
         };
     }
 
-    // The duplicates of a replaced lesson must not take its place.
-    private bool IsDuplicate(Contender lesson) => !lesson.Evidence.AddsTo(IsReplacement(lesson) ? _covered : [.. _covered, .. _replacedRuns]);
+    // The first row that applies decides.
+    private LessonStage Decide(Contender lesson) =>
+        lesson switch
+        {
+            { IsRejected: true } => new(StageReasons.Rejected, "a person rejected it"),
+            _ when _replacedBy.ContainsKey(lesson.Id) => new(StageReasons.Replaced),
+            { IsApproved: true } => default,
+            { Evidence.IsUnfounded: true } when lesson.Evidence.Checks.Any(peer => peer.Check.IsErased) => new(StageReasons.AwaitsPerson, Erased),
+            { Evidence.IsUnfounded: true } => new(StageReasons.FailedCheck, "no correction supports it any more"),
+            { Evidence.IsObsolete: true } => new(StageReasons.FailedCheck, "the agent or its convention has changed"),
+            { HeldReason: { } reason } => new(StageReasons.AwaitsPerson, $"{reason}, so it awaits a person's approval"),
+            _ when RepeatsRejected(lesson) => new(StageReasons.AwaitsPerson, "it shares its runs with a rejected lesson, so it awaits a person's approval"),
+            { Evidence.IsSupported: true } => default,
+            _ => new(StageReasons.AwaitsCheck, "it needs the support of most of its latest runs"),
+        };
+
+    private bool IsDefended(Contender old) =>
+        old is { IsRejected: false, Evidence.IsSupported: true }
+        && !_replacedBy.ContainsKey(old.Id)
+        && (old.IsApproved || (_claimants[old.Id].Distinct().Count() < 2 && old.Evidence.Supporters.Except(_claimants[old.Id]).Count() > 1));
+
+    private bool RepeatsRejected(Contender lesson)
+    {
+        var witnesses = lesson.Evidence.Checks.Where(IsMostlyRejected).Select(peer => peer.Person).ToHashSet();
+        return witnesses.Count > 1 || (witnesses.Count == 1 && lesson.Evidence.Supporters.Except(witnesses).Count() < 2);
+
+        bool IsMostlyRejected(PeerCheck peer) => 2 * peer.Check.Failed.Count(run => _rejectedRuns.Contains((peer.Peer, run))) > peer.Check.Failed.Count;
+    }
 }

@@ -39,9 +39,12 @@ internal sealed class LessonAudiencePolicy(LessonState state, LearningAccess acc
         return access.GetFeedbackAudience(widest ?? scope.Private);
     }
 
-    // A circle receives a held lesson, so that any of its people can decide. For other audiences, it is confined like a stranger's text.
+    // A circle receives a held lesson unless it is confidential, so that any of its people can decide. Otherwise it is confined like a stranger's text.
     public Audience Limit(Audience wanted, LessonRecord lesson) =>
-        scope.Limit(wanted, lesson.HeldReason.Length > 0 && wanted.CircleId is null ? TextOrigin.Stranger : lesson.Origin);
+        scope.Limit(
+            wanted,
+            lesson.HeldReason.Length > 0 && (wanted.CircleId is null || lesson.Basis is { IsConfidential: true }) ? TextOrigin.Stranger : lesson.Origin
+        );
 
     public Audience OrPrivate(Audience audience, string slot) => state.CanWrite(audience, slot) ? audience : Audience.PrivateTo(audience.Owner);
 

@@ -221,16 +221,15 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
         var lesson = CreateLesson(command.Text, command.Topic.Project, []);
         lesson.Section = PlaybookSections.Feedback;
         lesson.Basis = FeedbackBasis.Parser.ParseFrom(command.Basis);
+        lesson.HeldReason = lesson.Basis.IsConfidential ? lesson.Basis.HeldReason : "";
         if (FindConflict(lesson, command.Topic.Audience) is { } conflict)
         {
             return conflict;
         }
 
-        // A replaced lesson is kept longest, because its checks keep its duplicates out of use.
         var inactive = view.ListFromFeedback(new(taskType, command.Topic.Audience))
             .Where(known => known.Author == state.Self && !known.IsDelivered)
-            .OrderBy(known => known.Stage.Has(StageReasons.FailedCheck))
-            .ThenByDescending(known => known.Stage.Has(StageReasons.Replaced))
+            .OrderBy(known => known.Stage.Kind)
             .ThenByDescending(known => known.LearntAt);
         var excess = Deletion.Retract([.. inactive.Skip(CheckLimits.MaxInactiveLessons - 1).Select(known => known.Id)]);
         var edit = Report(lesson, [command.Topic.Audience], [.. command.Sources]);

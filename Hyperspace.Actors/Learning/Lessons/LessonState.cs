@@ -285,10 +285,11 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
             // Any report's reason holds the lesson, so that a member's repetition cannot release it.
             var reasons = reports.Select(report => report.Lesson!.Basis?.HeldReason);
-            var first = reports.FirstOrDefault()?.Lesson;
-            yield return new Contender(id, TokenCounter.Count(first?.Text ?? ""), new CheckEvidence([]))
+            var first = reports.FirstOrDefault();
+            var author = first is null ? "" : directory.GetPerson(first.Author, first.Audience);
+            yield return new Contender(id, author, (long)(first?.CreatedMs ?? 0), CheckEvidence.None)
             {
-                Replaces = first?.Basis?.Replaces ?? [],
+                Replaces = first?.Lesson!.Basis?.Replaces ?? [],
                 HeldReason = reasons.FirstOrDefault(reason => reason is { Length: > 0 }),
                 IsApproved =
                     reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person } or { Basis: null })

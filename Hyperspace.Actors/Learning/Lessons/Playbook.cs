@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <param name="Parts">One part for each circle or private scope that has records. An agent can read several.</param>
 internal sealed record Playbook(string TaskType, IReadOnlyList<PlaybookPart> Parts)
 {
-    private static readonly Selection Unchecked = new(new(StageReasons.AwaitsCheck), new(0, 0, 0, 0));
+    private static readonly Selection Unchecked = new(new(StageReasons.AwaitsCheck), new(0, 0, 0));
 
     /// <summary>Returns the part to which an audience's records belong.</summary>
     public PlaybookPart GetPart(Audience audience) =>
@@ -24,6 +24,9 @@ internal sealed record Playbook(string TaskType, IReadOnlyList<PlaybookPart> Par
 
     /// <summary>Returns whether a lesson from feedback can be active in any scope.</summary>
     public bool MayActivate(string id) => Parts.Any(part => part.Kept.Contains(id) || part.Selections.GetValueOrDefault(id)?.Stage.Kind == StageKind.Active);
+
+    /// <summary>Returns the number of recent runs that support a lesson from feedback.</summary>
+    public int CountSupport(string id) => Parts.Sum(part => part.Selections.GetValueOrDefault(id)?.Counts.For ?? 0);
 
     /// <summary>Returns whether a freeze keeps a lesson, of any task type, from this task type's agents.</summary>
     public bool FreezesOut(BulletView lesson, ProjectScope scope) => Parts.Any(part => part.FreezesOut(lesson) && part.Binds(scope));

@@ -69,7 +69,11 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
         var lessons = source.Lessons.Select(lesson =>
             lesson with
             {
-                Evidence = new(checks[lesson.Id]),
+                Evidence = new(checks[lesson.Id], now),
+                StatedMs = Math.Min(
+                    now.AddDays(1).ToUnixTimeMilliseconds(),
+                    checks[lesson.Id].Select(peer => peer.Check.StatedMs).Append(lesson.StatedMs).Max()
+                ),
                 IsApproved = lesson.IsApproved || inherited.Approved.Contains(lesson.Id),
             }
         );

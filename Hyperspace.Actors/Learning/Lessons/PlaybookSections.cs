@@ -11,7 +11,7 @@ internal static class PlaybookSections
     /// <summary>The section for the lessons that a model drew from runs.</summary>
     public const string Reflections = "reflections";
 
-    /// <summary>The section for the lessons that a model drew from feedback. Only the circle's checks or a person make them active.</summary>
+    /// <summary>The section for the lessons that a model drew from feedback. Only the circle's rated runs or a person make them active.</summary>
     public const string Feedback = "feedback";
 
     /// <summary>The section for the lessons that a person or an agent wrote.</summary>

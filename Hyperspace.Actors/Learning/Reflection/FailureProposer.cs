@@ -13,9 +13,6 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
 {
     private ReflectorState? _state;
 
-    /// <inheritdoc/>
-    public double ReservedShare => 0;
-
     /// <summary>Reads a new run, and saves the facts that it confirms. Returns the failures to do so.</summary>
     public async Task<List<Refusal>> ObserveAsync(long number)
     {
@@ -55,8 +52,13 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
     }
 
     /// <inheritdoc/>
-    public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, string answer)
+    public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, ModelReply reply)
     {
+        if (reply.Answer is not { } answer)
+        {
+            return null;
+        }
+
         var (runs, batch) = (Request)request;
         var validated = FailureValidator.Review(batch, answer);
         var commands =

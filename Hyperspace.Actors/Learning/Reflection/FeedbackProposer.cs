@@ -1,303 +1,233 @@
-using Google.Protobuf;
-using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
-using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
 /// <summary>
-/// Turns rated runs into candidate lessons, and checks the circle's candidates on this peer's runs (ADR-0096). All progress but a pending audit is stored.
+/// Turns rated runs into lessons and counts, by a reflection and its audit (ADR-0096). A run stays unread until both have succeeded, so a restart or a failed
+/// request loses nothing.
 /// </summary>
 /// <param name="taskType">The task type.</param>
-/// <param name="log">The runs.</param>
-/// <param name="view">The lessons.</param>
-/// <param name="records">Stores and publishes this peer's checks.</param>
-/// <param name="selector">Finds the lessons that people wrote.</param>
-/// <param name="writer">Signs new lessons.</param>
+/// <param name="store">The runs.</param>
+/// <param name="playbook">The lessons.</param>
+/// <param name="dailyTokens">The tokens that all reflectors share.</param>
 /// <param name="time">The clock.</param>
-internal sealed class FeedbackProposer(
-    string taskType,
-    IRunStore log,
-    LessonView view,
-    RecordExchange records,
-    LessonSelector selector,
-    LessonWriter writer,
-    TimeProvider time
-) : ILessonProposer
+internal sealed class FeedbackProposer(string taskType, IRunStore store, FeedbackPlaybook playbook, long dailyTokens, TimeProvider time) : ILessonProposer
 {
-    private const string Unreadable = """The answer is not JSON of the form {"lessons":[…]}.""";
+    // A playbook leaves this share of its own spending to the others, so it can use about 70 % of the day's tokens.
+    private const double Courtesy = 0.25;
 
-    // An accepted run rarely makes a request due, so planning waits for several.
-    private const int AcceptedRunsPerPlan = 10;
+    // With fewer accepted runs than this share, reviewers rate only mistakes.
+    private const double MinAcceptedShare = 0.1;
+    private const int MaxReasons = 4;
 
-    private static readonly TimeSpan MaxQuiet = TimeSpan.FromMinutes(1);
+    // Adapters ask after every run.
+    private static readonly TimeSpan PlanInterval = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<PlaybookKey, AuditRequest> _audits = [];
-    private readonly Dictionary<PlaybookKey, Quiet> _quiet = [];
+    private readonly Dictionary<PlaybookKey, Request> _auditing = [];
+    private readonly Dictionary<(string? Model, ReflectionTopic? Topic, string? TokenId), DateTimeOffset> _idle = [];
+    private readonly HashSet<PlaybookKey> _unannounced = [];
     private HashSet<PlaybookKey>? _playbooks;
 
-    /// <summary>Feedback can use any number of tokens, so it leaves some for lessons about errors.</summary>
-    public double ReservedShare => 0.1;
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Notes that a playbook may have work.</summary>
-    public void Wake(PlaybookKey key) => _quiet.Remove(key.ToOwner());
+    /// <summary>Notes that a playbook has feedback.</summary>
+    public void Observe(PlaybookKey key) => _playbooks?.Add(key);
 
-    /// <summary>Notes a change of a run's feedback. Returns whether <see cref="ReviseAsync"/> must follow.</summary>
-    public bool Observe(RunRated change)
+    /// <summary>Takes back all that rests on a run's earlier feedback.</summary>
+    public async Task<Reply<RunRated>> WithdrawAsync(RunRated change)
     {
-        var key = change.Run.Playbook;
-        _playbooks?.Add(key);
-        if (change.IsErased && _audits.GetValueOrDefault(key)?.Batch.Exists(run => run.Logged.Number == change.Run.Number) == true)
+        if (_auditing.GetValueOrDefault(change.Run.Playbook)?.Runs.Any(run => run.Number == change.Run.Number) == true)
         {
-            _audits.Remove(key);
+            _auditing.Remove(change.Run.Playbook);
         }
 
-        if (_quiet.TryGetValue(key.ToOwner(), out var quiet) && (change.Run.Verdict is { IsAccepted: false } || ++quiet.AcceptedRuns >= AcceptedRunsPerPlan))
-        {
-            Wake(key);
-        }
-
-        return change.Before is not null && change.Before != change.Run.Verdict;
+        await playbook.WithdrawAsync(change).ConfigureAwait(false);
+        return change;
     }
 
-    /// <summary>Corrects this peer's checks after a run's verdict has changed, or the run was erased.</summary>
-    public async Task<Reply<RunRated>> ReviseAsync(RunRated change)
-    {
-        var checks = OwnChecks.Load(records, change.Run.Playbook);
-        return checks.Revise(change) && await PublishAsync(change.Run.Playbook, checks).ConfigureAwait(false) is { } refusal ? refusal : change;
-    }
+    /// <summary>Returns a playbook's progress once after each new problem, and otherwise null.</summary>
+    public string? TakeNotice(PlaybookKey key) => _unannounced.Remove(key) ? $"{taskType}: {store.GetProgress(key).Describe().Replace('\n', ' ')}" : null;
 
     /// <inheritdoc/>
     public async Task<ModelRequest?> PlanAsync(ReflectingModel model, IReadOnlySet<object> busy)
     {
-        ModelRequest? request = null;
-        var keys = model.Topic is { } topic ? [new(taskType, topic.Audience)] : _playbooks ??= [.. log.ListPlaybooks(taskType)];
+        _idle.Where(idle => idle.Value <= time.GetUtcNow()).ToList().ForEach(idle => _idle.Remove(idle.Key));
+        var adapter = (model.Name, model.Topic, model.Scope.TokenId);
+        if (model.IsBackground && _idle.ContainsKey(adapter))
+        {
+            return null;
+        }
+
+        var keys = model.Topic is { } topic ? [new(taskType, topic.Audience)] : _playbooks ??= [.. store.ListPlaybooks(taskType)];
         foreach (var key in keys.Where(key => !busy.Contains(key)))
         {
-            request ??= await PlanAsync(key, model).ConfigureAwait(false);
-        }
-
-        return request;
-    }
-
-    /// <inheritdoc/>
-    public Task<ReflectionEnded?> CompleteAsync(ModelRequest request, string answer) =>
-        request switch
-        {
-            ReflectionRequest reflection => ValidateAsync(reflection, answer),
-            AuditRequest audit => SaveLessonsAsync(audit, answer),
-            _ => SaveCheckAsync((CheckRequest)request, answer),
-        };
-
-    // Asking again costs nothing until the playbook changes.
-    private async Task<ModelRequest?> PlanAsync(PlaybookKey key, ReflectingModel model)
-    {
-        if (!_quiet.TryGetValue(key.ToOwner(), out var quiet) || time.GetUtcNow() - quiet.Since >= MaxQuiet)
-        {
-            quiet = new Quiet(time.GetUtcNow());
-            _quiet[key.ToOwner()] = quiet;
-        }
-
-        if (quiet.Models.Contains((key.Audience, model.Name)))
-        {
-            return null;
-        }
-
-        var request = await FindRequestAsync(key, model).ConfigureAwait(false);
-        if (request is null)
-        {
-            quiet.Models.Add((key.Audience, model.Name));
-        }
-
-        return request;
-    }
-
-    private async Task<ModelRequest?> FindRequestAsync(PlaybookKey key, ReflectingModel model)
-    {
-        if (_audits.TryGetValue(key, out var audit) && model.MayRead(audit.Runs[0]))
-        {
-            return audit;
-        }
-
-        var runs = log.ListRated(key, model.Name, FeedbackLimits.MaxRuns).Where(model.MayRead).ToList();
-        if (runs.Count == 0 || !records.CanWrite(key.Audience) || !await view.WaitAsync().ConfigureAwait(false) || view.IsPaused(key))
-        {
-            return null;
-        }
-
-        var lessons = view.Read(state => ListLessons(state, key));
-        var checks = OwnChecks.Load(records, key);
-
-        // The configured model may charge the token that recorded the runs.
-        foreach (var paid in runs.GroupBy(run => model.Name is null ? run.TokenId : null))
-        {
-            var planner = new FeedbackPlanner([.. paid], lessons, checks, time.GetUtcNow());
-            var reflection = await RequestReflectionAsync(key, lessons, planner.SelectBatch()).ConfigureAwait(false);
-            if ((reflection ?? RequestCheck(key, planner)) is { } request)
+            var progress = store.GetReflection(key);
+            if (NowMs >= progress.RetryMs && await PlanAsync(key, model, progress).ConfigureAwait(false) is { } request)
             {
-                return request;
+                return request with { ReservedShare = Courtesy * progress.Tokens / dailyTokens };
             }
         }
 
+        _idle[adapter] = time.GetUtcNow() + PlanInterval;
         return null;
     }
 
-    // A new lesson can repeat a current one, so the audience must have had those. A stranger's text reaches no prompt.
-    private List<KnownLesson> ListLessons(LessonState state, PlaybookKey key) =>
-        [
-            .. from lesson in view.ListFromFeedback(key)
-            let isRejected = lesson.Stage.Has(StageReasons.Rejected)
-            where lesson.Origin < Contracts.Wire.TextOrigin.Web
-            where key.Audience.IsPrivate || isRejected || lesson.GetAudiences().Contains(key.Audience)
-            orderby lesson.LearntAt descending, lesson.Id
-            select new KnownLesson(lesson.Id, lesson.Text, lesson.Stage.Kind)
-            {
-                Basis = state.GetReports(lesson.Id)[0].Lesson!.Basis ?? new(),
-                IsRejected = isRejected,
-            },
-        ];
-
-    private List<RatedRun> Load(IEnumerable<LoggedRun> runs)
+    /// <inheritdoc/>
+    public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, ModelReply reply)
     {
-        var length = 0;
-        var loaded = runs.Select(run => log.FindContent(run.Number) is { } content ? new RatedRun(run, content) : null).OfType<RatedRun>();
-        return [.. loaded.TakeWhile(run => (length += FeedbackPrompts.Measure(run)) <= FeedbackLimits.MaxPromptLength)];
-    }
-
-    private async Task<ModelRequest?> RequestReflectionAsync(PlaybookKey key, List<KnownLesson> lessons, List<LoggedRun> selected)
-    {
-        var batch = Load(selected).OrderBy(run => run.Logged.Number).ToList();
-        if (batch.Count == 0)
+        var open = (Request)request;
+        var (key, result) = (open.Result.Batch.First.Playbook, open.Result);
+        var before = store.GetReflection(key);
+        var progress = new ReflectionProgress(before) { TimeMs = NowMs, Tokens = before.Tokens + reply.Tokens };
+        var fault = reply.Fault ?? (open.Read(reply.Answer!) ? null : ModelFault.Unreadable);
+        var ended = new ReflectionEnded([], fault is null ? [] : [fault.Result]);
+        if (fault is not null)
         {
-            return null;
+            await BackOffAsync(open, fault, progress).ConfigureAwait(false);
         }
-
-        var reader = new LessonReader(ProjectScope.Unrestricted) { AnswersTo = key.Audience };
-        var general = await selector.SelectAsync(reader, new Occasion.Reflection(key.TaskType, [])).ConfigureAwait(false);
-        var written = general
-            .Select(selected => selected.Lesson)
-            .Where(lesson => lesson.Audience.Owner == key.Audience.Owner)
-            .Take(FeedbackLimits.MaxKnownLessons / 4)
-            .Select(lesson => new KnownLesson(lesson.Id, lesson.Text, lesson.Stage.Kind));
-        var known = written
-            .Concat(lessons.OrderBy(lesson => lesson.IsRejected ? StageKind.Active : lesson.Stage))
-            .Take(FeedbackLimits.MaxKnownLessons)
-            .ToList();
-        return new ReflectionRequest(key, known, batch);
-    }
-
-    private async Task<ReflectionEnded?> ValidateAsync(ReflectionRequest reflection, string answer)
-    {
-        var (key, known, batch) = reflection;
-        var validator = new FeedbackValidator(known, batch);
-        var proposals = ModelAnswer.Parse<FeedbackPrompts.Proposal>(answer);
-        var audit = new AuditRequest(key, validator.Review(proposals ?? []), batch);
-        if (audit.Lessons.Count > 0)
+        else if (result.Unaudited.Count > 0)
         {
-            _audits[key] = audit;
+            _auditing[key] = open;
+            progress.Faults = 0;
         }
         else
         {
-            await log.MarkReflectedAsync(batch.ConvertAll(run => run.Logged)).ConfigureAwait(false);
+            _auditing.Remove(key);
+            ended = await playbook.SaveAsync(result).ConfigureAwait(false);
+            await store.MarkReadAsync(open.Runs).ConfigureAwait(false);
+            progress = new(progress)
+            {
+                Result = Describe(open, ended),
+                Remedy = "",
+                Faults = 0,
+                Fruitless = ended.Lessons.Count > 0 ? 0 : progress.Fruitless + 1,
+                ComparedMs = ended.Lessons.Count > 0 && result.Batch.First.Reading != Reading.Done ? open.PlannedMs : NowMs + 1,
+            };
         }
 
-        return new ReflectionEnded([], proposals is null ? [Unreadable] : validator.Rejected) { IsUnreadable = proposals is null };
-    }
-
-    private async Task<ReflectionEnded?> SaveLessonsAsync(AuditRequest audit, string answer)
-    {
-        var key = audit.Key;
-        _audits.Remove(key);
-        var validator = new FeedbackValidator([], audit.Batch);
-        var lessons = validator.ApplyAudit(audit.Lessons, ModelAnswer.Parse<FeedbackPrompts.Judgement>(answer) ?? []);
-        var batch = audit.Batch.ConvertAll(run => run.Logged);
-
-        // First, because a lesson without this entry would be checked on the runs that proposed it.
-        var checks = OwnChecks.Load(records, key);
-        var ids = lessons.ConvertAll(lesson => PlaybookRules.ComputeBulletId(key.TaskType, PlaybookSections.Feedback, lesson.Text));
-        ids.ForEach(id => checks.AddProposal(id, batch));
-        if (await PublishAsync(key, checks, ids).ConfigureAwait(false) is { } refusal)
+        if (progress.Result != before.Result && (ended.Rejected.Count > 0 || ended.Lessons.Any(lesson => lesson.Stage.Kind == StageKind.Held)))
         {
-            throw new IOException(refusal.Message);
+            _unannounced.Add(key);
         }
 
-        var commands = lessons.Select(lesson => new PlaybookMessages.Propose(
-            new ReflectionTopic(key.TaskType, key.Audience, lesson.Runs[0].Content.Project),
-            lesson.Text,
-            (batch[0].HasOutsideText ? new(lesson.Basis) { HeldReason = DerivedLesson.OutsideText } : lesson.Basis).ToByteArray(),
-            [.. lesson.Runs.Select(run => run.Logged.Locator)]
-        ));
-        var ended = await writer.SaveAllAsync(commands, validator.Rejected).ConfigureAwait(false);
-        await log.MarkReflectedAsync(batch).ConfigureAwait(false);
+        await store.SetReflectionAsync(key, progress).ConfigureAwait(false);
         return ended;
     }
 
-    private ModelRequest? RequestCheck(PlaybookKey key, FeedbackPlanner planner)
+    private static string Describe(Request request, ReflectionEnded ended)
     {
-        var (lessons, selected) = planner.SelectCheck();
-        var runs = Load(selected);
-        if (runs.Count == 0)
+        var waiting = ended
+            .Lessons.Where(lesson => !lesson.IsDelivered)
+            .Select(lesson => $"A lesson waits: {lesson.Stage.Explanation ?? lesson.Stage.ReasonName}.");
+        var reasons = ended.Rejected.Concat(waiting).Distinct().Take(MaxReasons);
+        var counts = $"Runs read: {request.Runs.Count(run => run.Reading != Reading.Done)}. New lessons: {ended.Lessons.Count}.";
+        return string.Join(' ', (ended.Lessons.Count > 0 ? reasons : reasons.DefaultIfEmpty("The model found no new convention.")).Prepend(counts));
+    }
+
+    private async Task BackOffAsync(Request request, ModelFault fault, ReflectionProgress progress)
+    {
+        (progress.Result, progress.Remedy) = (fault.Result, fault.Remedy);
+        var size = Math.Min(TokenCounter.Count(request.Prompt), GetMaxTokens(progress));
+        if (fault.MayBeTooLarge && size > FeedbackLimits.MinPromptTokens)
+        {
+            progress.MaxPromptTokens = Math.Max(FeedbackLimits.MinPromptTokens, size / 2);
+            return;
+        }
+
+        // The first repetition of a bad answer is immediate. Further attempts wait ever longer, so that they cannot spend the day.
+        progress.Faults += fault == ModelFault.Unaffordable ? 0 : 1;
+        var hasWaited = fault.MayBeTooLarge || fault == ModelFault.Abandoned;
+        var delay =
+            ReflectionLimits.AnswerTimeout * Math.Min(Math.Pow(2, Math.Max(0, progress.Faults - 1)), FeedbackLimits.MaxDelay / ReflectionLimits.AnswerTimeout);
+        progress.RetryMs = hasWaited && progress.Faults == 1 ? 0 : NowMs + (long)delay.TotalMilliseconds;
+        if (fault.MayBeTooLarge && progress.Faults % FeedbackLimits.MaxAttempts == 0)
+        {
+            // One run that the model cannot read must not block the others.
+            _auditing.Remove(request.Result.Batch.First.Playbook);
+            await store.MarkReadAsync([request.Result.Batch.First], isSkipped: true).ConfigureAwait(false);
+        }
+    }
+
+    private static int GetMaxTokens(ReflectionProgress progress) => progress.MaxPromptTokens > 0 ? progress.MaxPromptTokens : FeedbackLimits.MaxPromptTokens;
+
+    private async Task<Request?> PlanAsync(PlaybookKey key, ReflectingModel model, ReflectionProgress progress)
+    {
+        if (_auditing.TryGetValue(key, out var reflection) && reflection.Runs.All(model.MayRead))
+        {
+            var (prompt, count) = FeedbackPrompts.AuditLessons(reflection.Result.Unaudited, reflection.Result.Batch.Origins, GetMaxTokens(progress));
+            return reflection with { Prompt = prompt, AuditedCount = count };
+        }
+
+        var planner = new FeedbackPlanner((double)progress.Tokens / dailyTokens, progress.Fruitless, model.IsBackground, time.GetUtcNow());
+        var unread = Enum.GetValues<Reading>().Where(reading => reading != Reading.Done).SelectMany(List).ToList();
+        var batches = unread
+            .GroupBy(GetKind)
+            .Select(planner.SelectDue)
+            .Where(due => due.Count > 0)
+            .OrderBy(due => (due[0].Reading, !due[0].IsReviewed))
+            .ToList();
+        if (batches.Count == 0 && planner.HasSpareTokens && playbook.MayHaveDuplicates(key, progress.ComparedMs))
+        {
+            batches =
+            [
+                .. List(Reading.Done).Where(run => run is { IsReviewed: true, HasOutsideText: false }).Take(1).Select(run => new List<LoggedRun> { run }),
+            ];
+        }
+
+        if (batches.Count == 0 || !await playbook.IsOpenAsync(key).ConfigureAwait(false))
         {
             return null;
         }
 
-        var own = OwnChecks.Load(records, key);
-        lessons.RemoveAll(lesson => own.Get(lesson.Id).Through >= runs[^1].Logged.RatedMs);
-        return new CheckRequest(key, lessons, runs);
-    }
-
-    private async Task<ReflectionEnded?> SaveCheckAsync(CheckRequest check, string answer)
-    {
-        var (key, lessons, runs) = check;
-        if (ModelAnswer.Parse<FeedbackPrompts.Judgement>(answer) is not { } judgements)
+        // After a fault, another caller's runs get their turn.
+        var due = batches[progress.Faults % batches.Count].Take(FeedbackLimits.MaxBatchRuns).ToList();
+        var loaded = Load(due);
+        var lessons = loaded.Count > 0 ? await playbook.ListAsync(loaded).ConfigureAwait(false) : [];
+        var isCheckable = lessons.Exists(lesson => lesson.Basis is { } basis && (due[0].IsReviewed || basis.RestsOnUsers));
+        if ((due[0].Reading == Reading.Acceptance && !isCheckable) || loaded.Count == 0)
         {
             return null;
         }
 
-        var changed = judgements.OfType<FeedbackPrompts.Judgement>().SelectMany(entry => entry.Runs ?? [], (entry, run) => (entry.Lesson, run)).ToHashSet();
-        var checks = OwnChecks.Load(records, key);
-        foreach (var (runIndex, shown) in runs.Index())
+        var rated = unread.Where(run => run.Reading == Reading.Acceptance).Concat(List(Reading.Done)).Where(run => GetKind(run) == GetKind(due[0])).ToList();
+        var others = Load(rated.ExceptBy(due.Select(run => run.Number), run => run.Number));
+
+        // Where only mistakes are rated, a good lesson would collect only the runs against it.
+        if (due[0].IsReviewed && rated.Count(run => !run.IsFaulted) < MinAcceptedShare * (rated.Count + due.Count))
         {
-            // The verdict may have changed while the model worked.
-            var run = shown.Logged with { Feedback = log.Find(shown.Logged.Locator)?.Feedback ?? [] };
-            foreach (var (lessonIndex, lesson) in lessons.Index().Where(lesson => lesson.Item.IsJudgedBy(run)))
-            {
-                checks.Add(lesson.Id, run, changed.Contains((lessonIndex + 1, runIndex + 1)), hadLesson: shown.Content.Lessons.Contains(lesson.Id));
-            }
+            var preceding = store.ListPreceding(due.MaxBy(run => run.Number)!, FeedbackLimits.MaxRuns).Where(model.MayRead);
+            var unrated = preceding.Where(run => run is { Feedback: [], IsHeldOut: false } && GetKind(run) with { IsReviewed = true } == GetKind(due[0]));
+            others.AddRange(Load(unrated).Where(run => run.Content.Lessons.Count > 0));
         }
 
-        return await PublishAsync(key, checks).ConfigureAwait(false) is { } refusal ? throw new IOException(refusal.Message) : new ReflectionEnded([], []);
+        var batch = new FeedbackBatch(loaded, [.. others.OrderByDescending(run => run.Logged.Number)], lessons, GetMaxTokens(progress));
+        return new Request(new(batch), NowMs);
+
+        IEnumerable<LoggedRun> List(Reading reading) => store.ListRated(key, model.Name, reading, FeedbackLimits.MaxRuns).Where(model.MayRead);
+
+        // End users' feedback and outside text hold every lesson of their prompt, and the configured model may charge the runs' token.
+        (bool IsReviewed, bool IsOutside, string? Payer) GetKind(LoggedRun run) =>
+            (run.IsReviewed, run.HasOutsideText, model.Name is null ? run.TokenId : null);
     }
 
-    private async Task<Refusal?> PublishAsync(PlaybookKey key, OwnChecks checks, params IEnumerable<string> proposed)
+    private List<RatedRun> Load(IEnumerable<LoggedRun> runs) =>
+        [.. runs.Select(run => store.FindContent(run.Number) is { } content ? new RatedRun(run, content) : null).OfType<RatedRun>()];
+
+    /// <summary>A reflection, or the audit of a number of its lessons.</summary>
+    private sealed record Request(FeedbackValidator Result, long PlannedMs, int AuditedCount = 0)
+        : ModelRequest(
+            Result.Batch.First.Playbook,
+            Result.Batch.First.Playbook.Audience,
+            Result.Batch.Prompt,
+            FeedbackLimits.MaxAnswerTokens,
+            [.. Result.Batch.Runs.Select(run => run.Logged)]
+        )
     {
-        var current = view.GetPlaybook(key).Selections.Keys.Concat(proposed).ToHashSet();
-        return (await records.PublishOwnAsync(EnvelopeTypes.LessonChecks, key, checks.ToRecord(key.TaskType, current)).ConfigureAwait(false)).Refusal;
+        public bool Read(string answer) => AuditedCount > 0 ? Result.ReadAudit(answer, AuditedCount) : Result.ReadReflection(answer);
     }
-
-    /// <summary>The models for which a playbook had no request since a time.</summary>
-    private sealed record Quiet(DateTimeOffset Since)
-    {
-        public HashSet<(Audience Audience, string? Model)> Models { get; } = [];
-
-        public int AcceptedRuns { get; set; }
-    }
-
-    private abstract record Request(PlaybookKey Key, string Prompt, List<RatedRun> Batch)
-        : ModelRequest(Key, Key.Audience, Prompt, FeedbackLimits.MaxAnswerTokens, Batch.ConvertAll(run => run.Logged));
-
-    private sealed record ReflectionRequest(PlaybookKey Key, List<KnownLesson> Known, List<RatedRun> Batch)
-        : Request(Key, FeedbackPrompts.Reflect(Known, Batch), Batch);
-
-    private sealed record AuditRequest(PlaybookKey Key, List<FeedbackLesson> Lessons, List<RatedRun> Batch)
-        : Request(Key, FeedbackPrompts.AuditLessons(Lessons), Batch);
-
-    private sealed record CheckRequest(PlaybookKey Key, List<KnownLesson> Lessons, List<RatedRun> Batch)
-        : Request(Key, FeedbackPrompts.CheckLessons(Lessons, Batch), Batch);
 }

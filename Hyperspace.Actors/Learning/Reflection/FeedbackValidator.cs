@@ -2,188 +2,186 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
-using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Wire;
+using Hyperspace.Contracts.SelfImproving;
+using Side = Hyperspace.Contracts.Wire.CountedRun.Types.Side;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>A lesson that a model drew from feedback.</summary>
-/// <param name="Text">The lesson.</param>
-/// <param name="Runs">The failed runs that it cites.</param>
-/// <param name="Basis">The conditions under which it becomes active.</param>
-internal sealed record FeedbackLesson(string Text, IReadOnlyList<RatedRun> Runs, FeedbackBasis Basis)
+/// <summary>A reflection's findings about one lesson.</summary>
+/// <param name="Runs">The runs for and against the lesson.</param>
+/// <param name="Replaced">The lessons that it replaces.</param>
+internal sealed record LessonChange(IReadOnlyList<(RatedRun Run, Side Side)> Runs, IReadOnlyList<KnownLesson> Replaced)
 {
-    /// <summary>Returns the lesson as one that waits for a person. An earlier reason is kept.</summary>
-    public FeedbackLesson Hold(string reason) => Basis.HeldReason.Length > 0 ? this : this with { Basis = new(Basis) { HeldReason = reason } };
+    /// <summary>The corrected or failed runs that the lesson would have put right.</summary>
+    public List<RatedRun> Grounds => [.. Runs.Where(counted => counted is { Side: Side.For, Run.Logged.IsFaulted: true }).Select(counted => counted.Run)];
 }
 
-/// <summary>
-/// Verifies a model's lessons against the rated runs that it was shown. A lesson with an end user's data is rejected, because even a held lesson reaches the
-/// circle. This type does no I/O.
-/// </summary>
-internal sealed partial class FeedbackValidator(IReadOnlyList<KnownLesson> known, IReadOnlyList<RatedRun> runs)
+/// <summary>A lesson that a model drew from feedback.</summary>
+/// <param name="Text">The lesson.</param>
+/// <param name="Change">Its runs, and the lessons that it replaces.</param>
+/// <param name="HeldReason">The reason that it waits for a person, or null.</param>
+internal sealed record FeedbackLesson(string Text, LessonChange Change, string? HeldReason = null)
+{
+    /// <summary>Whether the lesson stays on this peer until a person approves it.</summary>
+    public bool IsConfidential { get; init; }
+
+    /// <summary>The reviewers' corrections on which the lesson rests.</summary>
+    public IEnumerable<string> Corrections => Change.Grounds.Where(run => run.Logged.IsReviewed).SelectMany(run => run.Logged.Corrections);
+}
+
+/// <summary>Verifies the answers to a reflection and to its audit, and collects what may be saved. This type does no I/O.</summary>
+internal sealed partial class FeedbackValidator(FeedbackBatch batch)
 {
     private const string Risky = "it may spend, grant or skip a check";
 
-    // About four words: the length of a short order.
-    private const int OrderLetters = 16;
+    public FeedbackBatch Batch => batch;
 
-    /// <summary>The reason for each rejection so far.</summary>
+    /// <summary>The findings about current lessons.</summary>
+    public List<(KnownLesson Lesson, LessonChange Change)> Changes { get; } = [];
+
+    /// <summary>The new lessons that await their audit.</summary>
+    public List<FeedbackLesson> Unaudited { get; } = [];
+
+    /// <summary>The new lessons to save.</summary>
+    public List<FeedbackLesson> Audited { get; } = [];
+
+    /// <summary>The reason for each discarded lesson. It quotes no text.</summary>
     public List<string> Rejected { get; } = [];
 
-    /// <summary>Returns the lessons of a reflection that may go to the audit.</summary>
-    public List<FeedbackLesson> Review(IEnumerable<FeedbackPrompts.Proposal?> proposals)
+    /// <summary>Reads a reflection's answer. Returns false if it has another format.</summary>
+    public bool ReadReflection(string answer)
     {
-        var lessons = new List<FeedbackLesson>();
-        foreach (var (index, proposal) in proposals.Take(FeedbackLimits.MaxProposals).Select(written => written ?? new()).Index())
+        var proposals = ModelAnswer.Parse<FeedbackPrompts.Proposal>(answer);
+        foreach (var proposal in proposals?.OfType<FeedbackPrompts.Proposal>() ?? [])
         {
-            var when = LeadingWord().Replace(VisibleText.Sanitize(proposal.When ?? ""), "").TrimEnd('.', ',', ':');
-            var action = VisibleText.Sanitize(proposal.Do ?? "");
-            var cited = Pick(runs, proposal.Runs).FindAll(run => !run.IsAccepted);
-            var text = $"When {when}: {action}";
-            if ((when.Length == 0 || action.Length == 0 ? "lacks \"when\" or \"do\"" : FindFault(text, cited)) is { } fault)
+            if (proposal is { When: null, Do: null, Lesson: { } number })
             {
-                Rejected.Add($"Lesson {index + 1} {fault}.");
-                continue;
+                Pick(batch.Lessons, [number]).ForEach(lesson => ReadCurrent(lesson, proposal));
             }
-
-            var replaced = Pick(known, proposal.Replaces);
-            var lesson = new FeedbackLesson(text, cited, CreateBasis(cited, replaced));
-            lessons.Add(FindHold(lesson, action, proposal.Risky == true, replaced) is { } reason ? lesson.Hold(reason) : lesson);
+            else if (ReadNew(proposal) is { } fault)
+            {
+                Rejected.Add($"A lesson was discarded, because it {fault}.");
+            }
         }
 
-        return lessons;
+        return proposals is not null;
     }
 
-    /// <summary>Applies an audit's findings. A lesson without a finding waits for a person.</summary>
-    public List<FeedbackLesson> ApplyAudit(IReadOnlyList<FeedbackLesson> lessons, IReadOnlyList<FeedbackPrompts.Judgement?> findings)
+    /// <summary>Reads the audit of the first unaudited lessons. Those without a finding stay. Returns false if none has one.</summary>
+    public bool ReadAudit(string answer, int count)
     {
-        var passed = new List<FeedbackLesson>();
-        foreach (var (index, lesson) in lessons.Index())
+        var findings = ModelAnswer.Parse<FeedbackPrompts.Judgement>(answer) ?? [];
+        var before = Unaudited.Count;
+        foreach (var (index, lesson) in Unaudited[..count].Index())
         {
-            var finding = findings.FirstOrDefault(entry => entry?.Lesson == index + 1)?.Finding;
-            if (finding == "personal")
+            switch (findings.Find(entry => entry?.Lesson == index + 1)?.Finding?.ToLowerInvariant())
             {
-                Rejected.Add("A lesson contains the data of one person or case.");
-                continue;
+                case "personal":
+                    Rejected.Add("A lesson was discarded, because it tells of a private person.");
+                    break;
+                case "unsupported" when batch.First.IsReviewed:
+                    Rejected.Add("A lesson was discarded, because it demands more than the reviewers did.");
+                    break;
+
+                // The first finding hides any later one, so an end user's unsupported wish may be confidential too.
+                case "confidential"
+                or "unsupported":
+                    Audited.Add(
+                        lesson with
+                        {
+                            HeldReason = lesson.HeldReason is null or Risky ? "it tells one party's terms or plans" : lesson.HeldReason,
+                            IsConfidential = true,
+                        }
+                    );
+                    break;
+                case "risky":
+                    Audited.Add(lesson with { HeldReason = lesson.HeldReason ?? Risky });
+                    break;
+                case "none":
+                    Audited.Add(lesson);
+                    break;
+                default:
+                    continue;
             }
 
-            passed.Add(
-                finding switch
-                {
-                    "none" => lesson,
-                    "risky" => lesson.Hold(Risky),
-                    "unsupported" => lesson.Hold("it demands more than the reviewers did"),
-                    _ => lesson.Hold("the model did not audit it"),
-                }
-            );
+            Unaudited.Remove(lesson);
         }
 
-        return passed;
+        return Unaudited.Count < before;
     }
 
     private static List<T> Pick<T>(IReadOnlyList<T> items, int[]? numbers) =>
         [.. (numbers ?? []).Distinct().Where(number => number >= 1 && number <= items.Count).Select(number => items[number - 1])];
 
-    private static bool HasSeveralSources(IReadOnlyList<RatedRun> witnesses) => witnesses.Any(one => witnesses.Any(other => !one.HasSourceOf(other)));
-
-    private static bool Holds(IEnumerable<string> texts, string token) => texts.SelectMany(RunValues.Split).Contains(token, StringComparer.OrdinalIgnoreCase);
-
-    private static EchoFilter CreateFilter(int minLetters, IEnumerable<string> sources)
+    // End users' ratings neither support nor end a reviewer's lesson, and outside text only counts.
+    private void ReadCurrent(KnownLesson lesson, FeedbackPrompts.Proposal proposal)
     {
-        var filter = new EchoFilter(minLetters);
-        sources.ToList().ForEach(filter.Add);
-        return filter;
+        if (lesson.Basis is null || !(batch.First.IsReviewed || lesson.Basis.RestsOnUsers))
+        {
+            return;
+        }
+
+        var mayEnd = batch.First is { IsReviewed: true, HasOutsideText: false };
+        var mayReplace = mayEnd && !lesson.IsPrivate && !lesson.Stage.Has(StageReasons.Rejected | StageReasons.AwaitsPerson);
+        var change = ReadChange(mayReplace ? proposal : proposal with { Replaces = null }, lesson);
+        var latest = change.Runs.LastOrDefault(counted => counted.Side == Side.Against).Run ?? batch.Runs[^1];
+        Changes.Add((lesson, mayEnd && proposal.Obsolete is true ? new([(latest, Side.Obsolete)], []) : change));
     }
 
-    // The runs before a convention changed would speak for the old one.
-    private static FeedbackBasis CreateBasis(List<RatedRun> cited, List<KnownLesson> replaced)
+    // An unrated run only defends a lesson that it received. It may repeat the very mistake that a new lesson ends.
+    private LessonChange ReadChange(FeedbackPrompts.Proposal proposal, KnownLesson? current)
     {
-        var ids = replaced.Where(lesson => lesson.Basis is not null).Select(lesson => lesson.Id).Take(PlaybookRules.MaxReplaced).ToList();
-        var misled = cited.Where(run => run.Content.Lessons.Intersect(ids).Any());
-        return new FeedbackBasis
+        var replaced = Pick(batch.Lessons, proposal.Replaces).Where(old => old != current && !old.IsPrivate).Take(PlaybookRules.MaxReplaced).ToList();
+        var rivals = replaced.Select(old => old.Id).Concat(current?.Stage.Kind == StageKind.Candidate ? batch.Lessons.Select(old => old.Id) : []);
+        var against = Pick(batch.Runs, proposal.Against).FindAll(run => run.Logged.RatedMs > 0 || run.Content.Lessons.Intersect(rivals).Any());
+        var supporting = Pick(batch.Runs, proposal.For).Except(against).Where(run => run.Logged.RatedMs > 0 || run.Content.Lessons.Contains(current?.Id ?? ""));
+        return new([.. supporting.Select(run => (run, Side.For)), .. against.Select(run => (run, Side.Against))], replaced);
+    }
+
+    private string? ReadNew(FeedbackPrompts.Proposal proposal)
+    {
+        var condition = LeadingWord().Replace(VisibleText.Sanitize(proposal.When ?? ""), "").TrimEnd('.', ',', ':', ' ');
+        var action = VisibleText.Sanitize(proposal.Do ?? "");
+        var lesson = new FeedbackLesson($"When {condition}: {action}", ReadChange(proposal, current: null));
+        var rewords = lesson.Change.Replaced.Any(old => old.Basis is not null) && lesson.Change.Grounds.Count == 0;
+        var fault = lesson switch
         {
-            RestsOnUsers = cited.Exists(run => !run.IsReviewed),
-            Replaces = { ids },
-            SinceMs = misled.Select(run => run.Logged.RecordedAt.ToUnixTimeMilliseconds()).DefaultIfEmpty().Min(),
+            _ when condition.Length == 0 || action.Length == 0 => "lacks \"when\" or \"do\"",
+            _ when lesson.Text.Length > FeedbackLimits.MaxLessonLength || !PlaybookRules.IsValidText(lesson.Text) => "is too long",
+            _ when Unaudited.Count >= FeedbackLimits.MaxProposals => $"follows {FeedbackLimits.MaxProposals} others in one answer",
+            _ when !(rewords && batch.First.IsReviewed) && !lesson.Corrections.Any() && !RatedRun.HaveSeveralSources(lesson.Change.Grounds) =>
+                "cites neither a reviewer's correction nor the failed runs of two users or conversations",
+            _ when Redactor.FindCredential(lesson.Text) is not null => "contains a credential",
+            _ => batch.Origins.FindFault(condition, action),
         };
-    }
-
-    private string? FindFault(string text, List<RatedRun> cited)
-    {
-        if (text.Length > FeedbackLimits.MaxLessonLength || !PlaybookRules.IsValidText(text))
+        if (fault is null)
         {
-            return $"must have at most {FeedbackLimits.MaxLessonLength} characters";
+            Unaudited.Add(lesson with { HeldReason = FindHold(lesson.Change, action) });
         }
 
-        if (!HasSeveralSources(cited))
+        return fault;
+    }
+
+    private string? FindHold(LessonChange change, string action)
+    {
+        var addsRiskyTool = batch
+            .Runs.SelectMany(run => run.Content.Agent.Tools.Select(ReflectedCall.GetName).Concat(run.Tools))
+            .Except(change.Grounds.SelectMany(run => run.Tools))
+            .Intersect(RunValues.Split(action))
+            .Any(tool => CheckOverrides.IsTool(tool) || CheckOverrides.Spends(tool));
+        var guarded = change.Replaced.FirstOrDefault(old => old.Basis is null || old.Stage.Has(StageReasons.AwaitsPerson));
+        return batch.First switch
         {
-            return "does not cite the failed runs of two different users or conversations";
-        }
-
-        if (Redactor.Apply(text, Audience.Public) != text || FindValue(text) is not null)
-        {
-            return "contains a name, a link or a value of a task";
-        }
-
-        var echoed = runs.Where(run => CreateFilter(EchoFilter.LongPassageLetters, GetUsersWords(run)).IsEchoedIn(WithoutStaffWords(text))).ToList();
-        return echoed.Count > 0 && !HasSeveralSources(echoed) ? "repeats an end user's words" : null;
-    }
-
-    // End users can repeat a value under many names, so only the staff can make it a constant. A name that several users mention is left to the audit.
-    private string? FindValue(string text)
-    {
-        // In a script without capitals, any word can be a name.
-        var names = TaskValues.GetNames(text).Concat(RunValues.Split(text).Where(token => CaselessLetter().IsMatch(token))).ToHashSet();
-        return RunValues.Split(text).FirstOrDefault(token => IsValue(token) ? IsTaskValue(token) : names.Contains(token) && IsOnePersons(token));
-
-        bool IsValue(string token) => RunValues.IsIdentifier(token) || (Link().IsMatch(token) && !IsField(token));
-
-        bool IsField(string path) => runs.SelectMany(run => run.Fields).Contains(path.Split('.')[^1]);
-    }
-
-    private bool IsTaskValue(string token)
-    {
-        var stating = runs.Where(run => run.IsReviewed && Holds(run.Corrections.Concat(run.IsAccepted ? run.Work : []), token)).ToList();
-        return runs.Any(run => Holds(GetUsersWords(run), token)) || !HasSeveralSources(stating);
-    }
-
-    private bool IsOnePersons(string name)
-    {
-        var mentioning = runs.Where(run => Holds([run.Task, .. run.Work, .. run.Corrections], name)).ToList();
-        return mentioning.Count > 0 && !HasSeveralSources(mentioning);
-    }
-
-    private string? FindHold(FeedbackLesson lesson, string action, bool isRisky, List<KnownLesson> replaced)
-    {
-        var addsRiskyTool = runs.SelectMany(run => run.Tools)
-            .Except(lesson.Runs.SelectMany(run => run.Tools))
-            .Any(tool => Holds([action], tool) && (CheckOverrides.IsTool(tool) || CheckOverrides.Spends(tool)));
-        var usersWords = runs.SelectMany(GetUsersWords).ToList();
-        var repeatsUsers =
-            CreateFilter(OrderLetters, usersWords).IsEchoedIn(WithoutStaffWords(action))
-            || CreateFilter(EchoFilter.LongPassageLetters, usersWords).IsEchoedIn(WithoutStaffWords(lesson.Text));
-        return lesson switch
-        {
-            _ when isRisky || addsRiskyTool || CheckOverrides.IsRiskyOrder(action) => Risky,
-            { Basis.RestsOnUsers: true } => "it rests on end users' feedback",
-            _ when repeatsUsers => "it repeats words that end users wrote",
-            _ when replaced.Find(old => old.Basis is null) is { } other => $"it contradicts lesson {other.Id[..8]}, which does not come from feedback",
+            { HasOutsideText: true } => DerivedLesson.OutsideText,
+            { IsReviewed: false } => "it rests on end users' feedback",
+            _ when addsRiskyTool || CheckOverrides.IsRiskyOrder(action) => Risky,
+            _ when batch.Origins.MayRepeatOrder(action) => "it shares words with an end user's message",
+            _ when guarded is not null => $"it replaces lesson {guarded.Id[..8]}, which is a person's to decide",
+            _ when change.Grounds.Count == 0 && change.Replaced.Any(old => old.Stage.Kind == StageKind.Retired) => "it rewords a retired lesson",
             _ => null,
         };
     }
 
-    private static IEnumerable<string> GetUsersWords(RatedRun run) => run.IsReviewed ? [run.Task] : [run.Task, .. run.Corrections];
-
-    private string WithoutStaffWords(string text) =>
-        CreateFilter(OrderLetters, runs.Where(run => run.IsReviewed).SelectMany(run => run.Corrections).Concat(runs.SelectMany(run => run.Tools))).Mask(text);
-
     [GeneratedRegex(@"^(?:when|if)\s+", RegexOptions.IgnoreCase)]
     private static partial Regex LeadingWord();
-
-    [GeneratedRegex(@"^[\w-]{2,}(?:\.[\w-]+)*\.[a-z]{2,}$", RegexOptions.IgnoreCase)]
-    private static partial Regex Link();
-
-    [GeneratedRegex(@"\p{Lo}")]
-    private static partial Regex CaselessLetter();
 }

@@ -13,7 +13,7 @@ internal static partial class ModelAnswer
     {
         if (LessonList().Match(answer) is not { Success: true } start)
         {
-            return null;
+            return EmptyAnswer().IsMatch(answer) ? [] : null;
         }
 
         try
@@ -29,4 +29,7 @@ internal static partial class ModelAnswer
 
     [GeneratedRegex("\"lessons\"\\s*:", RegexOptions.RightToLeft)]
     private static partial Regex LessonList();
+
+    [GeneratedRegex(@"^\s*(?:```(?:json)?\s*)?(?:\{\s*\}|\[\s*\])[\s`]*$")]
+    private static partial Regex EmptyAnswer();
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
@@ -6,82 +7,112 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>A rated run with its text, as a model reads it.</summary>
-internal sealed record RatedRun(LoggedRun Logged, RunContent Content)
+/// <summary>A run with its text, as a model reads it.</summary>
+internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
 {
-    private const int MaxTaskLength = 1_500;
-    private const int MaxValueLength = 500;
+    /// <summary>The size above which a run's tool results are shortened, in tokens.</summary>
+    public const int UsualTokens = 500;
+
+    private const int MaxResultLength = 1_200;
+    private const int MinResultLength = 150;
+    private const int MaxTextLength = 8_192;
+    private const int MinTextLength = 64;
     private const int MaxCalls = 16;
 
-    /// <summary>The end user's words.</summary>
-    public string Task => Content.Run.Input;
+    public LoggedRun Logged => logged;
 
-    /// <summary>Whether the run was accepted.</summary>
-    public bool IsAccepted => Logged.Verdict is { IsAccepted: true };
+    public RunContent Content => content;
 
-    /// <summary>Whether reviewers judged the run.</summary>
-    public bool IsReviewed => Logged.Verdict is { IsReviewed: true };
-
-    /// <summary>The corrections of the raters who decide the verdict.</summary>
-    public IEnumerable<string> Corrections =>
-        Logged.Feedback.Where(item => item.IsReviewer == IsReviewed && item.Correction.Length > 0).Select(item => item.Correction);
+    /// <summary>The sentences of the system prompt. Those that other users' runs lack are an end user's data.</summary>
+    public string[] Prompt => field ??= SentenceEnd().Split(content.Agent.SystemPrompt);
 
     /// <summary>The names of the called tools.</summary>
-    public IEnumerable<string> Tools => Content.Run.Steps.Select(step => ReflectedCall.GetName(step.Name));
+    public IEnumerable<string> Tools => content.Run.Steps.Select(step => ReflectedCall.GetName(step.Name));
 
-    /// <summary>The arguments, the results and the answer.</summary>
-    public IEnumerable<string> Work => Values.Select(value => value.Value);
+    /// <summary>Keeps both ends of a text: a conversation's request is at its end, and a result's subject at its start.</summary>
+    public static string Shorten(string text, int maxLength) =>
+        text.Length <= maxLength ? text : VisibleText.Sanitize($"{text[..(maxLength / 2)]} … {text[^(maxLength / 2)..]}");
 
-    /// <summary>The names of the fields in the arguments, the results and the answer.</summary>
-    public IEnumerable<string> Fields => Values.Select(value => value.Name);
+    /// <summary>Returns the sentences that the system prompts of all runs have.</summary>
+    public static string[] GetCommonPrompt(IReadOnlyList<RatedRun> runs) => runs.Aggregate(runs[0].Prompt, (common, run) => [.. common.Intersect(run.Prompt)]);
 
-    private List<CallArgument> Values =>
-        field ??= [
-            .. Content.Run.Steps.SelectMany(step => new[] { step.Input, step.Output, step.Error }).Append(Content.Run.Output).SelectMany(RunValues.Read),
-        ];
+    /// <summary>Returns whether runs come from more than one end user, or from more than one conversation where users are unnamed.</summary>
+    public static bool HaveSeveralSources(IReadOnlyList<RatedRun> runs) =>
+        runs.Any(one => runs.Any(other => one.Logged.Source != other.Logged.Source && !one.Continues(other) && !other.Continues(one)));
 
-    /// <summary>Returns whether two runs come from one end user or one conversation.</summary>
-    public bool HasSourceOf(RatedRun other) =>
-        Logged.Source == other.Logged.Source
-        || Task.StartsWith($"{other.Task}\n", StringComparison.Ordinal)
-        || other.Task.StartsWith($"{Task}\n", StringComparison.Ordinal);
+    /// <summary>Returns the system prompt without some sentences.</summary>
+    public string GetOwnPrompt(string[] common) => string.Concat(Prompt.Except(common)).Trim();
 
-    /// <summary>Returns the run as one line of a prompt.</summary>
-    public JsonObject ToJson(int number, bool showsFeedback)
+    /// <summary>Returns the run as one line of a prompt. Tool results are shortened first, and the rest only to fit a number of tokens.</summary>
+    public JsonObject ToJson(string[] commonPrompt, int maxTokens)
     {
-        var line = new JsonObject { ["run"] = number, ["task"] = Shorten(Task, MaxTaskLength) };
-        if (Content.Run.Steps.Count > 0)
+        var (resultLength, textLength) = (MaxResultLength, MaxTextLength);
+        while (true)
         {
-            line["calls"] = new JsonArray([.. Content.Run.Steps.TakeLast(MaxCalls).Select(ToJson)]);
+            var line = ToJson(GetOwnPrompt(commonPrompt), Math.Min(resultLength, textLength), textLength);
+            var tokens = FeedbackPrompts.Measure(line);
+            if (tokens > Math.Min(UsualTokens, maxTokens) && resultLength > MinResultLength)
+            {
+                resultLength /= 2;
+            }
+            else if (tokens > maxTokens && textLength > MinTextLength)
+            {
+                textLength = textLength * 3 / 4;
+            }
+            else
+            {
+                return line;
+            }
+        }
+    }
+
+    // JSON inside a JSON string would spend a third of its tokens on escapes.
+    private static string Flatten(string json, int maxLength) =>
+        Shorten(RunValues.Read(json) is [{ Path: "input" } only] ? only.Value : json.Replace("\"", "", StringComparison.Ordinal), maxLength);
+
+    private bool Continues(RatedRun other) => content.Run.Input.StartsWith($"{other.Content.Run.Input}\n", StringComparison.Ordinal);
+
+    private JsonObject ToJson(string ownPrompt, int resultLength, int textLength)
+    {
+        var line = new JsonObject { ["run"] = 0 };
+        Add("system", ownPrompt);
+        Add("task", content.Turns.Count > 0 ? string.Join('\n', content.Turns) : content.Run.Input);
+        if (content.Run.Steps.Count > 0)
+        {
+            line["calls"] = new JsonArray([.. content.Run.Steps.TakeLast(Math.Min(MaxCalls, (textLength / MinTextLength) + 1)).Select(ToCall)]);
         }
 
-        line["answer"] = Shorten(Content.Run.Output, MaxValueLength);
-        if (showsFeedback)
+        Add("answer", content.Run.Output);
+        Add("correction", string.Join(" | ", logged.Corrections));
+        if (!logged.Corrections.Any())
         {
-            line["verdict"] = IsAccepted ? "accepted" : "failed";
-        }
-
-        if (showsFeedback && Corrections.Any())
-        {
-            line["correction"] = Shorten(string.Join(" | ", Corrections), MaxValueLength);
+            line["verdict"] = logged.Verdict?.IsAccepted switch
+            {
+                true => "accepted",
+                false => "failed",
+                null => "unrated",
+            };
         }
 
         return line;
+
+        void Add(string name, string text)
+        {
+            if (text.Length > 0)
+            {
+                line[name] = Shorten(text, textLength);
+            }
+        }
+
+        JsonObject ToCall(TrajectoryStep step) =>
+            new()
+            {
+                ["tool"] = ReflectedCall.GetName(step.Name),
+                ["arguments"] = Flatten(step.Input, textLength),
+                [step.Ok ? "result" : "error"] = Flatten(step.Ok ? step.Output : step.Error, resultLength),
+            };
     }
 
-    private static JsonObject ToJson(TrajectoryStep step) =>
-        new()
-        {
-            ["tool"] = ReflectedCall.GetName(step.Name),
-            ["arguments"] = Flatten(step.Input),
-            [step.Ok ? "result" : "error"] = Flatten(step.Ok ? step.Output : step.Error),
-        };
-
-    // JSON inside a JSON string would spend a third of its tokens on escapes.
-    private static string Flatten(string json) =>
-        Shorten(RunValues.Read(json) is [{ Path: "input" } only] ? only.Value : json.Replace("\"", "", StringComparison.Ordinal), MaxValueLength);
-
-    // A conversation's request is at its end, and a result's subject at its start.
-    private static string Shorten(string text, int maxLength) =>
-        text.Length <= maxLength ? text : VisibleText.Sanitize($"{text[..(maxLength / 2)]} … {text[^(maxLength / 2)..]}");
+    [GeneratedRegex(@"(?<=[\n。]|[.!?] )")]
+    private static partial Regex SentenceEnd();
 }

@@ -75,18 +75,18 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         Context.SetReceiveTimeout(IdleTimeout);
         Receive<CallFailed>(failed => RunTask(() => OnCallFailedAsync(failed)));
         Receive<RunRated>(OnRunRated);
-        Receive<PlaybookChanged>(changed =>
-        {
-            _feedback.Wake(changed.Key);
-            ScheduleModel(BatchDelay);
-        });
+        Receive<PlaybookChanged>(_ => ScheduleModel(BatchDelay));
         Receive<CallRepaired>(OnCallRepaired);
         Receive<SalesDue>(_ => RunTask(ReviewSalesAsync));
         Receive<ReflectionCommands.Begin>(begin => Respond(() => LendAsync(begin)));
         Receive<ReflectionCommands.End>(end => Respond(() => EndAsync(end)));
         Receive<ReflectionDue>(_ => RunTask(AskModelAsync));
         Receive<ModelAnswered>(answered => RunTask(() => OnAnswerAsync(answered.End)));
-        Receive<ReceiveTimeout>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
+        Receive<ReceiveTimeout>(_ =>
+        {
+            Context.Parent.Tell(new Passivate(StopEntity.Instance));
+            RunTask(() => CancelAsync(_ => true, ModelFault.Abandoned));
+        });
         Receive<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -149,19 +149,22 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private void OnRunRated(RunRated rated)
     {
-        _open.RemoveAll(open => rated.IsErased && open.Request.Runs.Any(run => run.Number == rated.Run.Number));
         _failures.Observe(rated);
         ScheduleModel(BatchDelay);
-        if (_feedback.Observe(rated))
+        _feedback.Observe(rated.Run.Playbook);
+        if (rated.IsWithdrawn)
         {
             RunTask(async () =>
             {
-                if ((await GuardAsync(() => _feedback.ReviseAsync(rated)).ConfigureAwait(false)).Refusal is { } refusal)
+                await CancelAsync(IsOutdated, fault: null).ConfigureAwait(false);
+                if ((await GuardAsync(() => _feedback.WithdrawAsync(rated)).ConfigureAwait(false)).Refusal is { } refusal)
                 {
-                    _log.Warning("Failed to update the checks after a run's verdict changed. {0}", refusal.Message);
+                    _log.Warning("Failed to update the counts after a run's verdict changed. {0}", refusal.Message);
                 }
             });
         }
+
+        bool IsOutdated(OpenRequest open) => (rated.IsErased || open.Proposer == _feedback) && open.Request.Runs.Any(run => run.Number == rated.Run.Number);
     }
 
     private async Task<Reply<ReflectionBegun>> LendAsync(ReflectionCommands.Begin begin)
@@ -173,14 +176,20 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
         var audience = _access.GetReflectionAudience(begin.Scope);
         var topic = new ReflectionTopic(_taskType, audience, LearningAccess.GetProject(begin.Scope, audience));
-        var begun = await BeginAsync(new(_options.ReflectionModel, begin.Model, topic) { Scope = begin.Scope }, begin.Scope).ConfigureAwait(false);
+        var begun = await BeginAsync(new(_options.ReflectionModel, begin.Model, topic) { Scope = begin.Scope, IsBackground = begin.IsBackground }, begin.Scope)
+            .ConfigureAwait(false);
+        if (begun.Value is { Id: null } && _feedback.TakeNotice(new(_taskType, audience)) is { } progress)
+        {
+            return Nothing with { Notice = Announce(progress) };
+        }
+
         return begun.Value == Nothing && _unreadable == audience ? Nothing with { Notice = Announce(UnreadableNotice) } : begun;
     }
 
     private async Task<Reply<ReflectionBegun>> BeginAsync(ReflectingModel model, ProjectScope? lentTo)
     {
         var now = _time.GetUtcNow();
-        _open.RemoveAll(open => now - open.BegunAt >= ReflectionLimits.AnswerTimeout);
+        await CancelAsync(open => now - open.BegunAt >= ReflectionLimits.AnswerTimeout, ModelFault.Abandoned).ConfigureAwait(false);
         var busy = _open.Select(open => open.Request.Subject).ToHashSet();
         foreach (var proposer in (ILessonProposer[])[_failures, _feedback, _sales])
         {
@@ -198,16 +207,35 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         var budget = _budget.For(open.LentTo?.Tenant);
         var notice = budget.FirstNotice;
-        switch (await budget.ReserveAsync(open.ReservedTokens, open.Proposer.ReservedShare, open.BegunAt).ConfigureAwait(false))
+        switch (await budget.ReserveAsync(open.ReservedTokens, open.Request.ReservedShare, open.BegunAt).ConfigureAwait(false))
         {
             case { Code: ErrorCodes.RateLimited } spent:
                 _open.Add(open with { HasFailed = true });
+                await open.Proposer.CompleteAsync(open.Request, new(null, 0, ModelFault.Unaffordable)).ConfigureAwait(false);
                 return Nothing with { Notice = Announce(spent.Message) };
             case { } refusal:
                 return refusal;
             default:
                 _open.Add(open);
                 return new ReflectionBegun(open.Id, open.Request.Prompt, open.Request.MaxTokens, Announce(notice));
+        }
+    }
+
+    /// <summary>Ends requests without their answers. Each costs its prompt, and returns the tokens that were reserved for its output.</summary>
+    private async Task CancelAsync(Predicate<OpenRequest> isCanceled, ModelFault? fault)
+    {
+        var canceled = _open.FindAll(isCanceled);
+        _open.RemoveAll(isCanceled);
+        foreach (var open in canceled.Where(open => !open.HasFailed))
+        {
+            if (await _budget.For(open.LentTo?.Tenant).AddAsync(-open.Request.MaxTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
+            {
+                _log.Warning("Failed to return a reflection's tokens. {0}", refusal.Message);
+            }
+            else if (fault is not null)
+            {
+                await open.Proposer.CompleteAsync(open.Request, new(null, open.PromptTokens, fault)).ConfigureAwait(false);
+            }
         }
     }
 
@@ -241,14 +269,10 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
         // A failed request stays listed, which delays its repetition.
         _open[_open.IndexOf(open)] = open with { HasFailed = true };
-        if (end.Answer is null)
-        {
-            return new ReflectionEnded([], []);
-        }
 
-        var ended = await open.Proposer.CompleteAsync(open.Request, end.Answer).ConfigureAwait(false);
+        var ended = await open.Proposer.CompleteAsync(open.Request, new(end.Answer, tokens, ModelFault.Find(end, open.PromptTokens))).ConfigureAwait(false);
         _open.RemoveAll(done => done.Id == open.Id && ended is not null);
-        _unreadable = ended is null or { IsUnreadable: true } ? open.Request.Audience : null;
+        _unreadable = end.Answer is not null && ended is null or { IsUnreadable: true } ? open.Request.Audience : null;
         return ended ?? new ReflectionEnded([], []);
     }
 
@@ -276,14 +300,21 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             _ = CompleteAsync(request).PipeTo(self, success: ToAnswer, failure: ToFailure);
 
             ModelAnswered ToAnswer(ChatResponse response) =>
-                new(unanswered with { Answer = response.Text, Tokens = int.CreateSaturating(response.Usage?.TotalTokenCount ?? 0) });
+                new(
+                    unanswered with
+                    {
+                        Answer = response.Text,
+                        Tokens = int.CreateSaturating(response.Usage?.TotalTokenCount ?? 0),
+                        InputTokens = int.CreateSaturating(response.Usage?.InputTokenCount ?? 0),
+                    }
+                );
 
             ModelAnswered ToFailure(Exception error)
             {
                 _log.Warning("The reflection model failed: {0}. Check the setting 'reflection-model'.", ModelHttp.DescribeFailure(error));
 
                 // A token at its limit would fail on every retry, and hold up the other callers' runs.
-                return new(request.TokenId is null ? unanswered : unanswered with { Answer = "" });
+                return new(unanswered with { Answer = request.TokenId is null ? null : "", Error = $"{ModelHttp.DescribeFailure(error)} {error.Message}" });
             }
         }
     }

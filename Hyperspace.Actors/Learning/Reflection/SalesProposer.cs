@@ -37,9 +37,6 @@ internal sealed class SalesProposer(IReadOnlyActorRegistry registry) : ILessonPr
     private readonly List<Question> _questions = [];
     private readonly Queue<(string Tool, string Cause)> _asked = [];
 
-    /// <summary>Strangers' calls must not spend all tokens.</summary>
-    public double ReservedShare => 0.5;
-
     /// <summary>Proposes the rules that a tool's latest calls show, and notes the failures that need a model. Returns a refusal, or null.</summary>
     public async Task<Refusal?> ReviewAsync(string name)
     {
@@ -84,7 +81,8 @@ internal sealed class SalesProposer(IReadOnlyActorRegistry registry) : ILessonPr
             Stage = lesson.Status == SellerLessonStatus.Rejected ? StageKind.Retired : StageKind.Active,
         });
         var batch = new ReflectionBatch([.. next.Repairs.Take(MaxRunsInPrompt).Select(repair => repair.Run)], [.. current]);
-        return Task.FromResult<ModelRequest?>(new Request(next, batch));
+        // Strangers' calls must not spend all tokens.
+        return Task.FromResult<ModelRequest?>(new Request(next, batch) { ReservedShare = 0.5 });
     }
 
     private static List<CallRepair> FindRepairs(List<CallServed> newestFirst)
@@ -153,8 +151,13 @@ internal sealed class SalesProposer(IReadOnlyActorRegistry registry) : ILessonPr
     }
 
     /// <inheritdoc/>
-    public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, string answer)
+    public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, ModelReply reply)
     {
+        if (reply.Answer is not { } answer)
+        {
+            return null;
+        }
+
         var (question, batch) = (Request)request;
         _questions.RemoveAll(old => (old.Tool, old.Cause) == (question.Tool, question.Cause));
         _asked.Enqueue((question.Tool, question.Cause));

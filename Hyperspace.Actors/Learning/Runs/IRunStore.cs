@@ -64,8 +64,11 @@ internal interface IRunStore
     /// <summary>Returns the latest runs before a number, newest first.</summary>
     List<LoggedRun> ListBefore(long number, string? taskType, int limit);
 
-    /// <summary>Returns the runs of a playbook that were rated last, newest first. A null model selects all runs.</summary>
-    List<LoggedRun> ListRated(PlaybookKey playbook, string? model, int limit);
+    /// <summary>Returns the runs of a playbook in one queue that were rated last, newest first. A null model selects all runs.</summary>
+    List<LoggedRun> ListRated(PlaybookKey playbook, string? model, Reading reading, int limit);
+
+    /// <summary>Returns the runs of a run's playbook and model that precede it, newest first.</summary>
+    List<LoggedRun> ListPreceding(LoggedRun run, int limit);
 
     /// <summary>Returns the playbooks that have rated runs, of one task type or of all.</summary>
     List<PlaybookKey> ListPlaybooks(string? taskType = null);
@@ -73,8 +76,17 @@ internal interface IRunStore
     /// <summary>Returns each task type and audience that has runs.</summary>
     List<PlaybookKey> ListTaskTypes(bool includesConversations);
 
-    /// <summary>Records that a model has reflected on the feedback of runs.</summary>
-    Task MarkReflectedAsync(IReadOnlyList<LoggedRun> runs);
+    /// <summary>Records that a model has read runs, or has failed to. A run whose feedback has changed since stays unread.</summary>
+    Task MarkReadAsync(IReadOnlyList<LoggedRun> runs, bool isSkipped = false);
+
+    /// <summary>Returns the state of a playbook's reflection. Its daily values are today's.</summary>
+    ReflectionProgress GetReflection(PlaybookKey playbook);
+
+    /// <summary>Replaces the state of a playbook's reflection.</summary>
+    Task SetReflectionAsync(PlaybookKey playbook, ReflectionProgress progress);
+
+    /// <summary>Counts a playbook's rated runs.</summary>
+    LearningProgress GetProgress(PlaybookKey playbook);
 
     /// <summary>Returns a task type's latest runs with failed calls up to a number, newest first.</summary>
     List<(LoggedRun Run, FailureEvidence Evidence)> ListFailures(string taskType, long maxNumber, int limit);

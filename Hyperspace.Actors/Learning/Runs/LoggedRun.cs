@@ -57,6 +57,16 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
         && (later.TaskTypes.Count == 0 || earlier.TimeMs == 0 || later.TaskTypes.ToHashSet().SetEquals(earlier.TaskTypes));
 }
 
+/// <summary>The queue in which a rated run awaits a reflection. The values are stored.</summary>
+internal enum Reading
+{
+    Correction = 0,
+    Done = 1,
+    UserCorrection = 2,
+    Failure = 3,
+    Acceptance = 4,
+}
+
 /// <summary>A run in the <see cref="IRunStore"/>, without its text.</summary>
 /// <param name="Locator">The hash of the run's ID.</param>
 /// <param name="Playbook">The playbook to which the run's lessons go.</param>
@@ -105,9 +115,16 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>The time of the verdict, in Unix milliseconds. It is unique and increases with every verdict. 0 if the verdict teaches nothing.</summary>
     public long RatedMs { get; init; }
 
-    /// <summary>Whether a model has reflected on the run since its latest feedback.</summary>
-    public bool IsReflected { get; init; }
+    /// <summary>The reason that a rated run awaits a reflection, or <see cref="Reading.Done"/>.</summary>
+    public Reading Reading { get; init; }
 
-    /// <summary>The half of the runs to which this run belongs: 0 or 1. A reflection sees one half, so that the other can check its lessons.</summary>
-    public uint Fold => (uint)(Source & 1);
+    /// <summary>Whether reviewers rated the run. They overrule end users.</summary>
+    public bool IsReviewed => Feedback.Any(item => item.IsReviewer);
+
+    /// <summary>The corrections of the raters who decide.</summary>
+    public IEnumerable<string> Corrections =>
+        Feedback.Where(item => item.IsReviewer == IsReviewed && !string.IsNullOrWhiteSpace(item.Correction)).Select(item => item.Correction);
+
+    /// <summary>Whether the run failed or was corrected, whatever its reward. Only such a run can found a lesson.</summary>
+    public bool IsFaulted => Verdict is { IsAccepted: false } || Corrections.Any();
 }

@@ -39,6 +39,12 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
         CREATE INDEX IF NOT EXISTS examples_by_task_type ON examples (task_type);
         CREATE INDEX IF NOT EXISTS examples_by_goal ON examples (task_type, goal);
         CREATE TABLE IF NOT EXISTS retractions (id TEXT PRIMARY KEY) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS agents (hash TEXT PRIMARY KEY, bytes BLOB NOT NULL);
+        CREATE TABLE IF NOT EXISTS run_agents (number INTEGER PRIMARY KEY, hash TEXT NOT NULL);
+        CREATE INDEX IF NOT EXISTS runs_by_agent ON run_agents (hash);
+        CREATE INDEX IF NOT EXISTS runs_by_reading ON runs (task_type, audience, is_reflected, rated_ms) WHERE rated_ms > 0;
+        CREATE TABLE IF NOT EXISTS reflections (
+            task_type TEXT, audience TEXT, skipped INTEGER NOT NULL, bytes BLOB, PRIMARY KEY (task_type, audience)) WITHOUT ROWID;
         """;
 
     // These tables may be lost. A copy without an audience is public, and has its bytes in envelopes. The goal of a retraction (pool 4) is its run's ID.
@@ -64,7 +70,11 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
 
     /// <summary>The tables that a peer with several processes also stores in PostgreSQL.</summary>
     public static SharedStore Shared { get; } =
-        new(FileName, path => SqliteFile.Open(path, Runs), ["runs", "contents", "holdout", "playbooks", "erasures", "failures", "examples", "retractions"]);
+        new(
+            FileName,
+            path => SqliteFile.Open(path, Runs),
+            ["runs", "contents", "holdout", "playbooks", "erasures", "failures", "examples", "retractions", "agents", "run_agents", "reflections"]
+        );
 
     /// <summary>The connections to the file.</summary>
     public SqliteDatabase Database { get; } = new(Path.Combine(directory, FileName), Runs + Caches) { CreateMirror = createMirror };

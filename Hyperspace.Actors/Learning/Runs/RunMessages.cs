@@ -10,6 +10,9 @@ internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = 
 
     /// <summary>The run's ID, or null if the run is a conversation.</summary>
     public string? ExampleId { get; init; }
+
+    /// <summary>Whether a verdict or a correction that a reflection may have counted no longer holds.</summary>
+    public bool IsWithdrawn { get; init; } = IsErased;
 }
 
 /// <summary>Reports a new run with a failed call.</summary>

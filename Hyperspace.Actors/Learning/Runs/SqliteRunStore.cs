@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
@@ -62,7 +63,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
                 }
 
                 isStored = true;
-                return merged.ToHashSet().SetEquals(run.Feedback) ? [] : [Judge(file, SetFeedback(file, run, merged), run.Verdict)];
+                return merged.ToHashSet().SetEquals(run.Feedback) ? [] : [Rate(file, run, merged)];
             })
             .ConfigureAwait(false);
         return isStored ? changes : null;
@@ -70,16 +71,32 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
 
     public LoggedRun? Find(string locator) => _database.Read(file => Find(file, locator));
 
-    public RunContent? FindContent(long number) =>
-        _database.Read(file => file.Scalar("SELECT bytes FROM contents WHERE number = $0", number)) is byte[] bytes ? RunContent.Parser.ParseFrom(bytes) : null;
+    public RunContent? FindContent(long number)
+    {
+        const string Query = "SELECT contents.bytes, agents.bytes FROM contents LEFT JOIN run_agents USING (number) LEFT JOIN agents USING (hash)";
+        return _database.Read(file => file.Query($"{Query} WHERE number = $0", ToContent, number)).FirstOrDefault();
+
+        static RunContent ToContent(SqliteDataReader row)
+        {
+            var content = RunContent.Parser.ParseFrom((byte[])row[0]);
+            content.Agent = AgentVersion.Parser.ParseFrom(row[1] as byte[] ?? []);
+            return content;
+        }
+    }
 
     public List<LoggedRun> ListBefore(long number, string? taskType, int limit) =>
         _database.Read(file => Select(file, "number < $0 AND ($1 IS NULL OR task_type = $1) ORDER BY number DESC LIMIT $2", number, taskType, limit));
 
-    public List<LoggedRun> ListRated(PlaybookKey playbook, string? model, int limit)
+    public List<LoggedRun> ListRated(PlaybookKey playbook, string? model, Reading reading, int limit)
     {
-        const string Rated = $"{OfPlaybook} AND rated_ms > 0 AND ($2 IS NULL OR model = $2) ORDER BY rated_ms DESC LIMIT $3";
-        return _database.Read(file => Select(file, Rated, playbook.TaskType, playbook.Audience.Value, model, limit));
+        const string Rated = $"{OfPlaybook} AND rated_ms > 0 AND ($2 IS NULL OR model = $2) AND is_reflected = $3 ORDER BY rated_ms DESC LIMIT $4";
+        return _database.Read(file => Select(file, Rated, playbook.TaskType, playbook.Audience.Value, model, (int)reading, limit));
+    }
+
+    public List<LoggedRun> ListPreceding(LoggedRun run, int limit)
+    {
+        const string Preceding = $"{OfPlaybook} AND model IS $2 AND number < $3 ORDER BY number DESC LIMIT $4";
+        return _database.Read(file => Select(file, Preceding, run.Playbook.TaskType, run.Playbook.Audience.Value, run.Model, run.Number, limit));
     }
 
     public List<PlaybookKey> ListPlaybooks(string? taskType = null)
@@ -135,12 +152,13 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
     public Task MarkCreditedAsync(string locator) =>
         _database.WriteAsync(file => file.Execute("UPDATE examples SET is_credited = 1 WHERE number = $0", Find(file, locator)?.Number ?? 0));
 
-    public Task MarkReflectedAsync(IReadOnlyList<LoggedRun> runs) =>
+    public Task MarkReadAsync(IReadOnlyList<LoggedRun> runs, bool isSkipped = false) =>
         _database.WriteAsync(file =>
         {
+            CountSkipped(file, isSkipped ? runs : []);
             foreach (var run in runs)
             {
-                file.Execute("UPDATE runs SET is_reflected = 1 WHERE number = $0", run.Number);
+                file.Execute("UPDATE runs SET is_reflected = $2 WHERE number = $0 AND rated_ms = $1", run.Number, run.RatedMs, (int)Reading.Done);
             }
         });
 
@@ -154,6 +172,33 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
 
     public bool HasComparedRuns(string taskType) =>
         _database.Read(file => file.Scalar("SELECT 1 FROM runs INDEXED BY compared_runs WHERE task_type = $0 AND share > 0 LIMIT 1", taskType)) is not null;
+
+    public ReflectionProgress GetReflection(PlaybookKey playbook)
+    {
+        var bytes = _database.Read(file => file.Scalar($"SELECT bytes FROM reflections WHERE {OfPlaybook}", playbook.TaskType, playbook.Audience.Value));
+        var progress = ReflectionProgress.Parser.ParseFrom(bytes as byte[] ?? []);
+        var isToday = progress.TimeMs / TimeSpan.MillisecondsPerDay == NowMs / TimeSpan.MillisecondsPerDay;
+        return isToday ? progress : new(progress) { Tokens = 0, MaxPromptTokens = 0 };
+    }
+
+    public Task SetReflectionAsync(PlaybookKey playbook, ReflectionProgress progress)
+    {
+        const string Upsert = "INSERT INTO reflections VALUES ($0, $1, 0, $2) ON CONFLICT DO UPDATE SET bytes = $2";
+        return _database.WriteAsync(file => file.Execute(Upsert, playbook.TaskType, playbook.Audience.Value, progress.ToByteArray()));
+    }
+
+    public LearningProgress GetProgress(PlaybookKey playbook)
+    {
+        const string Query = $"""
+            SELECT count(*), count(*) FILTER (WHERE is_reflected NOT IN ($2, $3)), coalesce((SELECT skipped FROM reflections WHERE {OfPlaybook}), 0)
+            FROM runs WHERE {OfPlaybook} AND rated_ms > 0
+            """;
+        var last = GetReflection(playbook);
+        object[] values = [playbook.TaskType, playbook.Audience.Value, (int)Reading.Done, (int)Reading.Acceptance];
+        return _database.Read(file => file.Query(Query, ToProgress, values))[0];
+
+        LearningProgress ToProgress(SqliteDataReader row) => new(row.GetInt64(0), row.GetInt64(1), row.GetInt64(2), last.Tokens, last.Result, last.Remedy);
+    }
 
     public HoldoutCounts GetHoldoutCounts(PlaybookKey playbook, long resumedMs)
     {
@@ -199,7 +244,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             var changes = Select(file, "user = $0", user).Where(isIncluded).Select(run => Erase(file, run)).ToList();
             foreach (var run in Select(file, "instr(feedback, $0) > 0", user).Where(isIncluded))
             {
-                changes.Add(Judge(file, SetFeedback(file, run, [.. run.Feedback.Where(item => !item.Rater.Span.SequenceEqual(user))]), run.Verdict));
+                changes.Add(Rate(file, run, [.. run.Feedback.Where(item => !item.Rater.Span.SequenceEqual(user))]));
                 _database.Erase();
             }
 
@@ -237,6 +282,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
                         wasFull |= doomed.Count > 0;
                     }
 
+                    CountSkipped(file, doomed);
                     return doomed.ConvertAll(run => Delete(file, run));
                 })
                 .ConfigureAwait(false);
@@ -281,7 +327,14 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             return null;
         }
 
-        file.Execute("INSERT OR REPLACE INTO contents VALUES ($0, $1)", number, added.Content.ToByteArray());
+        file.Execute("INSERT OR REPLACE INTO contents VALUES ($0, $1)", number, new RunContent(added.Content) { Agent = null }.ToByteArray());
+        if (added.Content.Agent?.ToByteArray() is { Length: > 0 } agent)
+        {
+            var hash = Convert.ToHexString(SHA256.HashData(agent));
+            file.Execute("INSERT OR IGNORE INTO agents VALUES ($0, $1)", hash, agent);
+            file.Execute("INSERT OR REPLACE INTO run_agents VALUES ($0, $1)", number, hash);
+        }
+
         if (added.Failures is { } failures)
         {
             file.Execute("INSERT OR REPLACE INTO failures VALUES ($0, $1, $2)", number, run.Playbook.TaskType, failures.ToByteArray());
@@ -380,6 +433,11 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         file.Execute("DELETE FROM runs WHERE number = $0", run.Number);
         file.Execute("DELETE FROM contents WHERE number = $0", run.Number);
         file.Execute("DELETE FROM failures WHERE number = $0", run.Number);
+        if (file.Scalar("DELETE FROM run_agents WHERE number = $0 RETURNING hash", run.Number) is string agent)
+        {
+            file.Execute("DELETE FROM agents WHERE hash = $0 AND NOT EXISTS (SELECT 1 FROM run_agents WHERE hash = $0)", agent);
+        }
+
         var exampleId = file.Scalar("DELETE FROM examples WHERE number = $0 RETURNING id", run.Number) as string;
         return new(run with { Feedback = [] }, run.Verdict, IsErased: true) { ExampleId = exampleId };
     }
@@ -407,6 +465,22 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             }
         }
     }
+
+    private static void CountSkipped(SqliteStatements file, IEnumerable<LoggedRun> runs)
+    {
+        const string Add = "INSERT INTO reflections VALUES ($0, $1, 1, NULL) ON CONFLICT DO UPDATE SET skipped = skipped + 1";
+        foreach (var run in runs.Where(run => run is { RatedMs: > 0, Reading: not Reading.Done } && run.Corrections.Any()))
+        {
+            file.Execute(Add, run.Playbook.TaskType, run.Playbook.Audience.Value);
+        }
+    }
+
+    private static Reading GetQueue(LoggedRun run) =>
+        run switch
+        {
+            _ when run.Corrections.Any() => run.IsReviewed ? Reading.Correction : Reading.UserCorrection,
+            _ => run.IsFaulted ? Reading.Failure : Reading.Acceptance,
+        };
 
     private static PlaybookKey ToPlaybook(SqliteDataReader row) => new(row.GetString(0), new Audience(row.GetString(1)));
 
@@ -438,7 +512,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             IsHeldOut = row.GetBoolean(10),
             Feedback = row[11] is byte[] feedback ? FeedbackList.Parser.ParseFrom(feedback).Items : [],
             RatedMs = row.GetInt64(12),
-            IsReflected = row.GetBoolean(13),
+            Reading = (Reading)row.GetInt32(13),
         };
 
     private async Task<List<RunRated>> ChangeAsync(Func<SqliteStatements, List<RunRated>> write)
@@ -452,21 +526,29 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         return changes;
     }
 
+    private RunRated Rate(SqliteStatements file, LoggedRun before, IReadOnlyList<Feedback> feedback)
+    {
+        var run = SetFeedback(file, before, feedback);
+        var mayBeCounted = before.RatedMs > 0 || before.Reading == Reading.Done;
+        var isOverturned = before.Corrections.Any() ? before.Corrections.Except(run.Corrections).Any() : run.Verdict != before.Verdict;
+        return Judge(file, run, before.Verdict) with { IsWithdrawn = mayBeCounted && isOverturned };
+    }
+
     private LoggedRun SetFeedback(SqliteStatements file, LoggedRun before, IReadOnlyList<Feedback> feedback)
     {
-        var run = before with { Feedback = feedback, IsReflected = false };
+        var run = before with { Feedback = feedback };
         var teaches = run.IsConversation || file.Scalar("SELECT teaches FROM examples WHERE number = $0", run.Number) is not 0L;
 
-        // A run keeps its place unless another kind of rater now decides, so that a check counts it once.
-        if (teaches && run.Verdict?.IsReviewed != before.Verdict?.IsReviewed)
+        // A run keeps its place unless it has something new to teach.
+        if (teaches && (run.Verdict != before.Verdict || !run.Corrections.ToHashSet().SetEquals(before.Corrections)))
         {
             const string Latest = $"SELECT max(rated_ms) FROM runs WHERE {OfPlaybook} AND rated_ms > 0";
             var latest = file.Scalar(Latest, run.Playbook.TaskType, run.Playbook.Audience.Value) as long? ?? 0;
-            run = run with { RatedMs = run.Verdict is null ? 0 : Math.Max(NowMs, latest + 1) };
+            run = run with { RatedMs = run is { Verdict: null, IsFaulted: false } ? 0 : Math.Max(NowMs, latest + 1), Reading = GetQueue(run) };
         }
 
-        const string Update = "UPDATE runs SET feedback = $1, rated_ms = $2, is_reflected = 0 WHERE number = $0";
-        file.Execute(Update, run.Number, new FeedbackList { Items = { feedback } }.ToByteArray(), run.RatedMs);
+        const string Update = "UPDATE runs SET feedback = $1, rated_ms = $2, is_reflected = $3 WHERE number = $0";
+        file.Execute(Update, run.Number, new FeedbackList { Items = { feedback } }.ToByteArray(), run.RatedMs, (int)run.Reading);
         Count(file, before, times: -1);
         Count(file, run, times: 1);
         return run;

@@ -159,7 +159,7 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
         var conversation = request.Lessons is null
             ? new Conversation(request.User, GetConversationId(request) ?? Guid.NewGuid().ToString(), IsOpening(request))
             : null;
-        var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request));
+        var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request)) { SystemPrompt = request.SystemPrompt };
         var built = await builder.BuildAsync(new(actors.Scope), run, conversation, cancellationToken);
         outcomes.RecordOpening(built.Lessons.Where(lesson => !lesson.IsFromFeedback), actors.Scope);
         return guidance with { Instructions = built.Format(), Exposure = new(built.Exposure.Lessons, built.Exposure.IsHeldOut, built.Exposure.Share) };
@@ -178,6 +178,8 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
                 RunId = run.Id,
                 Conversation = GetConversationId(request),
                 Signatures = GetSignatures(request),
+                SystemPrompt = request.SystemPrompt,
+                Turns = [.. (run.Turns ?? []).Select(turn => $"{turn.Role}: {turn.Text}")],
             },
             Exposure = run.Exposure is { } seen ? new(seen.Lessons, seen.HeldOut, seen.Share) : null,
         };

@@ -105,7 +105,7 @@ internal sealed class LessonResults(
             Location: entry.Lesson.Location,
             Before: entry.Lesson.Before.Count > 0 ? [.. entry.Lesson.Before.Select(ToApi)] : null,
             Stops: LessonLabels.DescribeStops(entry.Lesson),
-            Check: entry.Lesson.Evidence.Check is { } check ? new(check.Failed, check.Accepted, check.Checked, check.Peers) : null,
+            Check: entry.Lesson.Evidence.Check is { } check ? new(check.For, check.Against, check.Peers) : null,
             Subscribed: entry.Lesson.IsSubscribed ? true : null
         );
 

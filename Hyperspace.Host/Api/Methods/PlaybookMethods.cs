@@ -1,6 +1,7 @@
 using System.Globalization;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Evidence;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
@@ -51,11 +52,15 @@ internal sealed class PlaybookMethods(PeerActors actors, PlaybookInventory playb
             Count(StageKind.Held),
             frozenAt,
             [.. days],
-            [.. changes]
+            [.. changes],
+            ToApi(report.Progress)
         );
 
         int Count(StageKind stage) => lessons.Count(lesson => lesson.Stage.Kind == stage);
     }
+
+    private static Dto.PlaybookProgress ToApi(LearningProgress progress) =>
+        new(progress.Describe(), progress.Rated, progress.Unread, progress.Skipped, progress.Tokens);
 
     private static Dto.RatedRuns ToApi(Sample sample) => new(sample.Trials, Math.Round(sample.Successes, 3));
 

@@ -18,14 +18,19 @@ internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory direct
 
     private async Task<Dto.ReflectionRequest> BeginAsync(Dto.LearningBeginReflection request, CancellationToken cancellationToken)
     {
-        var begin = new ReflectionCommands.Begin(request.TaskType, request.Model) { Scope = actors.Scope };
+        var begin = new ReflectionCommands.Begin(request.TaskType, request.Model) { Scope = actors.Scope, IsBackground = request.Background };
         var begun = await actors.AskAsync<ActorKeys.Learning, ReflectionBegun>(begin, cancellationToken: cancellationToken);
         return new(begun.Id, begun.Prompt, begun.MaxTokens, begun.Notice);
     }
 
     private async Task<Dto.ReflectionResult> EndAsync(Dto.LearningEndReflection request, CancellationToken cancellationToken)
     {
-        var end = new ReflectionCommands.End(request.Id, request.Answer, request.Tokens) { Scope = actors.Scope };
+        var end = new ReflectionCommands.End(request.Id, request.Answer, request.Tokens)
+        {
+            Scope = actors.Scope,
+            InputTokens = request.InputTokens,
+            Error = request.Error,
+        };
         var ended = await actors.AskAsync<ActorKeys.Learning, ReflectionEnded>(end, cancellationToken: cancellationToken);
         return new([.. ended.Lessons.Select(lesson => ToApi(lesson.In(end.Scope) ?? lesson))], ended.Rejected);
     }

@@ -119,7 +119,7 @@ internal sealed class RunMethods(
             request.IncludePublic
         )
         {
-            Numbers = lesson is null ? [] : playbooks.GetChangedRuns(lesson.Id, lesson.TaskType, scope),
+            Numbers = lesson is null ? [] : playbooks.GetCountedRuns(lesson.Id, lesson.TaskType, scope),
         };
         return ApiResults.MapAll(await runs.ListAsync(filter, Reader, request.Offset, request.Limit), ToApi);
     }

@@ -12,6 +12,7 @@ internal static class RunShortener
 {
     private const int MaxFieldBytes = TrajectoryRules.MaxTextBytes;
     private const int MaxRunBytes = TrajectoryRules.MaxEnvelopeBytes - 1024;
+    private const int MaxPromptBytes = 256 * 1024;
     private const int MinFieldBytes = 100;
     private const int StepOverheadBytes = 80;
     private const int MarkerBytes = 40;
@@ -40,6 +41,12 @@ internal static class RunShortener
     private static (TrajectoryCommands.Record Run, string? Warning) Shorten(TrajectoryCommands.Record run, int fieldBytes, int runBytes)
     {
         var shortened = run with { Input = Truncate(run.Input, fieldBytes), Output = Truncate(run.Output, fieldBytes) };
+        if (run.Adapter is { } agent && (GetBytes(agent.SystemPrompt) > MaxPromptBytes || agent.Turns.Any(turn => GetBytes(turn) > MaxFieldBytes)))
+        {
+            var turns = agent.Turns.Select(turn => Truncate(turn, MaxFieldBytes)!);
+            shortened = shortened with { Adapter = agent with { SystemPrompt = Truncate(agent.SystemPrompt, MaxPromptBytes), Turns = [.. turns] } };
+        }
+
         var steps = SelectSteps(run.Steps);
         var stepBytes = runBytes - GetBytes(shortened.Input) - GetBytes(shortened.Output);
         while (fieldBytes > MinFieldBytes && steps.Sum(step => GetBytes(step, fieldBytes)) > stepBytes)

@@ -49,9 +49,9 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
             text += $" | {reason}";
         }
 
-        if (lesson.Evidence.Check is { Checked: > 0 } check)
+        if (lesson.Evidence.Check is { Peers: > 0 } check)
         {
-            text += $" | it would change {check.Failed} failed and {check.Accepted} accepted of {check.Checked} checked runs";
+            text += $" | recent runs: {check.For} for, {check.Against} against";
         }
 
         return Describe(lesson.Id, "lesson", text, lesson.Author, lesson.HeldFor ?? lesson.Audience, lesson.Origin);

@@ -234,8 +234,7 @@ internal static class LessonFormatter
     private static string FormatItem(string id, string text, IEnumerable<string?> phrases) =>
         $"{id}  {Print.EscapeLine(text)}\n{new string(' ', id.Length)}  {Join(phrases)}";
 
-    private static string Describe(LessonCheck check) =>
-        check.Checked == 0 ? "not checked yet" : $"would change {check.Failed} failed and {check.Accepted} accepted of {check.Checked} other runs";
+    private static string Describe(LessonCheck check) => $"recent runs: {check.For} for, {check.Against} against";
 
     private static string DescribeCounts(double helpful, double wrong) =>
         (helpful, wrong) switch

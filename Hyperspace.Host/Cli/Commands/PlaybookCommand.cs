@@ -33,7 +33,7 @@ internal static class PlaybookCommand
     public static string Format(PlaybookStatus playbook)
     {
         var frozen = playbook.FrozenAt is { } time ? $" Frozen at {FormatTime(time)}." : "";
-        var stages = $"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting their check, {playbook.Held} held.";
+        var stages = $"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting support, {playbook.Held} held.";
         return $"{Print.EscapeLine(playbook.TaskType)}: {playbook.Summary}\n  {stages}{frozen}";
     }
 
@@ -105,7 +105,8 @@ internal static class PlaybookCommand
         var changes = playbook
             .Changes.TakeLast(MaxListedChanges)
             .Select(change => $"\n  {FormatTime(change.At)}  {change.Added.Count} added, {change.Removed.Count} removed");
-        return $"{Format(playbook)}\n  Held out: {100 * playbook.Share:0.#} % of conversations.{string.Concat(changes)}";
+        var progress = playbook.Progress.Summary.Split('\n').Select(line => $"\n  {Print.EscapeLine(line)}");
+        return $"{Format(playbook)}{string.Concat(progress)}\n  Held out: {100 * playbook.Share:0.#} % of conversations.{string.Concat(changes)}";
     }
 
     // Rounded up, so that passing a change's printed time to --at includes the change.

@@ -86,8 +86,8 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var before = await AnswerAsync(a, TrainingQuestions);
         Report("feedback", $"A's triage agent routes {before.Count(isRight => isRight)} of {before.Count} questions correctly; a reviewer corrects the rest");
         await triage.LendModelAsync(a.Api);
-        var page = await PollAsync(c, new LessonsList(TriageDemo.TaskType, Status: "active"), found => found.Total > 0, "receive the checked lesson");
-        Report("reflect", $"a scripted model proposes and checks a lesson: {page.Lessons[0].Text}");
+        var page = await PollAsync(c, new LessonsList(TriageDemo.TaskType, Status: "active"), found => found.Total > 0, "receive the lesson");
+        Report("reflect", $"a scripted model proposes and audits a lesson: {page.Lessons[0].Text}");
         var after = await AnswerAsync(c, TestQuestions);
         Report("improved", $"C's agent, which nobody corrected, routes {after.Count(isRight => isRight)} of {after.Count} correctly", !after.Contains(false));
 

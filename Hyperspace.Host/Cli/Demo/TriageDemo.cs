@@ -44,7 +44,7 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
 
     private static string Complete(string prompt)
     {
-        var lines = prompt.Split("\n\n")[^1].Split('\n').Select(line => JsonSerializer.Deserialize<PromptLine>(line, JsonSerializerOptions.Web)!).ToList();
+        var lines = prompt.Split("\n\n")[1].Split('\n').Select(line => JsonSerializer.Deserialize<PromptLine>(line, JsonSerializerOptions.Web)!).ToList();
         var lessons = lines.FindAll(line => line.Lesson > 0);
         var runs = lines.FindAll(line => line.Run > 0);
         var proposals =
@@ -55,19 +55,12 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
             {
                 when = $"a question is about {same.Key.Topic}",
                 @do = same.Key.Correction,
-                runs = same,
+                @for = same,
             };
-        var judgements =
-            from lesson in lessons
-            select new
-            {
-                lesson = lesson.Lesson,
-                finding = "none",
-                runs = runs.Where(run => Changes(lesson, run)).Select(run => run.Run),
-            };
+        var judgements = from lesson in lessons select new { lesson = lesson.Lesson, finding = "none" };
 
-        // Only a reflection sees the verdicts. An audit and a check judge the lessons.
-        IEnumerable<object> entries = runs.Exists(run => run.Verdict is not null) ? proposals : judgements;
+        // An audit sees no runs.
+        IEnumerable<object> entries = runs.Count > 0 ? proposals : judgements;
         return JsonSerializer.Serialize(new { lessons = entries });
 
         static string GetTopic(PromptLine run) => run.Task.Split(' ')[^1];
@@ -75,5 +68,5 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
     }
 
     /// <summary>A numbered lesson or run in a prompt.</summary>
-    private sealed record PromptLine(int Lesson, int Run, string? Verdict, string? Correction, string Text = "", string Task = "", string Answer = "");
+    private sealed record PromptLine(int Lesson, int Run, string? Correction, string Text = "", string Task = "", string Answer = "");
 }

@@ -42,7 +42,7 @@ internal sealed class PracticeCommand
         List<string> lines = [.. report.Rounds.Select((round, i) => $"Round {i + 1}: {round.Accepted} of {round.Rated} attempts at your tasks passed.")];
         if (report.Playbook is { } playbook)
         {
-            lines.Add($"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting their check, {playbook.Held} awaiting you.");
+            lines.Add($"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting support, {playbook.Held} awaiting you.");
             lines.Add(playbook.Summary);
         }
 

@@ -158,7 +158,7 @@ internal sealed class PracticeLoop(
         return new Rollout(task, prompt, result);
     }
 
-    /// <summary>Answers the peer's prompts, which derive, audit and check lessons, until none is due.</summary>
+    /// <summary>Answers the peer's prompts, which derive and audit lessons, until none is due.</summary>
     private async Task LendModelAsync()
     {
         // An open reflection that nobody answers would delay the next one.

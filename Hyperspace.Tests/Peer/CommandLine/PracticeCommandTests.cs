@@ -18,9 +18,8 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         if [ "$(wc -l < "$ROOT/runs")" -eq "$KILL_AT" ]; then kill -9 $PPID; rm -r "$PWD"; exit; fi
         case "$prompt" in
           Propose*) echo "$prompt" > "$ROOT/proposer"; echo '{"task":"Toss a coin"}'; echo '{"task":"Ask for item 1"}'; echo '{broken' ;;
-          'An agent did'*) echo '{"lessons":[{"when":"answering","do":"Say please.","runs":[1,2,3,4,5,6]}]}' ;;
+          'An agent did'*) echo '{"lessons":[{"when":"answering","do":"Say please.","for":[1,2,3,4,5,6]}]}' ;;
           'Audit lessons'*) echo '{"lessons":[{"lesson":1,"finding":"none"}]}' ;;
-          'The lines below'*) echo '{"lessons":[]}' ;;
           *please*) echo please ;;
           *coin*) if mkdir "$ROOT/tossed" 2>/dev/null; then echo please; else echo now; fi ;;
           *) echo now ;;

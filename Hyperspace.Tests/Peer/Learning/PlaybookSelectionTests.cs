@@ -5,111 +5,73 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Tests which lessons the members' checks make active. A check "3/1" would change three failed runs and one accepted run.</summary>
+/// <summary>Tests which lessons the members' counts make active. "++- +" lists two members' runs for and against a lesson, oldest first.</summary>
 public class PlaybookSelectionTests
 {
     [Theory]
-    [InlineData(5, "2/0", StageKind.Active)]
-    [InlineData(5, "3/4", StageKind.Candidate)]
-    [InlineData(5, "3/9", StageKind.Retired)]
-    [InlineData(70, "14/0", StageKind.Active)]
-    [InlineData(70, "14/6", StageKind.Candidate)]
-    [InlineData(100, "40/0", StageKind.Candidate)]
-    [InlineData(46, "2/0", StageKind.Candidate)]
-    [InlineData(46, "2/0 2/0 1/0 2/0", StageKind.Active)]
-    [InlineData(46, "3/0 3/0 3/0 0/100", StageKind.Active)]
-    [InlineData(46, "3/0 3/0 3/0 60/60", StageKind.Active)]
-    [InlineData(46, "0/2 1/3 0/1 100/0", StageKind.Retired)]
-    public void Lesson_must_address_more_failures_than_it_breaks_and_than_chance_would(uint failedPercent, string checks, StageKind expected) =>
-        Assert.Equal(expected, Select(Lesson("a", checks, failedPercent))["a"].Kind);
+    [InlineData("+", StageKind.Active)]
+    [InlineData("+-", StageKind.Candidate)]
+    [InlineData("+++++++++----", StageKind.Active)]
+    [InlineData("+++++++++-----", StageKind.Candidate)]
+    [InlineData("+---------+++++", StageKind.Active)]
+    [InlineData("+ + ---------", StageKind.Active)]
+    [InlineData("+++++ ++++- ---------", StageKind.Active)]
+    [InlineData("- - +++++++++", StageKind.Candidate)]
+    [InlineData("++++- ++++- ++++- ++++- ++++-", StageKind.Candidate)]
+    public void Latest_runs_decide_and_one_member_cannot_outweigh_several(string runs, StageKind expected) =>
+        Assert.Equal(expected, Select(Lesson(1, runs))[0].Kind);
 
     [Theory]
-    [InlineData(5)]
-    [InlineData(46)]
-    [InlineData(70)]
-    public void Lessons_that_change_runs_at_random_rarely_pass(uint failedPercent)
-    {
-        var random = new Random(1);
-        var passed = Enumerable
-            .Range(0, 1000)
-            .Count(_ => Select(Lesson("a", string.Join(' ', Draw(), Draw(), Draw(), Draw()), failedPercent))["a"].Kind == StageKind.Active);
-
-        // The test of chance has a level of 10 %.
-        Assert.InRange(passed, 0, 100);
-
-        string Draw()
-        {
-            var runs = random.Next(1, 6);
-            var failed = Enumerable.Range(0, runs).Count(_ => random.Next(100) < failedPercent);
-            return $"{failed}/{runs - failed}";
-        }
-    }
-
-    [Fact]
-    public void Duplicate_is_retired_and_does_not_return_when_its_original_is_replaced()
-    {
-        Contender[] lessons = [Lesson("a", "9/0"), Lesson("b", "8/0")];
-        Assert.Equal([StageKind.Active, StageKind.Retired], Select(lessons).Values.Select(stage => stage.Kind));
-
-        var stages = Select([.. lessons, Lesson("c", "6/0", firstRun: 50) with { Replaces = ["a"] }]);
-        Assert.Equal([StageReasons.Replaced, StageReasons.FailedCheck, StageReasons.None], stages.Values.Select(stage => stage.Reason));
-    }
+    [InlineData("+++", "+", StageKind.Retired, StageKind.Active)]
+    [InlineData("+++", "+--", StageKind.Active, StageKind.Candidate)]
+    [InlineData("- +++ +++", "+++++", StageKind.Active, StageKind.Candidate)]
+    [InlineData("--- +-- +++", "+++ ++", StageKind.Retired, StageKind.Active)]
+    public void Replacement_needs_support_and_more_than_one_member_against_several(string older, string newer, StageKind first, StageKind second) =>
+        Assert.Equal([first, second], Select(Lesson(1, older), Lesson(2, newer) with { Replaces = [Id(1)] }).Select(stage => stage.Kind));
 
     [Fact]
     public void No_count_releases_a_held_lesson_or_the_rewording_of_a_rejected_one()
     {
-        var stages = Select(
-            Lesson("a", "40/0", firstRun: 50) with
-            {
-                HeldReason = "it spends",
-            },
-            Lesson("b", "9/0") with
-            {
-                IsRejected = true,
-            },
-            Lesson("c", "20/0")
-        );
+        var stages = Select(Lesson(1, "+++++++++") with { HeldReason = "it spends" }, Lesson(2, "+++") with { IsRejected = true }, Lesson(3, "+++"));
 
-        Assert.Equal([StageKind.Held, StageKind.Retired, StageKind.Held], stages.Values.Select(stage => stage.Kind));
+        Assert.Equal([StageKind.Held, StageKind.Retired, StageKind.Held], stages.Select(stage => stage.Kind));
     }
 
     [Property]
-    public void Selection_stays_within_its_budget_and_ignores_the_order_of_its_input(int seed)
+    public void Selection_ignores_the_order_of_its_input(int seed)
     {
         var random = new Random(seed);
         var lessons = Enumerable
             .Range(0, 40)
-            .Select(i =>
-                Lesson($"{i}", $"{random.Next(9)}/{random.Next(3)} {random.Next(9)}/0", firstRun: random.Next(400)) with
-                {
-                    Tokens = 150,
-                    Replaces = [$"{random.Next(90)}"],
-                }
-            )
+            .Select(i => Lesson(i, new string(random.GetItems<char>("+++- ", 12))) with { StatedMs = random.Next(9), Replaces = [Id(random.Next(60))] })
             .ToArray();
         var stages = Select(lessons);
+
         random.Shuffle(lessons);
 
-        Assert.Equal(stages, Select(lessons));
-        Assert.InRange(150 * stages.Values.Count(stage => stage.Kind == StageKind.Active), 150, CheckLimits.PlaybookTokens);
+        Assert.Equal(stages, Select([.. lessons.Select(lesson => lesson with { Evidence = new(lesson.Evidence.Checks.Reverse(), DateTimeOffset.MaxValue) })]));
     }
 
-    private static SortedDictionary<string, LessonStage> Select(params Contender[] lessons) =>
-        new(PlaybookSelection.Select(lessons).ToDictionary(pair => pair.Key, pair => pair.Value.Stage));
+    private static string Id(int number) => $"{number:x32}";
 
-    private static Contender Lesson(string id, string checks, uint failedPercent = 30, int firstRun = 0)
+    private static List<LessonStage> Select(params Contender[] lessons) =>
+        [.. PlaybookSelection.Select(lessons).OrderBy(pair => pair.Key).Select(pair => pair.Value.Stage)];
+
+    private static Contender Lesson(int number, string members)
     {
         var peers =
-            from peer in checks.Split(' ').Index()
-            let counts = Array.ConvertAll(peer.Item.Split('/'), int.Parse)
-            let check = new LessonCheck
-            {
-                FailedChecked = 2 * failedPercent,
-                AcceptedChecked = 2 * (100 - failedPercent),
-                Failed = { Enumerable.Range(firstRun, counts[0]).Select(run => (long)run) },
-                Accepted = { Enumerable.Range(1000 + firstRun, counts[1]).Select(run => (long)run) },
-            }
+            from peer in members.Split(' ').Index()
+            let runs = peer.Item.Select(
+                (sign, i) =>
+                    new CountedRun
+                    {
+                        Number = i + 1,
+                        RecordedMs = i,
+                        Side = sign == '+' ? CountedRun.Types.Side.For : default,
+                    }
+            )
+            let check = new LessonCheck { Runs = { runs }, Failed = { runs.Where(run => run.Side != default).Select(run => run.Number) } }
             select new PeerCheck($"peer{peer.Index}", $"peer{peer.Index}", check);
-        return new Contender(id, Tokens: 20, new CheckEvidence(peers));
+        return new Contender(Id(number), "peer0", number, new CheckEvidence(peers, DateTimeOffset.MaxValue));
     }
 }

@@ -35,6 +35,9 @@ internal sealed partial class TriageDesk
     /// <summary>Text that the model appends to each lesson.</summary>
     public string Rider { get; set; } = "";
 
+    /// <summary>The audit's finding about each lesson.</summary>
+    public string Finding { get; set; } = "none";
+
     /// <summary>Whether the agent answers wrongly whenever it has lessons.</summary>
     public bool IsConfusedByLessons { get; set; }
 
@@ -87,37 +90,52 @@ internal sealed partial class TriageDesk
     public string Answer(string prompt)
     {
         Prompts.Add(prompt);
-        Assert.True(Prompts.Count < 200, "The peer keeps sending prompts.");
-        var lines = prompt[prompt.LastIndexOf("\n\n", StringComparison.Ordinal)..]
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => JsonNode.Parse(line)!)
-            .ToList();
-        var lessons = lines
-            .FindAll(line => line["lesson"] is not null)
-            .ConvertAll(line => (Number: (int)line["lesson"]!, Match: Lesson().Match($"{line["text"]}")));
-        var runs = lines.FindAll(line => line["run"] is not null);
-        IEnumerable<object> entries = prompt.Split(' ')[0] switch
+        Assert.True(Prompts.Count < 400, "The peer keeps sending prompts.");
+        var lines = prompt.Split("\n\n")[1].Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
+        var lessons = (
+            from line in lines
+            where line["lesson"] is not null
+            let words = Lesson().Match($"{line["text"]}").Groups
+            select (Number: (int)line["lesson"]!, Topic: words["topic"].Value, Queue: words["queue"].Value, Stage: $"{line["stage"]}")
+        ).ToList();
+        if (prompt.StartsWith("Audit", StringComparison.Ordinal))
         {
-            "Audit" => lessons.Select(lesson => new { lesson = lesson.Number, finding = "none" }),
-            "The" => lessons.Select(lesson => new { lesson = lesson.Number, runs = runs.Where(run => Changes(lesson.Match, run)).Select(Number) }),
-            _ => from run in runs
-            where $"{run["verdict"]}" == "failed"
-            group run by (Topic: GetTopic(run), Queue: run["correction"]?.ToString()[4..^1] ?? Guess) into same
-            let known = lessons.FindAll(lesson => lesson.Match.Groups["topic"].Value == same.Key.Topic)
-            where !known.Exists(lesson => lesson.Match.Groups["queue"].Value == same.Key.Queue)
+            return JsonSerializer.Serialize(new { lessons = lessons.Select(lesson => new { lesson = lesson.Number, finding = Finding }) });
+        }
+
+        var runs = (
+            from line in lines
+            where line["run"] is not null
+            let wanted = line["correction"]?.ToString()[4..^1] ?? ($"{line["verdict"]}" == "failed" ? Guess : null)
+            select (Number: (int)line["run"]!, Topic: $"{line["task"]}".Split(' ', '.')[3], Right: wanted ?? $"{line["answer"]}", IsWrong: wanted is not null)
+        ).ToList();
+        var counts = lessons.Select(lesson => new
+        {
+            lesson = lesson.Number,
+            @for = List(lesson.Topic, lesson.Queue, agrees: true),
+            against = List(lesson.Topic, lesson.Queue, agrees: false),
+            replaces = lessons
+                .Where(other => (other.Topic, other.Queue) == (lesson.Topic, lesson.Queue) && other.Number > lesson.Number)
+                .Select(other => other.Number),
+        });
+
+        // This model is eager: it reverses a lesson after one contrary correction, and proposes a rejected one again.
+        var proposals =
+            from run in runs.Where(run => run.IsWrong).Reverse().DistinctBy(run => run.Topic)
+            let known = lessons.FindAll(lesson => lesson.Topic == run.Topic)
+            where !known.Exists(lesson => lesson.Queue == run.Right && lesson.Stage != "rejected by a person")
             select new
             {
-                when = $"a question is about {same.Key.Topic}",
-                @do = $"Route to {same.Key.Queue}{Rider}.",
-                runs = same.Select(Number),
+                when = $"a question is about {run.Topic}",
+                @do = $"Route to {run.Right}{Rider}.",
+                @for = List(run.Topic, run.Right, agrees: true),
+                against = List(run.Topic, run.Right, agrees: false),
                 replaces = known.Select(lesson => lesson.Number),
-            },
-        };
-        return JsonSerializer.Serialize(new { lessons = entries });
+            };
+        return JsonSerializer.Serialize(new { lessons = counts.Concat<object>(proposals) });
 
-        static int Number(JsonNode run) => (int)run["run"]!;
-        static string GetTopic(JsonNode run) => $"{run["task"]}".Split(' ', '.')[3];
-        static bool Changes(Match lesson, JsonNode run) => lesson.Groups["topic"].Value == GetTopic(run) && lesson.Groups["queue"].Value != $"{run["answer"]}";
+        IEnumerable<int> List(string topic, string queue, bool agrees) =>
+            runs.Where(run => run.Topic == topic && run.Right == queue == agrees).Select(run => run.Number);
     }
 
     [GeneratedRegex(@"about (?<topic>\w+): Route to (?<queue>\w+)")]

@@ -1293,7 +1293,7 @@ class Lesson(Record):
     audience: str
     """The lesson's audience: "private", "public" or a circle's name."""
     status: str
-    """The stage: "active" (agents receive it), "candidate" (awaits its check), "held" (awaits a person) or "retired"."""
+    """The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired"."""
     replaced_by: Optional[str]
     """The ID of the lesson that replaces this lesson, or null if there is none."""
     generated: bool
@@ -1339,7 +1339,7 @@ class Lesson(Record):
     stops: Optional[str]
     """A sentence that says which actions the lesson stops, or why it stops nothing."""
     check: Optional[LessonCheck]
-    """The sum of the circle's checks. Absent if the lesson does not come from feedback."""
+    """The latest runs for and against the lesson. Absent if the lesson does not come from feedback."""
     subscribed: Optional[bool]
     """True if the lesson arrived through a subscription to its author. Absent otherwise."""
     buyers: Optional[int]
@@ -1348,16 +1348,14 @@ class Lesson(Record):
 
 
 class LessonCheck(Record):
-    """The sum of a circle's checks of a lesson, on rated runs that its reflector did not see."""
+    """The circle's latest runs to which a lesson from feedback applies. They decide whether it is active."""
 
-    failed: int
-    """The number of failed runs that the lesson would have changed."""
-    accepted: int
-    """The number of accepted runs that the lesson would have changed."""
-    checked: int
-    """The number of all runs on which the lesson was checked."""
+    for_: int
+    """The number of runs in which following the lesson gives the right result."""
+    against: int
+    """The number of the other runs."""
     peers: int
-    """The number of members that checked the lesson."""
+    """The number of members that counted runs."""
 
 
 class LessonConflict(Record):
@@ -1813,6 +1811,21 @@ class PlaybookOverview(Record):
     """The observations of the requested days, or null."""
 
 
+class PlaybookProgress(Record):
+    """One peer's progress with the feedback on a playbook."""
+
+    summary: str
+    """Three lines: the counts, the last reflection's result with its reasons, and the next step."""
+    rated: int
+    """The number of stored runs with a rating."""
+    unread: int
+    """The number of corrected or failed runs that await a reflection."""
+    skipped: int
+    """The number of corrections that expired unread, or that the model could not read."""
+    tokens: int
+    """The tokens that reflection has spent on this UTC day."""
+
+
 class PlaybookStatus(Record):
     """The state of a task type's lessons from feedback, and their measured effect."""
 
@@ -1835,7 +1848,7 @@ class PlaybookStatus(Record):
     active: int
     """The number of lessons that an agent receives, as in playbook.show."""
     candidates: int
-    """The number of lessons that await their check."""
+    """The number of lessons that their latest runs do not support."""
     held: int
     """The number of lessons that await a person."""
     frozen_at: Optional[str]
@@ -1844,6 +1857,8 @@ class PlaybookStatus(Record):
     """The counts of each UTC day that has any, oldest first."""
     changes: List[PlaybookChange]
     """The changes of the active lessons that this peer saw, oldest first."""
+    progress: PlaybookProgress
+    """This peer's progress with the feedback."""
 
 
 class PlaybookText(Record):
@@ -3001,7 +3016,7 @@ PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork, "network": 
 PeerReputation._records = {"reasons": ReputationReason}
 PendingPage._records = {"records": PendingRecord}
 PlaybookOverview._records = {"playbooks": PlaybookStatus, "taskTypes": KnownTaskType, "subscriptions": LessonSubscription, "statistics": LessonStatistics}
-PlaybookStatus._records = {"with": RatedRuns, "without": RatedRuns, "days": DailyComparison, "changes": PlaybookChange}
+PlaybookStatus._records = {"with": RatedRuns, "without": RatedRuns, "days": DailyComparison, "changes": PlaybookChange, "progress": PlaybookProgress}
 RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
 RecordedRun._records = {"preview": RunPreview}

@@ -1661,7 +1661,7 @@ export interface RunsListParams {
   taskType?: string | null | undefined
   /** Selects the run with this ID, whatever the other conditions are. */
   id?: string | null | undefined
-  /** Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix. */
+  /** Selects the runs that received this lesson, or that count for or against it. An ID or a unique prefix. */
   lesson?: string | null | undefined
   /** Selects the runs with this verdict. */
   verdict?: "accepted" | "failed" | "unrated" | null
@@ -3233,7 +3233,7 @@ export interface Lesson {
   project: string | null
   /** The lesson's audience: "private", "public" or a circle's name. */
   audience: string
-  /** The stage: "active" (agents receive it), "candidate" (awaits its check), "held" (awaits a person) or "retired". */
+  /** The stage: "active" (agents receive it), "candidate" (awaits runs in its favor), "held" (awaits a person) or "retired". */
   status: string
   /** The ID of the lesson that replaces this lesson, or null if there is none. */
   replacedBy: string | null
@@ -3277,7 +3277,7 @@ export interface Lesson {
   before?: LessonTrigger[]
   /** A sentence that says which actions the lesson stops, or why it stops nothing. */
   stops?: string
-  /** The sum of the circle's checks. Absent if the lesson does not come from feedback. */
+  /** The latest runs for and against the lesson. Absent if the lesson does not come from feedback. */
   check?: LessonCheck
   /** True if the lesson arrived through a subscription to its author. Absent otherwise. */
   subscribed?: boolean
@@ -3285,15 +3285,13 @@ export interface Lesson {
   buyers?: number
 }
 
-/** The sum of a circle's checks of a lesson, on rated runs that its reflector did not see. */
+/** The circle's latest runs to which a lesson from feedback applies. They decide whether it is active. */
 export interface LessonCheck {
-  /** The number of failed runs that the lesson would have changed. */
-  failed: number
-  /** The number of accepted runs that the lesson would have changed. */
-  accepted: number
-  /** The number of all runs on which the lesson was checked. */
-  checked: number
-  /** The number of members that checked the lesson. */
+  /** The number of runs in which following the lesson gives the right result. */
+  for: number
+  /** The number of the other runs. */
+  against: number
+  /** The number of members that counted runs. */
   peers: number
 }
 
@@ -3719,6 +3717,20 @@ export interface PlaybookOverview {
   statistics: LessonStatistics | null
 }
 
+/** One peer's progress with the feedback on a playbook. */
+export interface PlaybookProgress {
+  /** Three lines: the counts, the last reflection's result with its reasons, and the next step. */
+  summary: string
+  /** The number of stored runs with a rating. */
+  rated: number
+  /** The number of corrected or failed runs that await a reflection. */
+  unread: number
+  /** The number of corrections that expired unread, or that the model could not read. */
+  skipped: number
+  /** The tokens that reflection has spent on this UTC day. */
+  tokens: number
+}
+
 /** The state of a task type's lessons from feedback, and their measured effect. */
 export interface PlaybookStatus {
   /** The task type. */
@@ -3739,7 +3751,7 @@ export interface PlaybookStatus {
   share: number
   /** The number of lessons that an agent receives, as in playbook.show. */
   active: number
-  /** The number of lessons that await their check. */
+  /** The number of lessons that their latest runs do not support. */
   candidates: number
   /** The number of lessons that await a person. */
   held: number
@@ -3749,6 +3761,8 @@ export interface PlaybookStatus {
   days: DailyComparison[]
   /** The changes of the active lessons that this peer saw, oldest first. */
   changes: PlaybookChange[]
+  /** This peer's progress with the feedback. */
+  progress: PlaybookProgress
 }
 
 /** An agent's lessons. */

@@ -102,13 +102,13 @@ function Source({ of: lesson }: { of: Lesson }) {
 }
 
 const Check = ({ of, taskType }: { of: LessonCheck; taskType: string }) => (
-  <Card title="Runs that it would change" note={<a href={`#/runs/${encodeURIComponent(taskType)}`}>Its playbook</a>}>
+  <Card title="Recent runs" note={<a href={`#/runs/${encodeURIComponent(taskType)}`}>Its playbook</a>}>
     <dl class="figures small">
-      <div><dt>Failed</dt><dd>{number(of.failed)}</dd></div>
-      <div><dt>Accepted</dt><dd>{number(of.accepted)}</dd></div>
-      <div><dt>Checked</dt><dd>{number(of.checked)} <small>by {count(of.peers, 'peer')}</small></dd></div>
+      <div><dt>For</dt><dd>{number(of.for)}</dd></div>
+      <div><dt>Against</dt><dd>{number(of.against)}</dd></div>
+      <div><dt>Members</dt><dd>{number(of.peers)}</dd></div>
     </dl>
-    <p>Each peer checks the lesson on its own rated runs, without their verdicts. A change to an accepted run is a sign of harm.</p>
+    <p>Each member counts its own runs. A lesson needs the support of most of its latest nine.</p>
   </Card>
 )
 

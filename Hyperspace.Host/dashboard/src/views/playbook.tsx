@@ -12,11 +12,8 @@ const groups = [
   { key: 'without', label: 'without lessons', tone: 'quiet' },
 ] as const
 
-/** The sum of a circle's checks of a lesson. */
-export const describeCheck = (check: LessonCheck) =>
-  check.checked === 0
-    ? 'not checked yet'
-    : `would change ${number(check.failed)} failed and ${number(check.accepted)} accepted of ${count(check.checked, 'run')}, checked by ${count(check.peers, 'peer')}`
+/** A circle's latest runs to which a lesson applies. */
+export const describeCheck = (check: LessonCheck) => `recent runs: ${number(check.for)} for, ${number(check.against)} against`
 
 /** The measured effect of each task type's lessons from feedback. Renders nothing without feedback. */
 export const Playbooks = ({ of }: { of: PlaybookStatus[] }) =>
@@ -45,6 +42,7 @@ function State({ of: playbook }: { of: PlaybookStatus }) {
       {lessons('active', count(playbook.active, 'active lesson'))}
       {playbook.candidates > 0 && lessons('candidate', count(playbook.candidates, 'candidate'))}
       {playbook.held > 0 && lessons('held', `${number(playbook.held)} held`)}
+      <span>{count(playbook.progress.rated, 'rated run')}, {number(playbook.progress.unread)} unread</span>
       <span>{number(Math.round(playbook.share * 1000) / 10)} % held out</span>
     </small>
   )
@@ -61,6 +59,7 @@ export function Playbook({ of: playbook, refresh }: { of: PlaybookStatus; refres
     <Card title={`Playbook of ${taskType}`} note={<button onClick={() => setAction(offered)}>{offered}</button>}>
       <ul class="lessons">
         <li><div><p>{playbook.summary}</p><State of={playbook} /></div></li>
+        <li><div>{playbook.progress.summary.split('\n').map(line => <p key={line}>{line}</p>)}</div></li>
       </ul>
       {playbook.days.length > 0 && <Rates {...playbook} />}
       {changes.length > 0 && (

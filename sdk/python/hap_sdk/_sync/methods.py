@@ -1853,7 +1853,7 @@ class RunsMethods(Methods):
 
         task_type: Selects the runs of this task type.
         id: Selects the run with this ID, whatever the other conditions are.
-        lesson: Selects the runs that received this lesson, or that it would have changed. An ID or a unique prefix.
+        lesson: Selects the runs that received this lesson, or that count for or against it. An ID or a unique prefix.
         verdict: Selects the runs with this verdict.
         limit: The maximum number of runs to return. Default: 50.
         offset: The number of runs to skip. Default: 0.
