@@ -14,13 +14,13 @@ internal static partial class ReflectionOptions
             ModelId = agent?.ModelId,
             MaxOutputTokens = maxTokens,
             AdditionalProperties = agent?.AdditionalProperties is { } properties ? new(properties.Where(property => IsKnown(property.Key))) : null,
-            RawRepresentationFactory = agent?.RawRepresentationFactory is { } create ? client => Copy(create(client)) : null,
+            RawRepresentationFactory = agent?.RawRepresentationFactory is { } create ? client => Copy(create(client), maxTokens) : null,
         };
 
     private static bool IsKnown(string name) => KnownName().IsMatch(string.Concat(name.Where(char.IsAsciiLetter)));
 
     // A provider's own options, such as OpenAI's StoredOutputEnabled, have no common type. A factory returns a new instance on each call.
-    private static object? Copy(object? options)
+    private static object? Copy(object? options, long maxTokens)
     {
         if (options is null)
         {
@@ -39,7 +39,9 @@ internal static partial class ReflectionOptions
         var copy = Activator.CreateInstance(type);
         foreach (var property in properties[true].Where(property => property.CanWrite && property.GetValue(options) is not null))
         {
-            property.SetValue(copy, property.GetValue(options));
+            // Anthropic's own limit overrides the common one, and must stay above its thinking budget.
+            var value = property.GetValue(options);
+            property.SetValue(copy, (property.Name, value) is ("MaxTokens", long own) ? Math.Max(own, maxTokens) : value);
         }
 
         return copy;
