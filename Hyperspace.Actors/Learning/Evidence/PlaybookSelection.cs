@@ -48,6 +48,9 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
     /// <summary>The explanation for a lesson whose last correction was erased.</summary>
     public const string Erased = "it rests only on erased runs, so it awaits a person's approval";
 
+    /// <summary>The explanation for a lesson that reviewers keep asking for. Counts cannot tell spot checks of a new convention from rare exceptions.</summary>
+    public const string Contested = "five corrections ask for it, but more runs contradict it";
+
     private readonly Dictionary<string, Contender> _unplaced = lessons.ToDictionary(lesson => lesson.Id);
     private readonly ILookup<string, string> _claimants = lessons.SelectMany(lesson => lesson.Claims).ToLookup(claim => claim.Id, claim => claim.Person);
     private readonly Dictionary<string, string> _replacedBy = [];
@@ -104,6 +107,10 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
             { HeldReason: { } reason } => new(StageReasons.AwaitsPerson, $"{reason}, so it awaits a person's approval"),
             _ when RepeatsRejected(lesson) => new(StageReasons.AwaitsPerson, "it shares its runs with a rejected lesson, so it awaits a person's approval"),
             { Evidence.IsSupported: true } => default,
+            _ when lesson.Evidence.Checks.Sum(peer => peer.Check.Failed.Count) > CheckLimits.RecentRuns / 2 && lesson.Claims.Any() => new(
+                StageReasons.AwaitsCheck,
+                Contested
+            ),
             _ => new(StageReasons.AwaitsCheck, "it needs the support of most of its latest runs"),
         };
 

@@ -69,7 +69,11 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
             var progress = store.GetReflection(key);
             if (NowMs >= progress.RetryMs && await PlanAsync(key, model, progress).ConfigureAwait(false) is { } request)
             {
-                return request with { ReservedShare = Courtesy * progress.Tokens / dailyTokens };
+                return request with
+                {
+                    MaxTokens = progress.MaxAnswerTokens > 0 ? progress.MaxAnswerTokens : request.MaxTokens,
+                    ReservedShare = Courtesy * progress.Tokens / dailyTokens,
+                };
             }
         }
 
@@ -133,8 +137,12 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
     {
         (progress.Result, progress.Remedy) = (fault.Result, fault.Remedy);
         var size = Math.Min(TokenCounter.Count(request.Prompt), GetMaxTokens(progress));
-        if (fault.MayBeTooLarge && size > FeedbackLimits.MinPromptTokens)
+
+        // Some servers count the limit of output tokens against the context.
+        var limitsAnswer = fault == ModelFault.Refusal && request.MaxTokens >= 2 * FeedbackLimits.MinPromptTokens;
+        if (limitsAnswer || (fault.MayBeTooLarge && size > FeedbackLimits.MinPromptTokens))
         {
+            progress.MaxAnswerTokens = limitsAnswer ? request.MaxTokens / 2 : progress.MaxAnswerTokens;
             progress.MaxPromptTokens = Math.Max(FeedbackLimits.MinPromptTokens, size / 2);
             return;
         }

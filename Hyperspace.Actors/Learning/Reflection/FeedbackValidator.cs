@@ -67,14 +67,15 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
         return proposals is not null;
     }
 
-    /// <summary>Reads the audit of the first unaudited lessons. Those without a finding stay. Returns false if none has one.</summary>
+    /// <summary>Reads the audit of the first unaudited lessons. Those without exactly one finding stay. Returns false if none has one.</summary>
     public bool ReadAudit(string answer, int count)
     {
         var findings = ModelAnswer.Parse<FeedbackPrompts.Judgement>(answer) ?? [];
         var before = Unaudited.Count;
         foreach (var (index, lesson) in Unaudited[..count].Index())
         {
-            switch (findings.Find(entry => entry?.Lesson == index + 1)?.Finding?.ToLowerInvariant())
+            var own = findings.Where(entry => entry?.Lesson == index + 1).Select(entry => entry!.Finding?.ToLowerInvariant()).Distinct().ToList();
+            switch (own is [var finding] ? finding : null)
             {
                 case "personal":
                     Rejected.Add("A lesson was discarded, because it tells of a private person.");
@@ -142,7 +143,11 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
     {
         var condition = LeadingWord().Replace(VisibleText.Sanitize(proposal.When ?? ""), "").TrimEnd('.', ',', ':', ' ');
         var action = VisibleText.Sanitize(proposal.Do ?? "");
-        var lesson = new FeedbackLesson($"When {condition}: {action}", ReadChange(proposal, current: null));
+        condition = batch.Origins.WithoutHosts(condition);
+
+        // The first word gives an untrusted lesson its own ID, so that it cannot hold back a reviewer's.
+        var opening = batch.First is { IsReviewed: true, HasOutsideText: false } ? "When" : "If";
+        var lesson = new FeedbackLesson($"{opening} {condition}: {action}", ReadChange(proposal, current: null));
         var rewords = lesson.Change.Replaced.Any(old => old.Basis is not null) && lesson.Change.Grounds.Count == 0;
         var fault = lesson switch
         {
@@ -174,7 +179,7 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
         {
             { HasOutsideText: true } => DerivedLesson.OutsideText,
             { IsReviewed: false } => "it rests on end users' feedback",
-            _ when addsRiskyTool || CheckOverrides.IsRiskyOrder(action) => Risky,
+            _ when addsRiskyTool || CheckOverrides.IsRiskyOrder(LessonOrigins.WithoutLinks(action)) => Risky,
             _ when batch.Origins.MayRepeatOrder(action) => "it shares words with an end user's message",
             _ when guarded is not null => $"it replaces lesson {guarded.Id[..8]}, which is a person's to decide",
             _ when change.Grounds.Count == 0 && change.Replaced.Any(old => old.Stage.Kind == StageKind.Retired) => "it rewords a retired lesson",

@@ -17,7 +17,7 @@ internal sealed partial class LessonOrigins
     private readonly EchoFilter _staff;
     private readonly EchoFilter _orders;
     private readonly EchoFilter _sentences;
-    private readonly EchoFilter _messages;
+    private readonly EchoFilter _quotes;
     private readonly EchoFilter _phrases;
 
     /// <summary>Sorts the text of runs by its origin.</summary>
@@ -26,27 +26,28 @@ internal sealed partial class LessonOrigins
         var shared = RatedRun.HaveSeveralSources(runs) ? RatedRun.GetCommonPrompt(runs) : [];
         SharedPrompt = string.Concat(shared);
         var steps = runs.SelectMany(run => run.Content.Run.Steps).ToList();
-        var corrections = runs.SelectMany(run => run.Logged.Corrections, (run, text) => (run.Logged.IsReviewed, text))
-            .ToLookup(item => item.IsReviewed, item => item.text);
-        string[] messages = [.. runs.SelectMany(run => run.Content.Turns.Append(run.Content.Run.Input)), .. corrections[false]];
+        string[] messages = [.. runs.SelectMany(GetMessages)];
+        string[] prompts = [.. runs.Select(run => run.GetOwnPrompt(shared)).Distinct()];
 
         // A tool can return what an end user stored.
-        string[] untrusted = [.. messages, .. runs.Select(run => run.GetOwnPrompt(shared)).Distinct(), .. steps.Select(step => step.Output)];
+        string[] untrusted = [.. messages, .. prompts, .. steps.Select(step => step.Output)];
+
+        // Until several users have run the agent, its whole prompt is unshared, and a correction may well repeat one of its labels.
+        _quotes = CreateFilter(EchoFilter.PassageLetters, shared.Length > 0 ? untrusted : untrusted.Except(prompts));
+        _sentences = CreateFilter(SentenceLetters, untrusted);
         string[] staff =
         [
             SharedPrompt,
-            .. corrections[true],
+            .. runs.Where(run => run.Logged.IsReviewed).SelectMany(run => run.Logged.Corrections, GetReviewersWords),
             .. runs.SelectMany(run => run.Content.Agent.Tools).Distinct(),
             .. lessons.Where(lesson => lesson is { Stage.Kind: StageKind.Active, IsPrivate: false }).Select(lesson => lesson.Text),
         ];
-        _staffValues = staff.Select(EchoFilter.Decode).SelectMany(text => GetAddresses(text).Concat(GetWords(text))).ToHashSet();
+        _staffValues = [.. staff.SelectMany(text => new[] { text, EchoFilter.Decode(text) }).SelectMany(text => GetAddresses(text).Concat(GetWords(text)))];
         _fields = [.. steps.SelectMany(step => RunValues.Read(step.Input).Concat(RunValues.Read(step.Output))).Select(value => value.Path.ToLowerInvariant())];
         _usersWords = [.. messages.SelectMany(GetWords)];
         _staff = CreateFilter(EchoFilter.PassageLetters, staff.Select(WithoutEndings));
         _orders = CreateFilter(EchoFilter.LongPassageLetters, untrusted.Select(WithoutEndings));
-        _sentences = CreateFilter(SentenceLetters, untrusted);
         _phrases = CreateFilter(EchoFilter.PassageLetters, messages);
-        _messages = CreateFilter(EchoFilter.LongPassageLetters, messages);
     }
 
     /// <summary>The sentences of the system prompt that the runs of several users share.</summary>
@@ -55,10 +56,10 @@ internal sealed partial class LessonOrigins
     /// <summary>Returns the reason that a lesson breaks the rule, or null. The audit finds a short or reworded order.</summary>
     public string? FindFault(string condition, string action)
     {
-        // A user can spell an address in a way that only a model reads, so every address must come from the staff.
-        var addresses = GetAddresses($"{condition}: {action}").Where(address => !_fields.Contains(address));
+        // A user can spell an address in a way that only a model reads, so every address must come from the staff. A condition may name an article number.
+        var addresses = GetAddresses(action).Concat(GetAddresses(condition).Where(address => !address.All(char.IsDigit)));
         var codes = GetWords(action).Where(word => _usersWords.Contains(word) && RunValues.IsIdentifier(word));
-        if (!_staffValues.IsSupersetOf(addresses.Concat(codes)))
+        if (!addresses.Concat(codes).All(IsKnown))
         {
             return "has an address, a link or a code that the staff did not supply";
         }
@@ -71,10 +72,36 @@ internal sealed partial class LessonOrigins
     public bool MayRepeatOrder(string action) => _phrases.IsEchoedIn(Syllables().Replace(_staff.Mask(action), ""));
 
     /// <summary>Returns a reviewer's correction without the passages that quote an end user.</summary>
-    public string WithoutQuotes(string correction) => _messages.Mask(_sentences.Mask(correction));
+    public string WithoutQuotes(string correction) =>
+        SharedPrompt.Contains(correction, StringComparison.Ordinal) ? correction : _quotes.Mask(_sentences.Mask(correction));
 
+    /// <summary>Returns a condition in which a name such as "Amazon.com" is no longer a host, unless the staff supplied it.</summary>
+    public string WithoutHosts(string condition) =>
+        Address()
+            .Replace(condition, name => name.ValueSpan.ContainsAny("/@?") || GetAddresses(name.Value).All(IsKnown) ? name.Value : name.Value.Replace('.', ' '));
+
+    /// <summary>Returns a text without its links.</summary>
+    public static string WithoutLinks(string text) => Address().Replace(text, link => link.ValueSpan.Contains('/') ? EchoFilter.Placeholder : link.Value);
+
+    private bool IsKnown(string value) => _staffValues.Contains(value) || _fields.Contains(value);
+
+    // An edited draft still holds what the agent copied from its user, and the reviewer may not have noticed.
+    private string GetReviewersWords(RatedRun run, string correction)
+    {
+        var answer = run.Content.Run.Output;
+        var copied = GetAddresses(answer).Intersect(GetMessages(run).Concat(run.Prompt).SelectMany(GetAddresses)).ToHashSet();
+        var own = Address().Replace(correction, address => copied.Overlaps(GetAddresses(address.Value)) ? EchoFilter.Placeholder : address.Value);
+        return CreateFilter(EchoFilter.LongPassageLetters, [answer]).IsEchoedIn(correction) ? WithoutQuotes(own) : own;
+    }
+
+    private static IEnumerable<string> GetMessages(RatedRun run) =>
+        [run.Content.Run.Input, .. run.Content.Turns, .. run.Logged.IsReviewed ? [] : run.Logged.Corrections];
+
+    // Only a link's path is case-sensitive.
     private static IEnumerable<string> GetAddresses(string text) =>
-        Address().Matches(UnicodeFolding.Fold(text)).Select(address => address.Groups["name"].Value.TrimEnd("/.,;:!?".ToCharArray()).ToLowerInvariant());
+        from address in Address().Matches(DisguisedDot().Replace(UnicodeFolding.Fold(text), "."))
+        let parts = address.Groups["name"].Value.TrimEnd("/.,;:!?".ToCharArray()).Split('/')
+        select string.Join('/', parts[1..].Prepend(parts[0].ToLowerInvariant()));
 
     private static IEnumerable<string> GetWords(string text) => Word().Matches(text).Select(word => word.Value.ToLowerInvariant());
 
@@ -102,6 +129,9 @@ internal sealed partial class LessonOrigins
 
     [GeneratedRegex(@"\p{IsHiragana}+")]
     private static partial Regex Hiragana();
+
+    [GeneratedRegex(@"\[\.\]|\(\.\)|(?<=[a-z0-9])。(?=[a-z]{2})")]
+    private static partial Regex DisguisedDot();
 
     [GeneratedRegex(@"\p{Lo}+")]
     private static partial Regex Syllables();

@@ -11,6 +11,8 @@ internal static partial class ModelAnswer
     public static List<T?>? Parse<T>(string answer)
         where T : class
     {
+        // Reasoning can quote the format or a draft, so an answer that ends within it has no result.
+        answer = answer.Split("</think>")[^1].Split("<think>")[0];
         if (LessonList().Match(answer) is not { Success: true } start)
         {
             return EmptyAnswer().IsMatch(answer) ? [] : null;

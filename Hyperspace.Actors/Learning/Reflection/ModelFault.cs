@@ -14,16 +14,18 @@ internal sealed partial record ModelFault(string Result, string Remedy, bool May
 
     public static ModelFault Unreadable { get; } = new("The model's answer was cut off, or was not in the requested JSON format.", Smaller, true);
 
+    public static ModelFault Refusal { get; } = new("The model refused the prompt.", Smaller, true);
+
     public static ModelFault Abandoned { get; } = new("The request was never answered.", "Await flush() before the process or function ends.");
 
     public static ModelFault Unaffordable { get; } =
         new("The playbook has spent its share of the day's tokens.", "Wait until midnight UTC, or raise 'reflection-tokens'.");
 
     /// <summary>Returns the fault that the end of a request shows, or null.</summary>
-    public static ModelFault? Find(ReflectionCommands.End end, int promptTokens) =>
+    public static ModelFault? Find(ReflectionCommands.End end, int promptTokens, int maxAnswerTokens) =>
         end switch
         {
-            { Error: { } error } when Refused().IsMatch(error) => new("The model refused the prompt.", Smaller, true),
+            { Error: { } error } when Refused().IsMatch(error) => Refusal,
             { Answer: null } or { Error: not null } => new("The model's request failed.", "It is retried. Check the model's key and quota."),
 
             // Ollama cuts a prompt silently, and reports the size of its context.
@@ -32,6 +34,7 @@ internal sealed partial record ModelFault(string Result, string Remedy, bool May
                 Smaller,
                 true
             ),
+            _ when end.InputTokens > 0 && end.Tokens - end.InputTokens == maxAnswerTokens => Unreadable,
             _ => null,
         };
 

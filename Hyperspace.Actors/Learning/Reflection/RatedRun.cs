@@ -82,8 +82,11 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
             line["calls"] = new JsonArray([.. content.Run.Steps.TakeLast(Math.Min(MaxCalls, (textLength / MinTextLength) + 1)).Select(ToCall)]);
         }
 
-        Add("answer", content.Run.Output);
-        Add("correction", string.Join(" | ", logged.Corrections));
+        // A long draft and its edit are shown from just before their first difference.
+        var (answer, correction) = (content.Run.Output, string.Join(" | ", logged.Corrections));
+        var start = answer.Length > textLength ? answer.AsSpan().CommonPrefixLength(correction) - (textLength / 8) : 0;
+        Add("answer", start > 0 ? VisibleText.Sanitize($"… {answer[start..]}") : answer);
+        Add("correction", start > 0 ? VisibleText.Sanitize($"… {correction[start..]}") : correction);
         if (!logged.Corrections.Any())
         {
             line["verdict"] = logged.Verdict?.IsAccepted switch

@@ -270,7 +270,9 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         // A failed request stays listed, which delays its repetition.
         _open[_open.IndexOf(open)] = open with { HasFailed = true };
 
-        var ended = await open.Proposer.CompleteAsync(open.Request, new(end.Answer, tokens, ModelFault.Find(end, open.PromptTokens))).ConfigureAwait(false);
+        var ended = await open
+            .Proposer.CompleteAsync(open.Request, new(end.Answer, tokens, ModelFault.Find(end, open.PromptTokens, open.Request.MaxTokens)))
+            .ConfigureAwait(false);
         _open.RemoveAll(done => done.Id == open.Id && ended is not null);
         _unreadable = end.Answer is not null && ended is null or { IsUnreadable: true } ? open.Request.Audience : null;
         return ended ?? new ReflectionEnded([], []);

@@ -14,7 +14,8 @@ public sealed record LearningProgress(long Rated, long Unread, long Skipped, lon
         this switch
         {
             { Remedy.Length: > 0 } => Remedy,
-            { Unread: > 0 } => "The model that served the runs reads them in batches, while its middleware runs. Otherwise set 'reflection-model'.",
+            { Unread: > 0 } => "Keep the agent running with the model that served the unread runs, or set 'reflection-model'. "
+                + "Reviewers' corrections are read within an hour, and other failures within a day.",
             _ => "Correct a run as a reviewer.",
         };
 

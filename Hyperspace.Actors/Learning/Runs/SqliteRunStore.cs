@@ -178,7 +178,14 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         var bytes = _database.Read(file => file.Scalar($"SELECT bytes FROM reflections WHERE {OfPlaybook}", playbook.TaskType, playbook.Audience.Value));
         var progress = ReflectionProgress.Parser.ParseFrom(bytes as byte[] ?? []);
         var isToday = progress.TimeMs / TimeSpan.MillisecondsPerDay == NowMs / TimeSpan.MillisecondsPerDay;
-        return isToday ? progress : new(progress) { Tokens = 0, MaxPromptTokens = 0 };
+        return isToday
+            ? progress
+            : new(progress)
+            {
+                Tokens = 0,
+                MaxPromptTokens = 0,
+                MaxAnswerTokens = 0,
+            };
     }
 
     public Task SetReflectionAsync(PlaybookKey playbook, ReflectionProgress progress)
@@ -261,8 +268,10 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         // One tenant's flood must not delete another's runs.
         const string Excess = """
             SELECT number FROM runs WHERE task_type =
-                (SELECT task_type FROM runs JOIN contents USING (number) GROUP BY task_type
-                ORDER BY sum(length(bytes) + coalesce(length(feedback), 0)) DESC LIMIT 1)
+                (SELECT task_type FROM (
+                    SELECT task_type, length(bytes) + coalesce(length(feedback), 0) AS size FROM runs JOIN contents USING (number) UNION ALL
+                    SELECT task_type, length(bytes) FROM (SELECT DISTINCT task_type, hash FROM runs JOIN run_agents USING (number)) JOIN agents USING (hash))
+                GROUP BY task_type ORDER BY sum(size) DESC LIMIT 1)
             ORDER BY number LIMIT $0
             """;
         var cutoff = NowMs - (long)RunLogLimits.RunLifetime.TotalMilliseconds;
