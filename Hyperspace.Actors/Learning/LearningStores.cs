@@ -9,7 +9,14 @@ public static class LearningStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(RunFile.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Learning, SharedTables = () => RunFile.Shared })
+        new(
+            new DataFile(RunFile.FileName, DataFileUses.Backup, DataFileKind.Database)
+            {
+                Owner = Component.Learning,
+                SharedTables = () => RunFile.Shared,
+                Salvage = RunFile.Salvage,
+            }
+        )
         {
             JournalFormats = [("learning", () => LearningJournal.Format)],
         };

@@ -89,6 +89,33 @@ public sealed class DamagedFileTests : VirtualTimeTest
         Assert.Empty(Directory.GetFiles(peer.DataDirectory, "*.aside*"));
     }
 
+    [Theory]
+    [InlineData(FileDamage.Header, 150)]
+    [InlineData(FileDamage.SecondPage, 150)]
+    [InlineData(FileDamage.Truncated, 20)]
+    public async Task Readable_runs_are_salvaged_with_their_feedback_and_can_be_erased(FileDamage damage, int minSalvaged)
+    {
+        var peer = await Network.StartAsync("alice");
+        for (var i = 0; i < 150; i++)
+        {
+            var run = new EndedRun([], string.Concat(Enumerable.Repeat("zebra1x ", 600)), Exposure: new([], Share: 0.1));
+            var recorded = await peer.CallAsync(new AgentStep("support", Task: $"Question {i}", User: "jane", Run: run) { SystemPrompt = $"Help zebra{i}x." });
+            await peer.CallAsync(new LearningFeedback(recorded.RunId!, Learning.TriageDesk.ToJson(true)));
+        }
+
+        await peer.StopAsync();
+        peer.Disk.Damage("runs.db", damage);
+        await peer.StartAsync();
+
+        var runs = await peer.CallAsync(new RunsList("support", Limit: 200));
+        Assert.InRange(runs.Count, minSalvaged, 150);
+        Assert.All(runs, run => Assert.True(run is { Verdict: "accepted", Exposure.Share: 0.1 }));
+        Assert.True(damage != FileDamage.SecondPage || (await peer.CallAsync(new PlaybookList("support"))).Playbooks is [{ With.Rated: 150 }]);
+        Assert.Equal(runs.Count, (await peer.CallAsync(new RunsErase("jane"))).Runs);
+        await peer.StopAsync();
+        Assert.Empty(Memory.ErasureTests.FindWords(peer));
+    }
+
     [Fact]
     public async Task Record_with_damaged_bytes_in_an_intact_file_is_reported()
     {

@@ -1,6 +1,9 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
@@ -85,6 +88,43 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
     /// <summary>Returns the refusal for a failure of the file.</summary>
     public static Refusal ToRefusal(Exception e) => new(ErrorCodes.JournalFailed, $"Failed to access {FileName}: {e.Message} Check the disk, then retry.");
 
+    /// <summary>Copies the complete runs of a damaged file to a new file, and returns their number.</summary>
+    public static int Salvage(string damaged, string path)
+    {
+        const string Parts = "SELECT t.name FROM sqlite_schema AS t, pragma_table_info(t.name) AS c WHERE t.type = 'table' AND c.name = 'number'";
+        using var file = new SqliteStatements(SqliteFile.Open(path, $"PRAGMA secure_delete = ON; {Runs}"));
+        using var transaction = file.BeginTransaction();
+        SqliteSalvage.Copy(damaged, file, IsIntact);
+
+        // No erasure could find the text of a run that has lost its user.
+        foreach (var table in file.Query(Parts, row => row.GetString(0)))
+        {
+            file.Execute($"DELETE FROM {table} WHERE number NOT IN (SELECT number FROM runs JOIN contents USING (number))");
+        }
+
+        transaction.Commit();
+        file.Connection.Execute("VACUUM");
+        return (int)(long)file.Scalar("SELECT count(*) FROM runs")!;
+    }
+
     /// <inheritdoc/>
     public void Dispose() => Database.Dispose();
+
+    private static bool IsIntact(string table, object?[] row)
+    {
+        try
+        {
+            return (table, row) switch
+            {
+                ("runs", [.., byte[] feedback, _, _, _]) => FeedbackList.Parser.ParseFrom(feedback) is not null,
+                ("contents", [_, byte[] bytes]) => RunContent.Parser.ParseFrom(bytes) is { Id.Length: >= 32 and <= 64, Run: not null },
+                ("failures", [.., byte[] bytes]) => FailureEvidence.Parser.ParseFrom(bytes) is not null,
+                _ => true,
+            };
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
+    }
 }

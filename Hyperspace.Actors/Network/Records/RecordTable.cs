@@ -102,7 +102,7 @@ internal static class RecordTable
         var ids = new HashSet<string>();
         database.Write(file =>
         {
-            foreach (var row in SqlitePageScanner.ReadRows(damaged))
+            foreach (var (_, row) in SqlitePageScanner.ReadRows(damaged))
             {
                 if (row is not [null, _, _, _, _, long status, string audience, string circle, _, _, var expiresMs, .., byte[] bytes])
                 {

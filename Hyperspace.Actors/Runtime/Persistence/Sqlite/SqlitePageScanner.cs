@@ -27,8 +27,8 @@ internal static class SqlitePageScanner
 
     private static ReadOnlySpan<byte> FixedTypeLengths => [0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0];
 
-    /// <summary>Returns each readable row's integers, strings, byte arrays and nulls. The write-ahead log is first copied into the closed file.</summary>
-    public static IEnumerable<object?[]> ReadRows(string path)
+    /// <summary>Returns each readable row's rowid, numbers, strings, bytes and nulls. The write-ahead log is first copied into the closed file.</summary>
+    public static IEnumerable<(long Id, object?[] Values)> ReadRows(string path)
     {
         using var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite);
         ApplyLog(file, File.Exists(path + "-wal") ? File.ReadAllBytes(path + "-wal") : []);
@@ -39,9 +39,9 @@ internal static class SqlitePageScanner
             for (var cell = 0; cell < cells; cell++)
             {
                 var offset = BinaryPrimitives.ReadUInt16BigEndian(page.AsSpan(8 + (2 * cell)));
-                if (ReadPayload(file, page, offset) is { } payload && Decode(payload) is { } row)
+                if (ReadPayload(file, page, offset, out var id) is { } payload && Decode(payload) is { } row)
                 {
-                    yield return row;
+                    yield return (id, row);
                 }
             }
         }
@@ -71,10 +71,10 @@ internal static class SqlitePageScanner
     }
 
     // A cell holds the payload's size, the rowid, the start of the payload, and the number of the first overflow page.
-    private static byte[]? ReadPayload(SafeFileHandle file, byte[] page, int at)
+    private static byte[]? ReadPayload(SafeFileHandle file, byte[] page, int at, out long id)
     {
         var size = ReadVarint(page, ref at);
-        _ = ReadVarint(page, ref at);
+        id = ReadVarint(page, ref at);
         var fitted = size <= MaxLocalBytes ? size : MinLocalBytes + ((size - MinLocalBytes) % (PageBytes - 4));
         var local = fitted <= MaxLocalBytes ? (int)fitted : MinLocalBytes;
         if (size > MaxRowBytes || at + local + (local < size ? 4 : 0) > PageBytes)
@@ -117,6 +117,7 @@ internal static class SqlitePageScanner
                 type switch
                 {
                     >= 1 and <= 6 => bytes.Skip(1).Aggregate((long)(sbyte)bytes[0], (number, next) => (number << 8) | next),
+                    7 => BinaryPrimitives.ReadDoubleBigEndian(bytes),
                     8 or 9 => type - 8,
                     >= 12 => type % 2 == 0 ? bytes : Encoding.UTF8.GetString(bytes),
                     _ => null,
