@@ -37,6 +37,9 @@ public static class ErrorText
     /// <summary>Formats a failure as <c>CODE: message</c>, or as the message alone if the code is empty.</summary>
     public static string Format(string code, string message) => code.Length == 0 ? message : code + Separator + message;
 
+    /// <summary>Returns an error with only its code, for a log that must not hold an end user's text. Returns null for null.</summary>
+    public static string? Conceal(string? text) => text is null ? null : Format(GetKnownCode(text), "The message is stored only with the agent's run.");
+
     /// <summary>Formats a refusal as <c>CODE: message</c>, or as the message alone if its code is empty.</summary>
     public static string ToErrorText(this Refusal refusal) => Format(refusal.Code, refusal.Message);
 

@@ -164,7 +164,11 @@ public static class LearningExtensions
     private static void AddRuns(IServiceCollection services)
     {
         services.AddSingleton(CreateRunFile);
-        services.AddSingleton<IRunStore, SqliteRunStore>();
+        services.AddSingleton<IRunStore>(s => new SqliteRunStore(s.GetRequiredService<RunFile>(), s.GetRequiredService<TimeProvider>())
+        {
+            Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
+        });
+        services.AddSingleton<IRunTraces, RunTraces>();
         services.AddSingleton<RunRestorer>();
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
@@ -176,7 +180,13 @@ public static class LearningExtensions
             s.GetRequiredService<RecordStore>(),
             Runs(s).Access.Directory
         ));
-        services.AddSingleton(s => new FeedbackExchange(Log(s), s.GetRequiredService<RunCopies>(), s.GetRequiredService<RunEffects>(), Runs(s)));
+        services.AddSingleton(s => new FeedbackExchange(
+            Log(s),
+            s.GetRequiredService<RunCopies>(),
+            s.GetRequiredService<RunEffects>(),
+            s.GetRequiredService<IRunTraces>(),
+            Runs(s)
+        ));
         services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access)
         {
             Reflects = s.GetRequiredService<PeerOptions>().Learning.MaxReflectionTokens > 0,

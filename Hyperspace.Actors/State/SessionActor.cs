@@ -330,6 +330,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             SessionCommands.Reserve reserve => new Reserved(reserve.SessionId, reserve.ReservationId, reserve.Amount, state.Remaining)
             {
                 TokenId = state.Open[reserve.ReservationId].TokenId,
+                ServesEndUsers = state.ServesEndUsers,
             },
             SessionCommands.ReportUsage usage => state.GetAllowance(usage.MeterId),
             SessionCommands.Begin or SessionCommands.Get or SessionCommands.End => state.View(withTrace: true),

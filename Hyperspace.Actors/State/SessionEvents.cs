@@ -25,7 +25,7 @@ internal static class SessionEvents
     }
 
     /// <summary>A meter of outside usage reached new totals.</summary>
-    public sealed record UsageReported(string MeterId, Amount Cost, long Tokens, DateTimeOffset? At = null) : ISessionEvent;
+    public sealed record UsageReported(string MeterId, Amount Cost, long Tokens, DateTimeOffset? At = null, bool ServesEndUsers = false) : ISessionEvent;
 
     /// <summary>Part of the budget was reserved for an operation.</summary>
     public sealed record AmountReserved(string ReservationId, Amount Amount, string Operation, string? ChannelKey, string? InputHash, DateTimeOffset At)

@@ -22,6 +22,9 @@ internal sealed partial record SessionState
     public ImmutableDictionary<string, IdempotentOperation> IdempotentOperations { get; private init; } =
         ImmutableDictionary.Create<string, IdempotentOperation>(StringComparer.Ordinal);
 
+    /// <inheritdoc cref="Contracts.State.Reserved.ServesEndUsers"/>
+    public bool ServesEndUsers => Meters.Values.Any(meter => meter.ServesEndUsers);
+
     /// <summary>The total size of the cached outcomes in <see cref="IdempotentOperations"/>, in bytes.</summary>
     public int CachedResultBytes { get; private init; }
 
@@ -84,6 +87,9 @@ internal sealed partial record SessionState
         var reserved = known.Reserved;
         return known.Step is { } step
             ? new IdempotencyLookupResult(Begun.Id, reserved.ReservationId, reserved.Amount, Trace[step].Cost, reserved.ChannelKey, known.Answer)
+            {
+                ServesEndUsers = ServesEndUsers,
+            }
             : null;
     }
 
@@ -128,8 +134,8 @@ internal sealed partial record SessionState
 
         var lost = Trace[at];
         var availableBytes = SessionLimits.MaxTraceTextBytes - TraceTextBytes + TraceText.GetTextBytes(lost);
-        var step = TraceText.TruncateStep(restore.Step, availableBytes) with { Cost = lost.Cost };
-        return SessionDecision.FromEvent(new SessionEvents.Restored(restore.IdempotencyKey, step, LimitResultSize(restore.Result)!));
+        var step = TraceText.TruncateStep(Conceal(restore.Step), availableBytes) with { Cost = lost.Cost };
+        return SessionDecision.FromEvent(new SessionEvents.Restored(restore.IdempotencyKey, step, ToStoredResult(restore.Result)!));
     }
 
     private SessionState Restore(SessionEvents.Restored restored)
@@ -188,8 +194,8 @@ internal sealed partial record SessionState
         };
     }
 
-    private static KeptAnswer? LimitResultSize(KeptAnswer? result) =>
-        result?.CalculateSize() > SessionLimits.MaxCachedResultBytes ? ToReceiptOnly(result) : result;
+    private KeptAnswer? ToStoredResult(KeptAnswer? result) =>
+        result is not null && (ServesEndUsers || result.CalculateSize() > SessionLimits.MaxCachedResultBytes) ? ToReceiptOnly(result) : result;
 
     private static KeptAnswer ToReceiptOnly(KeptAnswer result) => new() { Receipt = result.Receipt };
 

@@ -158,7 +158,9 @@ internal sealed partial record SessionState
             return null;
         }
 
-        return new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount) { Output = payment.RecoveredOutput };
+        // The first line only names the stored result.
+        var output = ServesEndUsers ? payment.RecoveredOutput?.Split('\n')[0] : TraceText.Redact(payment.RecoveredOutput);
+        return new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount) { Output = output };
     }
 
     /// <summary>Returns the change that an event, which is not yet applied, makes to a scoped token's spending. Returns null if there is none.</summary>
@@ -332,7 +334,7 @@ internal sealed partial record SessionState
             new SessionEvents.Committed(commit.ReservationId, ToTraceStep(commit.Step, commit.Cost))
             {
                 MayBeRefunded = commit.MayBeRefunded && open.ChannelKey is not null,
-                Answer = open.IdempotencyKey is null ? null : LimitResultSize(commit.Result),
+                Answer = open.IdempotencyKey is null ? null : ToStoredResult(commit.Result),
                 Tokens = commit.Tokens,
             }
         );
@@ -346,11 +348,11 @@ internal sealed partial record SessionState
             return CurrencyMismatch(usage.Cost);
         var known = GetMeter(usage.MeterId);
         var highest = known with { Cost = usage.Cost > known.Cost ? usage.Cost : known.Cost, Tokens = Math.Max(usage.Tokens, known.Tokens) };
-        if (highest == known)
+        if (highest == known && (!usage.ServesEndUsers || ServesEndUsers))
             return SessionDecision.NoChange;
         if ((highest.Cost - known.Cost).MicroUnits > Amount.MaxMicroUnits - (Spent + Reserved).MicroUnits)
             return new Refusal(ErrorCodes.InvalidAmount, $"The session's total cost would exceed {Amount.MaxMicroUnits} micro-units. Check the cost's unit.");
-        return SessionDecision.FromEvent(highest with { At = now });
+        return SessionDecision.FromEvent(highest with { At = now, ServesEndUsers = usage.ServesEndUsers });
     }
 
     private SessionDecision DecideRelease(SessionCommands.Release release)
@@ -482,10 +484,25 @@ internal sealed partial record SessionState
     }
 
     private TraceStep ToTraceStep(TraceStep step, Amount cost) =>
-        TraceText.TruncateStep(step, SessionLimits.MaxTraceTextBytes - TraceTextBytes) with
+        TraceText.TruncateStep(Conceal(step), SessionLimits.MaxTraceTextBytes - TraceTextBytes) with
         {
             Cost = cost,
         };
+
+    private TraceStep Conceal(TraceStep step) =>
+        ServesEndUsers
+            ? step with
+            {
+                Input = null,
+                Output = null,
+                Error = ErrorText.Conceal(step.Error),
+            }
+            : step with
+            {
+                Input = TraceText.Redact(step.Input),
+                Output = TraceText.Redact(step.Output),
+                Error = TraceText.Redact(step.Error),
+            };
 
     private Refusal HasEnded() => new(ErrorCodes.SessionEnded, $"Session '{Begun.Id}' has ended. Begin a new session.");
 

@@ -1,4 +1,6 @@
 using System.Text;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.State;
@@ -39,6 +41,9 @@ internal static class TraceText
             Output = truncated.Output is null ? null : OmittedPlaceholder,
         };
     }
+
+    /// <summary>Removes recognized credentials from a text.</summary>
+    public static string? Redact(string? text) => text is null ? null : Redactor.Apply(text, Audience.Private);
 
     /// <summary>Returns the size of a step's input and output in bytes, as counted against <see cref="SessionLimits.MaxTraceTextBytes"/>.</summary>
     public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);

@@ -230,7 +230,7 @@ public static class ToolsExtensions
         );
 
         var historyFile = Path.Combine(peer.Options.DataDirectory, CallHistoryStore.FileName);
-        var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, peer.Directory, peer.Time));
+        var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, seller.Results, peer.Directory, peer.Time));
         registry.Register<ActorKeys.CallHistory>(system.StartChild(Component.Tools, history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 

@@ -146,7 +146,9 @@ public sealed record RunFeedback(string By, double Reward, string? Correction, D
 /// <param name="Runs">The number of runs that this peer deleted.</param>
 /// <param name="Circles">The names of the circles whose members delete theirs.</param>
 /// <param name="Waiting">Whether no other member has received the request yet. Members receive it when they connect.</param>
-public sealed record ErasedRuns(int Runs, IReadOnlyList<string> Circles, bool Waiting);
+/// <param name="Withheld">The IDs of the lessons from this peer's erased runs that await a person, who can delete or approve them.</param>
+/// <param name="Left">The data that the erasure did not reach, each with its reason.</param>
+public sealed record ErasedRuns(int Runs, IReadOnlyList<string> Circles, bool Waiting, IReadOnlyList<string> Withheld, IReadOnlyList<string> Left);
 
 /// <summary>The result of copying a playbook.</summary>
 /// <param name="Lessons">The number of lessons that were copied.</param>

@@ -39,7 +39,11 @@ public static class SessionCommands
     /// <param name="MeterId">The ID of the source of the usage, such as an adapter or a recorded run.</param>
     /// <param name="Cost">The meter's total cost so far.</param>
     /// <param name="Tokens">The meter's total input and output tokens so far.</param>
-    public sealed record ReportUsage(SessionId SessionId, string MeterId, Amount Cost, long Tokens) : ScopedCommand, ISessionMessage;
+    public sealed record ReportUsage(SessionId SessionId, string MeterId, Amount Cost, long Tokens) : ScopedCommand, ISessionMessage
+    {
+        /// <summary>Whether the meter is a middleware's. The session then stores no text of later calls, because only runs can be erased.</summary>
+        public bool ServesEndUsers { get; init; }
+    }
 
     /// <summary>
     /// Reserves part of the budget before an operation runs. The reserved amount is later either charged (committed) or released. Replies with
@@ -156,6 +160,9 @@ public static class SessionCommands
 /// <summary>Confirms that an amount was reserved from the session's budget.</summary>
 public sealed record Reserved(SessionId SessionId, string ReservationId, Amount Amount, Amount Remaining)
 {
+    /// <summary>Whether the session serves the middleware, whose calls hold end users' text.</summary>
+    public bool ServesEndUsers { get; init; }
+
     /// <summary>The ID of the scoped token that must also allow the amount before anything is signed, or null.</summary>
     public string? TokenId { get; init; }
 }
@@ -174,7 +181,11 @@ public sealed record MeterAllowance(Amount MaxCost, long? MaxTokens);
 /// <param name="Result">
 /// The stored result, or null if the result was lost. A result without an outcome means that the operation completed but its output was too large to store.
 /// </param>
-public sealed record IdempotencyLookupResult(SessionId SessionId, string? ReservationId, Amount Amount, Amount Cost, string? ChannelKey, KeptAnswer? Result);
+public sealed record IdempotencyLookupResult(SessionId SessionId, string? ReservationId, Amount Amount, Amount Cost, string? ChannelKey, KeptAnswer? Result)
+{
+    /// <inheritdoc cref="Reserved.ServesEndUsers"/>
+    public bool ServesEndUsers { get; init; }
+}
 
 /// <summary>A reply that tells whether a session allows an operation.</summary>
 /// <param name="Allowed">Whether the operation may proceed.</param>

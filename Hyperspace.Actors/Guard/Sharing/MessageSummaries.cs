@@ -61,9 +61,9 @@ internal static class MessageSummaries
 
     private static Summary DescribeRequest(string method, ReadOnlyMemory<byte> payload, bool isRecipientTrusted)
     {
-        // Only calls to strangers are scanned for credentials, so the arguments of other calls are not logged.
-        Summary DescribeCall(string tool, ReadOnlyMemory<byte> arguments, string id) =>
-            isRecipientTrusted
+        // Only calls to strangers are scanned for credentials, so the arguments of other calls are not logged. Nor is an end user's text.
+        Summary DescribeCall(string tool, ReadOnlyMemory<byte> arguments, string id, bool servesEndUser = false) =>
+            isRecipientTrusted || servesEndUser
                 ? Summary.FromNames(SharedKinds.Call, $"{tool}: {arguments.Length} bytes of arguments", id)
                 : Summary.FromContent(SharedKinds.Call, $"{tool}: {Decode(arguments)}", id);
 
@@ -72,7 +72,7 @@ internal static class MessageSummaries
             case RpcMethods.ToolInvoke:
                 var (call, parameters) = Split<ToolInvocation>(payload, ToolInvocation.ParamsFieldNumber);
                 var price = call is { Voucher: not null, Agreed: { } agreed } ? $" for {RecordSummaries.FormatAmount(agreed.PriceMicro, agreed.Currency)}" : "";
-                return DescribeCall(call.Tool + price, parameters, call.RequestId);
+                return DescribeCall(call.Tool + price, parameters, call.RequestId, servesEndUser: !call.ResultTag.IsEmpty);
             case RpcMethods.ToolStream:
                 var (stream, streamParameters) = Split<ToolStreamRequest>(payload, ToolStreamRequest.ParamsFieldNumber);
                 return DescribeCall(stream.Tool, streamParameters, stream.RequestId);

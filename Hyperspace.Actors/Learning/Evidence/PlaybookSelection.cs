@@ -45,8 +45,11 @@ internal sealed record Selection(LessonStage Stage, CheckCounts Counts)
 /// </summary>
 internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
 {
-    /// <summary>The explanation for a lesson whose last correction was erased.</summary>
-    public const string Erased = "it rests only on erased runs, so it awaits a person's approval";
+    /// <summary>The reason for holding a lesson whose last run was erased.</summary>
+    public const string ErasedReason = "it rests only on erased runs";
+
+    /// <summary>The explanation of such a lesson's stage.</summary>
+    public const string Erased = $"{ErasedReason}, so it awaits a person's approval";
 
     /// <summary>The explanation for a lesson that reviewers keep asking for. Counts cannot tell spot checks of a new convention from rare exceptions.</summary>
     public const string Contested = "five corrections ask for it, but more runs contradict it";

@@ -47,6 +47,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
             LessonCommands.Restore restore => Voting.Restore(restore.Id),
             LessonCommands.Copy copy => Copy(copy.From),
             PlaybookMessages.WithdrawObsolete => WithdrawObsolete(),
+            PlaybookMessages.Withhold withhold => Withhold(withhold.Ids),
             PlaybookMessages.Derive derive => Derive(derive),
             PlaybookMessages.Propose propose => Propose(propose),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
@@ -197,7 +198,20 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
             lesson.Before.Add(TriggerRules.ToWire(trigger));
         }
 
-        return FindConflict(lesson, command.Topic.Audience) is { } conflict ? conflict : Report(lesson, [command.Topic.Audience], command.RunId);
+        return FindConflict(lesson, command.Topic.Audience) is { } conflict
+            ? conflict
+            : Report(lesson, [command.Topic.Audience], [.. command.Witnesses, command.RunId]);
+    }
+
+    // A held lesson replaces nothing, so its earlier versions are held too.
+    private LessonEdit Withhold(IReadOnlyList<string> ids)
+    {
+        var writes =
+            from report in ids.Union(ids.SelectMany(GetReplaced)).SelectMany(GetOwn)
+            where report is { HeldReason: null, Audience.IsPublic: false, Lesson.Section: PlaybookSections.Observations or PlaybookSections.Reflections }
+            from write in Write(new(report.Lesson) { HeldReason = PlaybookSelection.ErasedReason }, report.Audience)
+            select write;
+        return new([], [], [.. writes]);
     }
 
     // A repetition must not release a held lesson, bring a deleted one back, or count as a confirmation.

@@ -247,7 +247,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         var delivery = isReport ? IsWaitingAsync(edit, publication) : Task.FromResult<bool?>(null);
         _ = delivery.PipeTo(sender, success: isWaiting => command switch
             {
-                LessonCommands.Freeze or LessonCommands.Resume => Done.Instance,
+                LessonCommands.Freeze or LessonCommands.Resume or PlaybookMessages.Withhold => Done.Instance,
                 LessonCommands.Delete or LessonCommands.Reject or LessonCommands.Restore => new Retracted(edit.Audiences),
                 TrajectoryCommands.Reflect or LessonCommands.Copy => new BulletsReflected(lessons, edit.Audiences[0], edit.Redacted) { IsWaiting = isWaiting },
                 _ => lessons is [var lesson] ? lesson with { Redacted = edit.Redacted, IsWaiting = isWaiting } : (object)Unreadable,

@@ -28,9 +28,15 @@ internal static class PlaybookMessages
     /// <summary>A message that asks the playbook actor to retract this peer's <see cref="LessonState.Obsolete"/> reports. There is no reply.</summary>
     public sealed record WithdrawObsolete(string TaskType) : ScopedCommand, ILessonCommand;
 
+    /// <summary>Makes this peer's reports of lessons from errors await a person. Replies with <see cref="Akka.Done"/>.</summary>
+    public sealed record Withhold(string TaskType, IReadOnlyList<string> Ids) : ScopedCommand, ILessonCommand;
+
     /// <summary>Saves a lesson that the reflector drew from a run. Replies with <see cref="BulletView"/>, or with a conflict if the lesson is known.</summary>
     public sealed record Derive(ReflectionTopic Topic, string Section, DerivedLesson Lesson, string RunId, ProjectScope Scope) : ILessonCommand
     {
+        /// <summary>The runs of other users that had the same error.</summary>
+        public IReadOnlyList<string> Witnesses { get; init; } = [];
+
         /// <inheritdoc/>
         public string TaskType => Topic.TaskType;
     }

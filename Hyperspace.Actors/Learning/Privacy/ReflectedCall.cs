@@ -33,6 +33,9 @@ public sealed record CallArgument(string Path, string Value, bool IsString = tru
 /// <summary>A tool call without its result. The error is null if the call succeeded.</summary>
 public sealed record ReflectedCall(string Tool, IReadOnlyList<CallArgument> Arguments, string? Error)
 {
+    /// <summary>The part of the error that a model may read, and a lesson may quote.</summary>
+    internal string? VisibleError { get; init; } = Error;
+
     /// <summary>Returns a tool's name without its provider.</summary>
     internal static string GetName(string tool) => tool[(tool.LastIndexOf('/') + 1)..];
 

@@ -18,7 +18,9 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// <param name="Runs">The number of runs that this peer deleted.</param>
 /// <param name="Circles">The circles whose members delete theirs.</param>
 /// <param name="IsWaiting">Whether a circle has no other member that confirmed the request.</param>
-public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting);
+/// <param name="Lessons">The lessons that came from this peer's erased runs, in their new stages.</param>
+/// <param name="HadCalls">Whether a run called a tool of the network.</param>
+public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<BulletView> Lessons, bool HadCalls);
 
 /// <summary>
 /// Brings feedback and erasures to the peer that has the run. Feedback on another member's run is a sealed circle record, which waits for that member
@@ -59,18 +61,20 @@ public sealed class FeedbackExchange : IDisposable
     private readonly IRunStore _store;
     private readonly RunCopies _copies;
     private readonly RunEffects _effects;
+    private readonly IRunTraces _traces;
     private readonly RecordExchange _records;
     private readonly IPeerDirectory _directory;
     private readonly HybridClock _clock;
     private readonly RecordFeed _feed;
     private long _latestMs;
 
-    internal FeedbackExchange(IRunStore store, RunCopies copies, RunEffects effects, TrajectoryServices services)
+    internal FeedbackExchange(IRunStore store, RunCopies copies, RunEffects effects, IRunTraces traces, TrajectoryServices services)
     {
         _self = services.Self;
         _store = store;
         _copies = copies;
         _effects = effects;
+        _traces = traces;
         _records = services.Records;
         _directory = services.Access.Directory;
         _clock = services.Clock;
@@ -85,7 +89,9 @@ public sealed class FeedbackExchange : IDisposable
         {
             if (await FindAsync(submitted.RunId, scope).ConfigureAwait(false) is not { } run)
             {
-                return await SealAsync(submitted.RunId, feedback, scope).ConfigureAwait(false);
+                return _store.IsErased(RunKeys.GetLocator(submitted.RunId))
+                    ? new Refusal(ErrorCodes.NotFound, "The feedback was not saved, because the run was erased. Do not send it again.")
+                    : await SealAsync(submitted.RunId, feedback, scope).ConfigureAwait(false);
             }
 
             if (!MayRate(feedback, run))
@@ -117,8 +123,7 @@ public sealed class FeedbackExchange : IDisposable
             }
 
             var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
-            var erased = changes.Count(change => change.IsErased);
-            var unretracted = await WithdrawAsync(changes).ConfigureAwait(false);
+            var erased = await CompleteErasureAsync(changes).ConfigureAwait(false);
 
             // Without a circle, feedback waits for its run as a private record.
             var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = NextTime() };
@@ -131,11 +136,11 @@ public sealed class FeedbackExchange : IDisposable
             var published = await _records.PublishAsync(requests).ConfigureAwait(false);
             if (published.Refusal is { } refusal)
             {
-                return refusal with { Message = $"This peer erased {erased} runs, but could not ask the other members. {refusal.Message}" };
+                return refusal with { Message = $"This peer erased its runs, but could not ask the other members. {refusal.Message}" };
             }
 
             var isWaiting = circles.Count > 0 && await published.Value!.Confirmations.ConfigureAwait(false) == 0;
-            return unretracted is null ? new RunsErased(erased, circles, isWaiting) : unretracted;
+            return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = isWaiting };
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
         {
@@ -154,8 +159,8 @@ public sealed class FeedbackExchange : IDisposable
             }
 
             Audience[] shared = _copies.Find(runId) is { Audience.IsPrivate: false } copy ? [copy.Audience] : [];
-            var refusal = await WithdrawAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
-            return refusal is null ? new RunsErased(1, shared, IsWaiting: false) : refusal;
+            var erased = await CompleteErasureAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
+            return erased.IsRefused ? erased : erased.Value with { Circles = shared };
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
         {
@@ -363,7 +368,14 @@ public sealed class FeedbackExchange : IDisposable
         if (!erasure.User.IsEmpty && record.Author.ToString() != _self)
         {
             var erased = await _store.EraseAsync(record.Id, erasure.User.ToByteArray(), SelectRuns(erasure, record.Audience)).ConfigureAwait(false);
-            await WithdrawAsync(erased).ConfigureAwait(false);
+            await CompleteErasureAsync(erased).ConfigureAwait(false);
+        }
+
+        // The feed repeats every record after a start, when a new call may have the same tag.
+        if (erasure.ResultTags.Count > 0 && record.Author.ToString() != _self && !_store.IsErased(record.Id))
+        {
+            await _traces.EraseResultsAsync(erasure.ResultTags.Take(MaxLocatorsPerRecord)).ConfigureAwait(false);
+            await _store.MarkErasedAsync(record.Id).ConfigureAwait(false);
         }
 
         var withdrawals = erasure
@@ -387,11 +399,21 @@ public sealed class FeedbackExchange : IDisposable
         bool IsInCircle(LoggedRun run) => run.Playbook.Audience.Owner == audience.Owner;
     }
 
-    private async Task<Refusal?> WithdrawAsync(List<RunRated> changes)
+    private async Task<Reply<RunsErased>> CompleteErasureAsync(List<RunRated> changes)
     {
         var refusal = await _effects.ChangeAsync(changes).ConfigureAwait(false);
         await WithdrawAsync(changes.ConvertAll(change => change.Run)).ConfigureAwait(false);
-        return refusal;
+        var requests =
+            from change in changes
+            from tag in change.ResultTags
+            group tag by change.Run.Playbook.Audience into tags
+            from chunk in tags.Distinct().Chunk(MaxLocatorsPerRecord)
+            select SignErasure(new RunErasure { ResultTags = { chunk } }, tags.Key);
+        await PublishAsync([.. requests]).ConfigureAwait(false);
+        await _traces.EraseResultsAsync(changes.SelectMany(change => change.ResultTags)).ConfigureAwait(false);
+        var lessons = await _traces.WithholdLessonsAsync(changes).ConfigureAwait(false);
+        var hadCalls = changes.Exists(change => change.ResultTags.Count > 0);
+        return refusal is null ? new RunsErased(changes.Count(change => change.IsErased), Circles: [], IsWaiting: false, lessons, hadCalls) : refusal;
     }
 
     // Only its signer can replace a sealed record, and only this peer knows whose run it rates.

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Reflection;
 
-/// <summary>A failure that two different tasks met.</summary>
+/// <summary>A failure that two end users met.</summary>
 /// <param name="Tool">The tool that failed.</param>
 /// <param name="Error">The text that the errors share.</param>
 /// <param name="Repair">The changes that both successful retries made, or an empty string.</param>
@@ -46,15 +46,15 @@ internal static partial class FailureFacts
     private const int MaxNames = 3;
     private const double MinSharedWords = 0.7;
 
-    /// <summary>Returns the facts that a run and one earlier run of another task both support.</summary>
+    /// <summary>Returns the facts that a run and one earlier run of another user both support.</summary>
     public static IEnumerable<FailureFact> Find(ReflectedRun run, IReadOnlyList<ReflectedRun> earlier)
     {
-        var others = earlier.Where(other => !run.HasOutsideText && !other.HasOutsideText && !other.IsSameTask(run)).ToList();
+        var others = earlier.Where(other => !other.HasOutsideText).ToList();
         return run.Failures.Select(FindBest).OfType<FailureFact>().Distinct();
 
         FailureFact? FindBest(CallFailure failure)
         {
-            var candidates = from other in others from known in other.Failures where AreAlike(failure, known) select State(failure, known, [run, other]);
+            var candidates = from other in others from known in other.GetConfirmations(run, failure) select State(failure, known, [run, other]);
             var facts = candidates.OfType<FailureFact>().ToList();
             return facts.Find(fact => fact.Repair.Length > 0) ?? facts.FirstOrDefault();
         }

@@ -26,7 +26,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
     public void Observe(RunRated change)
     {
         _state?.Rate(change.Run);
-        _state?.Remove(run => change.IsErased && run.Number == change.Run.Number);
+        _state?.Remove(run => change.IsErased && run.Locator == change.Run.Locator);
     }
 
     /// <inheritdoc/>
@@ -48,7 +48,11 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             {
                 Stage = lesson.Stage.Kind,
             });
-        return new Request(runs, new(runs.ConvertAll(recent => recent.Run), [.. lessons]) { Earlier = state.GetRuns(first.Topic), Checks = state.Checks });
+        var earlier = state.GetRuns(first.Topic);
+        return new Request(
+            runs,
+            new(runs.ConvertAll(recent => recent.Run.WithSharedErrors(earlier)), [.. lessons]) { Earlier = earlier, Checks = state.Checks }
+        );
     }
 
     /// <inheritdoc/>
@@ -63,12 +67,14 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
         var validated = FailureValidator.Review(batch, answer);
         var commands =
             from lesson in validated.Lessons
-            let source = runs.MaxBy(recent => recent.Run.Failures.Any(failure => failure.Call.Tool == lesson.Tool))!
-            select source.Derive(PlaybookSections.Reflections, lesson);
+            let source = runs.MaxBy(recent =>
+                recent.Run.Failures.Any(failure => lesson.Causes is [var cause, ..] ? failure.Cause == cause : failure.Call.Tool == lesson.Tool)
+            )!
+            select GetState().Derive(source, PlaybookSections.Reflections, lesson);
         var ended = await writer.SaveAllAsync(commands, validated.Rejected).ConfigureAwait(false);
-        foreach (var recent in runs)
+        foreach (var (recent, shown) in runs.Zip(batch.Runs))
         {
-            var checks = recent.Run.Failures.Index().Where(failure => validated.Checks.Contains(failure.Item)).Select(failure => failure.Index);
+            var checks = shown.Failures.Index().Where(failure => validated.Checks.Contains(failure.Item)).Select(failure => failure.Index);
             var answered = new FailureEvidence(recent.Evidence)
             {
                 IsAnswered = true,
@@ -94,7 +100,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             stored.ForEach(recent => _state.Add(recent));
         }
 
-        var cutoff = time.GetUtcNow() - RunLogLimits.RunLifetime;
+        var cutoff = time.GetUtcNow() - store.Lifetime;
         _state.Remove(run => run.RecordedAt < cutoff);
         return _state;
     }
@@ -107,7 +113,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             {
                 var topic = new ReflectionTopic(taskType, run.Playbook.Audience, content.Project is "" ? null : content.Project);
                 var calls = ReflectedRun.From(content.Run.Input is "" ? content.Run.Steps[0].Input : content.Run.Input, evidence);
-                yield return new(run, run.IsConversation ? run.Locator : content.Id, topic, evidence, calls with { Reward = run.Reward });
+                yield return new(run, run.IsConversation ? run.Locator : content.Id, topic, evidence, calls with { Reward = run.Reward, Source = run.Source });
             }
         }
     }
@@ -123,7 +129,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             if (known.Count - same.Count < ReflectionLimits.MaxFactsPerTool && same.TrueForAll(lesson => fact.Completes(lesson.Text)))
             {
                 var lesson = new DerivedLesson(fact.Tool, fact.Text, same.FirstOrDefault()?.Id) { Causes = [fact.Cause] };
-                var derive = source.Derive(PlaybookSections.Observations, lesson);
+                var derive = GetState().Derive(source, PlaybookSections.Observations, lesson);
                 if ((await writer.SaveAsync(derive).ConfigureAwait(false)).Refusal is { Code: not ErrorCodes.Conflict } refusal)
                 {
                     refusals.Add(refusal);

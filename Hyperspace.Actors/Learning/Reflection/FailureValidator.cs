@@ -74,7 +74,8 @@ public static partial class FailureValidator
     // A quote of only the call's own values is not the tool's statement.
     private static bool IsQuoted(CallFailure failure, string quote)
     {
-        if (quote.Length < Math.Min(MinQuoteLength, failure.Error.Length) || !failure.Error.Contains(quote, StringComparison.Ordinal))
+        var error = failure.Call.VisibleError!;
+        if (quote.Length < Math.Min(MinQuoteLength, error.Length) || !error.Contains(quote, StringComparison.Ordinal))
         {
             return false;
         }

@@ -56,6 +56,9 @@ public sealed record ReflectedRun(string Task, IReadOnlyList<ReflectedCall> Call
     /// <summary>The reward from 0 to 1, or null if it is unknown.</summary>
     public double? Reward { get; init; }
 
+    /// <inheritdoc cref="LoggedRun.Source"/>
+    internal long Source { get; init; } = RunKeys.HashToNumber(Task);
+
     /// <summary>The tools that the agent was offered, if they are known.</summary>
     internal IReadOnlyList<string> OfferedTools { get; init; } = [];
 
@@ -74,9 +77,36 @@ public sealed record ReflectedRun(string Task, IReadOnlyList<ReflectedCall> Call
             HasOutsideText = evidence.HasOutsideText,
         };
 
-    /// <summary>Returns whether another run has the same input, or is another turn of the same conversation.</summary>
-    internal bool IsSameTask(ReflectedRun other) =>
-        $"{Task}\n".StartsWith($"{other.Task}\n", StringComparison.OrdinalIgnoreCase) || other.Task.StartsWith($"{Task}\n", StringComparison.OrdinalIgnoreCase);
+    /// <summary>Returns whether another run has another end user, or another conversation where users are unnamed.</summary>
+    internal bool IsIndependentOf(ReflectedRun other) => Source != other.Source && !Continues(other) && !other.Continues(this);
+
+    /// <summary>Returns this run's failures that confirm a failure of another run. An error that only one user met may describe that user.</summary>
+    internal IEnumerable<CallFailure> GetConfirmations(ReflectedRun other, CallFailure failure) =>
+        Failures.Where(own => HasOutsideText == other.HasOutsideText && FailureFacts.AreAlike(own, failure) && IsIndependentOf(other));
+
+    /// <summary>Returns the run with only those words of its errors visible that another user's errors have too.</summary>
+    internal ReflectedRun WithSharedErrors(IReadOnlyList<ReflectedRun> others)
+    {
+        var calls = Calls.Select(call => Failures.FirstOrDefault(failure => failure.Call == call) is { } failed ? Mask(failed) : call);
+        return new(Task, [.. calls])
+        {
+            Reward = Reward,
+            Source = Source,
+            OfferedTools = OfferedTools,
+            HasOutsideText = HasOutsideText,
+        };
+
+        ReflectedCall Mask(CallFailure failure)
+        {
+            var shared = others.SelectMany(other => other.GetConfirmations(this, failure)).SelectMany(same => RunValues.Split(same.Error)).ToHashSet();
+            var parts = failure
+                .Error.Split(EchoFilter.Placeholder)
+                .Select(part => RunValues.Replace(part, word => shared.Contains(word) ? word : EchoFilter.Placeholder));
+            return failure.Call with { VisibleError = shared.Count == 0 ? EchoFilter.Placeholder : string.Join(EchoFilter.Placeholder, parts) };
+        }
+    }
+
+    private bool Continues(ReflectedRun other) => Task.StartsWith($"{other.Task}\n", StringComparison.OrdinalIgnoreCase);
 
     private static CallFailure Describe(ReflectedCall failed, List<ReflectedCall> later)
     {

@@ -86,7 +86,7 @@ public sealed record ReflectionBatch(IReadOnlyList<ReflectedRun> Runs, IReadOnly
         var json = new JsonObject { ["tool"] = call.Tool, ["arguments"] = arguments };
         if (call.Error is not null)
         {
-            json["error"] = call.Error;
+            json["error"] = call.VisibleError;
         }
 
         return json;

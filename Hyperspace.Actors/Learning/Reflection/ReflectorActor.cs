@@ -80,6 +80,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         Receive<SalesDue>(_ => RunTask(ReviewSalesAsync));
         Receive<ReflectionCommands.Begin>(begin => Respond(() => LendAsync(begin)));
         Receive<ReflectionCommands.End>(end => Respond(() => EndAsync(end)));
+        Receive<ConfirmChanges>(_ => Sender.Tell(Akka.Done.Instance));
         Receive<ReflectionDue>(_ => RunTask(AskModelAsync));
         Receive<ModelAnswered>(answered => RunTask(() => OnAnswerAsync(answered.End)));
         Receive<ReceiveTimeout>(_ =>

@@ -16,12 +16,14 @@ internal sealed record RecentRun(LoggedRun Stored, string Citation, ReflectionTo
     /// <summary>Whether the run has a failure that no model has reflected on often enough.</summary>
     public bool IsNew { get; init; }
 
+    /// <summary>Whether another user met one of the run's failures.</summary>
+    public bool IsConfirmed { get; init; }
+
     /// <summary>The scope in which the run's lessons are read and written.</summary>
     public ProjectScope Scope => new(Topic.Audience) { Project = Topic.Project, IsConfined = Evidence.IsConfined };
 
-    /// <summary>Returns the command that saves a lesson about one of the run's tools.</summary>
-    public PlaybookMessages.Derive Derive(string section, DerivedLesson lesson) =>
-        new(Topic, section, lesson with { Signature = Evidence.Signatures.GetValueOrDefault(lesson.Tool, "") }, Citation, Scope);
+    /// <summary>Returns whether the run confirms a failure of another run.</summary>
+    public bool Confirms(RecentRun other, CallFailure failure) => Topic == other.Topic && Run.GetConfirmations(other.Run, failure).Any();
 }
 
 /// <summary>The recent runs with failed calls. This type does no I/O and is not thread-safe.</summary>
@@ -36,6 +38,12 @@ internal sealed class ReflectorState
     public bool Add(RecentRun added)
     {
         AddChecks(added);
+        foreach (var (place, witness) in _runs.Index().Where(known => added.Run.Failures.Any(failure => known.Item.Confirms(added, failure))).ToList())
+        {
+            _runs[place] = witness with { IsConfirmed = true };
+            added = added with { IsConfirmed = true };
+        }
+
         if (_runs.FindIndex(known => IsSame(known, added)) is >= 0 and var index)
         {
             // Recording a run again repeats a request whose answer was unreadable.
@@ -65,10 +73,19 @@ internal sealed class ReflectorState
     /// <summary>Returns the recent runs of a topic, oldest first.</summary>
     public List<ReflectedRun> GetRuns(ReflectionTopic topic) => [.. _runs.Where(recent => recent.Topic == topic).Select(recent => recent.Run)];
 
+    /// <summary>Returns the command that saves a lesson about one of a run's tools. It cites one run of each user who met the error.</summary>
+    public PlaybookMessages.Derive Derive(RecentRun source, string section, DerivedLesson lesson)
+    {
+        var failures = source.Run.Failures.Where(failure => lesson.Causes.Count == 0 || lesson.Causes.Contains(failure.Cause)).ToList();
+        var witnesses = _runs.Where(recent => failures.Exists(failure => recent.Confirms(source, failure))).DistinctBy(recent => recent.Run.Source);
+        var signed = lesson with { Signature = source.Evidence.Signatures.GetValueOrDefault(lesson.Tool, "") };
+        return new(source.Topic, section, signed, source.Citation, source.Scope) { Witnesses = [.. witnesses.Select(recent => recent.Citation)] };
+    }
+
     /// <summary>Returns the new runs for one prompt.</summary>
     public List<RecentRun> SelectBatch(Func<RecentRun, bool> isEligible)
     {
-        var waiting = _runs.FindAll(recent => recent.IsNew && isEligible(recent));
+        var waiting = _runs.FindAll(recent => recent is { IsNew: true, IsConfirmed: true } && isEligible(recent));
         var batch = new List<RecentRun>();
         var length = 0;
         foreach (var recent in waiting.Where(recent => IsComparable(recent, waiting[0])))
@@ -96,6 +113,7 @@ internal sealed class ReflectorState
 
     private static bool IsSame(RecentRun first, RecentRun second) =>
         IsComparable(first, second)
+        && first.Run.Source == second.Run.Source
         && first.Run.Task == second.Run.Task
         && first.Run.Calls.Select(call => (call.Tool, call.Error)).SequenceEqual(second.Run.Calls.Select(call => (call.Tool, call.Error)));
 

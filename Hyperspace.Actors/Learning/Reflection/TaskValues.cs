@@ -37,7 +37,7 @@ internal static partial class TaskValues
             if (names.Contains(token) || (ids.Contains(GetDigits(token)) && !IsConstant(token)))
             {
                 var stating = batch.Runs.Concat(batch.Earlier).Where(run => States(run, token)).ToList();
-                return stating.TrueForAll(run => run.IsSameTask(stating[0]) && !Lists(run, token));
+                return stating.TrueForAll(run => !run.IsIndependentOf(stating[0]) && !Lists(run, token));
             }
 
             return inputs.Contains(token) && IsSpecific(token, batch) && !batch.Runs.Any(run => States(run, token));

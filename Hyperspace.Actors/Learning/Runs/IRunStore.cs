@@ -34,6 +34,15 @@ internal sealed record NewRun(LoggedRun Run, RunContent Content, byte[]? User, l
 /// </summary>
 internal interface IRunStore
 {
+    /// <summary>The time after which a run is deleted.</summary>
+    TimeSpan Lifetime { get; }
+
+    /// <summary>Returns whether a run's locator was erased, or an erasure's ID applied. An erased run cannot be stored again.</summary>
+    bool IsErased(string id);
+
+    /// <summary>Records that an erasure was applied.</summary>
+    Task MarkErasedAsync(string id);
+
     /// <summary>Stores a run, and returns it. Returns null if the store already has its ID, unless the run went on since then.</summary>
     Task<LoggedRun?> AddAsync(NewRun added);
 

@@ -102,6 +102,7 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
             file.Execute($"DELETE FROM {table} WHERE number NOT IN (SELECT number FROM runs JOIN contents USING (number))");
         }
 
+        file.Execute("DELETE FROM agents WHERE hash NOT IN (SELECT hash FROM run_agents)");
         transaction.Commit();
         file.Connection.Execute("VACUUM");
         return (int)(long)file.Scalar("SELECT count(*) FROM runs")!;
@@ -119,6 +120,7 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
                 ("runs", [.., byte[] feedback, _, _, _]) => FeedbackList.Parser.ParseFrom(feedback) is not null,
                 ("contents", [_, byte[] bytes]) => RunContent.Parser.ParseFrom(bytes) is { Id.Length: >= 32 and <= 64, Run: not null },
                 ("failures", [.., byte[] bytes]) => FailureEvidence.Parser.ParseFrom(bytes) is not null,
+                ("agents", [_, byte[] bytes]) => AgentVersion.Parser.ParseFrom(bytes) is not null,
                 _ => true,
             };
         }

@@ -24,7 +24,7 @@ public static class RunLogLimits
     /// <summary>The number of days for which the holdout's counts and the changes of a playbook are kept.</summary>
     public const int HistoryDays = 90;
 
-    /// <summary>The time after which a run, its feedback and its copies are deleted.</summary>
+    /// <summary>The time after which a run, its feedback and its copies are deleted, unless <c>retention</c> is shorter.</summary>
     public static readonly TimeSpan RunLifetime = TimeSpan.FromDays(30);
 
     /// <summary>The time for which feedback waits for the peer that has its run.</summary>

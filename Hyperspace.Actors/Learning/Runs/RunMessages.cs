@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Runs;
@@ -8,12 +9,18 @@ internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = 
     /// <inheritdoc/>
     public string TaskType => Run.Playbook.TaskType;
 
+    /// <summary>The <see cref="Guard.ResultTags"/> of an erased run's calls to the network's tools.</summary>
+    public IReadOnlyList<ByteString> ResultTags { get; init; } = [];
+
     /// <summary>The run's ID, or null if the run is a conversation.</summary>
     public string? ExampleId { get; init; }
 
     /// <summary>Whether a verdict or a correction that a reflection may have counted no longer holds.</summary>
     public bool IsWithdrawn { get; init; } = IsErased;
 }
+
+/// <summary>Asks a reflector to reply with <see cref="Akka.Done"/> once it has handled all earlier changes.</summary>
+internal sealed record ConfirmChanges(string TaskType) : ITaskTypeMessage;
 
 /// <summary>Reports a new run with a failed call.</summary>
 internal sealed record CallFailed(string TaskType, long RunNumber) : ITaskTypeMessage;

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Search;
@@ -22,6 +23,8 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
 
     /// <inheritdoc cref="RunLogLimits.MaxBytes"/>
     public long MaxBytes { get; init; } = RunLogLimits.MaxBytes;
+
+    public TimeSpan Lifetime { get; init; } = RunLogLimits.RunLifetime;
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -68,6 +71,10 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             .ConfigureAwait(false);
         return isStored ? changes : null;
     }
+
+    public bool IsErased(string id) => _database.Read(file => file.Scalar("SELECT 1 FROM erasures WHERE id = $0", id)) is not null;
+
+    public Task MarkErasedAsync(string id) => _database.WriteAsync(file => TryMarkErased(file, id));
 
     public LoggedRun? Find(string locator) => _database.Read(file => Find(file, locator));
 
@@ -243,7 +250,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
     public Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<LoggedRun, bool> isIncluded) =>
         ChangeAsync(file =>
         {
-            if (file.Execute("INSERT OR IGNORE INTO erasures VALUES ($0, $1)", id, NowMs) == 0)
+            if (!TryMarkErased(file, id))
             {
                 return [];
             }
@@ -274,7 +281,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
                 GROUP BY task_type ORDER BY sum(size) DESC LIMIT 1)
             ORDER BY number LIMIT $0
             """;
-        var cutoff = NowMs - (long)RunLogLimits.RunLifetime.TotalMilliseconds;
+        var cutoff = NowMs - (long)Lifetime.TotalMilliseconds;
 
         // Other peers' copies have their own quota.
         var maxBytes = MaxBytes + (long)_database.Read(file => file.Scalar($"SELECT coalesce(sum({RunFile.CopyBytes}), 0) FROM copies"))!;
@@ -285,6 +292,13 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             deleted = await ChangeAsync(file =>
                 {
                     var doomed = Select(file, $"number IN ({Expired})", DeletionsPerCommit, cutoff);
+
+                    // Deleted rows are overwritten anyway. Rebuilding a large file for their residue would delay every shutdown.
+                    if (doomed.Count > 0 && (long)file.Scalar(UsedBytes)! < SqliteEraser.MaxRebuiltBytes)
+                    {
+                        _database.Erase();
+                    }
+
                     if (doomed.Count == 0 && (long)file.Scalar(UsedBytes)! > maxBytes)
                     {
                         doomed = Select(file, $"number IN ({Excess})", DeletionsPerCommit);
@@ -306,7 +320,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
     private static List<LoggedRun> Select(SqliteStatements file, string condition, params ReadOnlySpan<object?> values) =>
         file.Query($"SELECT {Columns} FROM runs WHERE {condition}", ToRun, values);
 
-    /// <summary>Returns the run's number, or null if the run is known, or was deleted and still has a copy.</summary>
+    /// <summary>Returns the run's number, or null if the run is known or erased, or was deleted and still has a copy.</summary>
     private static long? Insert(SqliteStatements file, NewRun added)
     {
         var run = added.Run;
@@ -314,7 +328,8 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             """
             INSERT INTO runs (locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, user,
                 conversation, resumed_ms)
-            SELECT $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12 WHERE $13 NOT IN retractions ON CONFLICT DO NOTHING RETURNING number
+            SELECT $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12
+            WHERE $13 NOT IN retractions AND lower(hex($0)) NOT IN (SELECT id FROM erasures) ON CONFLICT DO NOTHING RETURNING number
             """,
             Convert.FromHexString(run.Locator),
             run.Playbook.TaskType,
@@ -563,11 +578,16 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         return run;
     }
 
+    private bool TryMarkErased(SqliteStatements file, string id) => file.Execute("INSERT OR IGNORE INTO erasures VALUES ($0, $1)", id, NowMs) > 0;
+
     private RunRated Erase(SqliteStatements file, LoggedRun run)
     {
         Count(file, run, times: -1);
         _database.Erase();
-        return Delete(file, run);
+        TryMarkErased(file, run.Locator);
+        var content = RunContent.Parser.ParseFrom(file.Scalar("SELECT bytes FROM contents WHERE number = $0", run.Number) as byte[] ?? []);
+        var calls = (content.Run?.Steps ?? []).Where(step => StoredTrajectory.FindProvider(step.Name) is not null);
+        return Delete(file, run) with { ResultTags = [.. calls.Select(call => ResultTags.Compute(call.Name, call.Input))] };
     }
 
     // A playbook keeps its latest version. A comparison keeps the days before its latest count.

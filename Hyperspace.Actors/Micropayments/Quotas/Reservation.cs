@@ -57,14 +57,20 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <summary>The scoped token whose limit pays for the operation, or null. <see cref="OpenAsync"/> sets it if the session names one.</summary>
     public string? TokenId { get; set; }
 
+    /// <inheritdoc cref="Reserved.ServesEndUsers"/>
+    public bool ServesEndUsers { get; private set; }
+
     public static string NewId() => Guid.CreateVersion7().ToString("N");
 
     /// <summary>Returns the earlier operation with the idempotency key. Waits while that operation is in flight.</summary>
-    public Task<Reply<IdempotencyLookupResult>> LookUpAsync(TimeSpan? timeout = null) =>
-        AskAsync<IdempotencyLookupResult>(
-            id => new SessionCommands.LookUpIdempotencyKey(id, IdempotencyKey!, operation, inputHash!) { Scope = Scope },
-            timeout
-        );
+    public async Task<Reply<IdempotencyLookupResult>> LookUpAsync(TimeSpan? timeout = null)
+    {
+        var reply = await AskAsync<IdempotencyLookupResult>(LookUp, timeout).ConfigureAwait(false);
+        ServesEndUsers |= reply.Value is { ServesEndUsers: true };
+        return reply;
+
+        ISessionMessage LookUp(SessionId id) => new SessionCommands.LookUpIdempotencyKey(id, IdempotencyKey!, operation, inputHash!) { Scope = Scope };
+    }
 
     /// <summary>Returns whether the session would allow the operation, and its remaining budget.</summary>
     public Task<Reply<GuardVerdict>> CheckAsync(Amount cost) => AskAsync<GuardVerdict>(id => new SessionCommands.Check(id, operation, cost));
@@ -75,6 +81,7 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
         Cluster?.RunningCalls.TryAdd(Id, true);
         var reply = await AskAsync<Reserved>(Reserve).ConfigureAwait(false);
         var refusal = reply.Refusal;
+        ServesEndUsers |= reply.Value is { ServesEndUsers: true };
         HasConflict = refusal?.Code == ErrorCodes.Conflict;
         if (refusal is not null)
         {

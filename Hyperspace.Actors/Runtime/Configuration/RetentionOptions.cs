@@ -1,10 +1,10 @@
 namespace Hyperspace.Actors.Runtime.Configuration;
 
-/// <summary>Options for deleting old records. Notes, lessons, exemplars and account balances never expire.</summary>
+/// <summary>Options for deleting old records. Notes, lessons and account balances never expire.</summary>
 public sealed record RetentionOptions
 {
     /// <summary>
-    /// The retention period of trace payloads, idle sessions and ended tasks, or <see cref="TimeSpan.MaxValue"/> for no limit. The default is 30 days.
+    /// The retention period of runs, trace payloads, idle sessions and ended tasks, or <see cref="TimeSpan.MaxValue"/> for no limit. The default is 30 days.
     /// </summary>
     public TimeSpan Traces { get; init; } = TimeSpan.FromDays(30);
 

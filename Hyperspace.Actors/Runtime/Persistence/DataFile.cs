@@ -95,6 +95,7 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
         using var to = SqliteFile.OpenExisting(copy);
         from.BackupDatabase(to);
         to.Execute("PRAGMA journal_mode=DELETE");
+        SqliteEraser.FinishIn(to);
         return copy;
     }
 

@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
@@ -24,13 +26,20 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
     private readonly CallHistoryStore _store;
     private string? _problem;
 
-    public CallHistoryActor(string path, TimeSpan retention, IPeerDirectory directory, TimeProvider time)
+    public CallHistoryActor(string path, TimeSpan retention, ToolResultCache results, IPeerDirectory directory, TimeProvider time)
     {
         _store = new CallHistoryStore(path, retention);
         Receive<CallServed>(call => Add(call.Caller is { } caller && directory.IsTrusted(caller.Value), call));
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(_problem)));
         Receive<FlushDue>(_ => Flush());
-        Receive<ExpiryDue>(_ => UseStore(() => _store.Expire(time.GetUtcNow())));
+        Receive<ExpiryDue>(_ =>
+        {
+            UseStore(() => _store.Expire(time.GetUtcNow()));
+            results.ExpireAsync(time.GetUtcNow().ToUnixTimeMilliseconds() - (long)retention.TotalMilliseconds).LogFailure(_log, "expire paid results");
+        });
+        Receive<EraseResults>(erase =>
+            results.EraseAsync(erase.Tags).PipeTo(Sender, Self, () => Akka.Done.Instance, e => new Refusal(ErrorCodes.JournalFailed, e.Message))
+        );
         Receive<ListServedCalls>(query =>
         {
             Flush();

@@ -1,5 +1,7 @@
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -50,7 +52,8 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
     /// <param name="tool">The tool's id.</param>
     /// <param name="response">An <see cref="InvocationResult"/> or a <see cref="Refusal"/>.</param>
     /// <param name="duration">The duration of the call.</param>
-    public void RecordOutbound(ToolId tool, object response, TimeSpan duration)
+    /// <param name="servesEndUser">Whether an error may repeat an end user's text.</param>
+    public void RecordOutbound(ToolId tool, object response, TimeSpan duration, bool servesEndUser = false)
     {
         if (!logger.IsEnabled(LogLevel.Information) || !_calledRateLimit.TryTake(out var more))
         {
@@ -64,12 +67,15 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
                 LogCalled(tool.Value, result.Cost, milliseconds, more);
                 break;
             case InvocationResult result:
-                LogCallFailed(tool.Value, result.Cost, milliseconds, Truncation.ToLength(result.Error ?? "", MaxErrorLength), more);
+                LogCallFailed(tool.Value, result.Cost, milliseconds, Describe(result.Error ?? ""), more);
                 break;
             case Refusal refusal:
-                LogRefused(tool.Value, milliseconds, refusal.Code, Truncation.ToLength(refusal.Message, MaxErrorLength), more);
+                LogRefused(tool.Value, milliseconds, refusal.Code, Describe(refusal.Message), more);
                 break;
         }
+
+        string Describe(string error) =>
+            servesEndUser ? ErrorText.Conceal(error)! : Truncation.ToLength(Redactor.Apply(error, Audience.Private), MaxErrorLength);
     }
 
     [LoggerMessage(EventId = 2207, Level = LogLevel.Error, Message = "Unhandled exception in tool {Tool} while serving an external call")]

@@ -394,6 +394,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
+            ResultTag = ResultTag,
             WantsProgress = OnProgress is not null,
         };
 

@@ -1,3 +1,5 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Common;
@@ -80,6 +82,9 @@ internal abstract class ToolCall : IDisposable
 
     protected CallKey LocalKey => new(Services.Catalog.Self.ToString(), Reservation.Id);
 
+    /// <summary>The call's tag from <see cref="ResultTags"/>, or empty unless it serves an end user.</summary>
+    protected ByteString ResultTag => Reservation.ServesEndUsers ? field ??= ResultTags.Compute(Command.ToolId.Value, Command.Params) : ByteString.Empty;
+
     private TimeSpan Elapsed => Services.Peer.Time.GetElapsedTime(_started);
 
     /// <summary>Creates a call, which is a stream if it has a reader. Returns a refusal if the command is invalid or the tool is outside its scope.</summary>
@@ -143,7 +148,7 @@ internal abstract class ToolCall : IDisposable
         PeerTelemetry.Record(PeerTelemetry.ToolCalls, Name, error, Elapsed);
         if (this is not LocalToolCall)
         {
-            Services.Log.RecordOutbound(Command.ToolId, reply.ToMessage(), Elapsed);
+            Services.Log.RecordOutbound(Command.ToolId, reply.ToMessage(), Elapsed, Reservation.ServesEndUsers);
         }
 
         respond(reply);
@@ -201,16 +206,21 @@ internal abstract class ToolCall : IDisposable
         return new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, TruncationNote = run.TruncationNote };
     }
 
-    /// <summary>Returns a result in the form that the session stores. A result that is too large for the session is cached in this process.</summary>
+    /// <summary>Returns a result in the form that the session stores. A result that the session does not keep is cached in this process.</summary>
     protected KeptAnswer Store(ToolOutcome outcome, PaymentAccepted? receipt)
     {
         var stored = new KeptAnswer { Outcome = outcome, Receipt = receipt };
-        if (stored.CalculateSize() > ToolResultCache.LargeThresholdBytes)
+        outcome.Tag = ResultTag;
+
+        // A caller's own key promises the exact result even after a restart.
+        var isSecret =
+            Reservation.ServesEndUsers || (!CallerHasKey && Redactor.FindCredential($"{outcome.Content} {outcome.Structured} {outcome.Error}") is not null);
+        if (isSecret || stored.CalculateSize() > ToolResultCache.LargeThresholdBytes)
         {
             Services.Results.Add(LocalKey, _fingerprint, outcome, isPaid: true);
         }
 
-        return stored;
+        return isSecret ? new() { Receipt = receipt } : stored;
     }
 
     protected Refusal TimedOut() =>

@@ -104,13 +104,38 @@ internal sealed class ToolResultCache(
         }
     }
 
+    /// <summary>Deletes the outcomes with any of the tags, from memory and from the payments journal.</summary>
+    public Task EraseAsync(IReadOnlyList<ByteString> tags)
+    {
+        lock (_gate)
+        {
+            Array.ForEach([_small, _largePaid, _largeFree], partition => partition.Erase([.. tags]));
+        }
+
+        return paid?.DeleteAsync([.. tags.SelectMany(tag => tag)], beforeMs: 0) ?? Task.CompletedTask;
+    }
+
+    /// <summary>Deletes the outcomes from before a Unix time in milliseconds, which no later sale has evicted from the payments journal.</summary>
+    public Task ExpireAsync(long beforeMs) => paid?.DeleteAsync([], beforeMs) ?? Task.CompletedTask;
+
     private sealed class Partition(int capacity, long maxBytes)
     {
         private readonly Dictionary<CallKey, Entry> _entries = [];
-        private readonly Queue<CallKey> _order = new();
+        private Queue<CallKey> _order = new();
         private long _bytes;
 
         public Entry? Find(CallKey key) => _entries.GetValueOrDefault(key);
+
+        public void Erase(HashSet<ByteString> tags)
+        {
+            foreach (var (key, entry) in _entries.Where(known => tags.Contains(known.Value.Outcome.Tag)).ToList())
+            {
+                _entries.Remove(key);
+                _bytes -= entry.Bytes;
+            }
+
+            _order = new(_order.Where(_entries.ContainsKey));
+        }
 
         public void Add(CallKey key, Entry entry)
         {

@@ -270,6 +270,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     /// <summary>Charges or refunds a finished run, and stores its outcome for retries.</summary>
     private async ValueTask<Reply<ToolOutcome>> SettleAsync(ToolOutcome outcome, CancellationToken? caller)
     {
+        outcome.Tag = order.ResultTag;
         var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
         await UpdateAllowanceAsync(outcome, cost).ConfigureAwait(false);
         if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
@@ -285,9 +286,23 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             seller.Results.Add(Key, _fingerprint, outcome, IsPaid);
         }
 
-        var (error, detail) = outcome.Ok ? (null, "") : (outcome.Error, outcome.Content);
-        seller.Report(order.Name, order.Parameters, payment, TimeSpan.FromMicroseconds(outcome.DurationUs), error, errorDetail: detail);
+        Report(outcome);
         return unpaid is null ? outcome : unpaid;
+    }
+
+    // A teammate's end user is this peer's too. A stranger cannot keep its calls out of the seller's history.
+    private void Report(ToolOutcome outcome)
+    {
+        var (error, detail) = outcome.Ok ? (null, "") : (outcome.Error, outcome.Content);
+        var duration = TimeSpan.FromMicroseconds(outcome.DurationUs);
+        if (order.ResultTag.IsEmpty || seller.IsStranger(payment.Account))
+        {
+            seller.Report(order.Name, order.Parameters, payment, duration, error, errorDetail: detail);
+        }
+        else
+        {
+            seller.Report(order.Name, arguments: "", payment, duration, ErrorText.Conceal(error));
+        }
     }
 
     private async ValueTask UpdateAllowanceAsync(ToolOutcome outcome, Amount cost)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.DependencyInjection;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Quotas;
@@ -178,17 +179,21 @@ internal sealed class Seller(
     /// <summary>Logs a settled request for a tool or model, and reports it to this peer's observers.</summary>
     public void Report(string name, string arguments, Payment payment, TimeSpan duration, string? error, TokenUsage tokens = default, string errorDetail = "")
     {
+        error = error is null ? null : Redactor.Apply(error, Audience.Private);
         log.RecordInbound(name, payment.Payer, payment.Charged, error, duration);
         report(
             new CallServed(name, payment.Payer, payment.Charged, error is null, duration, error)
             {
                 At = Peer.Time.GetUtcNow(),
-                Arguments = Truncation.ToBytes(arguments, ToolLimits.MaxLoggedArgumentBytes),
-                ErrorDetail = Truncation.ToLength(errorDetail, ToolLimits.MaxLoggedErrorLength),
+                Arguments = Truncation.ToBytes(Redact(arguments), ToolLimits.MaxLoggedArgumentBytes),
+                ErrorDetail = Truncation.ToLength(Redact(errorDetail), ToolLimits.MaxLoggedErrorLength),
                 InputTokens = tokens.Input,
                 OutputTokens = tokens.Output,
             }
         );
+
+        // A credential is recognized only while it is whole, so the scan reaches beyond the logged part.
+        static string Redact(string text) => Redactor.Apply(Truncation.ToLength(text, Reservation.MaxTraceLength), Audience.Private);
     }
 
     // A blocked peer is in no audience. Its connection may still be open when the block is acknowledged.

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
@@ -21,6 +22,9 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
     public string LedgerName => IncomeTable.GetName(Name, Tool?.Provider.TokenId);
 
     public Amount Price => Tool?.Definition.Price ?? Amount.Zero(Currency.Usdc);
+
+    /// <summary>The caller's tag from <see cref="Guard.ResultTags"/>, or empty.</summary>
+    public ByteString ResultTag { get; init; } = ByteString.Empty;
 
     /// <summary>Whether a free run continues after the caller disconnects. A paid run always does.</summary>
     public bool RunsToEnd { get; init; }

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Prices;
@@ -81,6 +82,7 @@ internal sealed class ToolRpc(Seller seller)
         var found = await seller.FindAsync(request.Tool, request.Params, streams: false, caller, stop).ConfigureAwait(false);
         var order = WithAgreedPrice(found, request.Agreed) with
         {
+            ResultTag = request.ResultTag.Length == PaidOutcomes.TagBytes ? request.ResultTag : ByteString.Empty,
             RunsToEnd = request.ToEnd,
             Cancels = request.Cancel,
             KeepsChargedRun = request.KeepIfCharged,

@@ -108,7 +108,10 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
         var hasBudget = usage.Budget is not null || usage.SessionId is not null;
         var cost = hasBudget ? usage.Cost : null;
         var session = new SessionId(usage.SessionId ?? DeriveSessionId(usage));
-        var report = new SessionCommands.ReportUsage(session, usage.MeterId, (cost ?? 0).ToAmount(Currency.Usdc.Code), usage.Tokens ?? 0);
+        var report = new SessionCommands.ReportUsage(session, usage.MeterId, (cost ?? 0).ToAmount(Currency.Usdc.Code), usage.Tokens ?? 0)
+        {
+            ServesEndUsers = true,
+        };
         var allowance = await ReportAsync(report, usage, cancellationToken);
         decimal? maxCost = hasBudget ? allowance.MaxCost.ToDecimal() : null;
         var isSpent = cost >= maxCost || report.Tokens >= allowance.MaxTokens;

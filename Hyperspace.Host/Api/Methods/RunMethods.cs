@@ -153,6 +153,32 @@ internal sealed class RunMethods(
             throw JsonRpcException.BadParams("No run was erased, because this ID names a run and not a user. Pass it as 'id'.");
         }
 
-        return new(erased.Runs, ApiResults.MapAll(erased.Circles, directory.GetAudienceName), erased.IsWaiting);
+        var isHeld = erased
+            .Lessons.Where(lesson => lesson.GetAudiences().Exists(to => scope.Includes(to)))
+            .ToLookup(lesson => lesson.Stage.Kind == StageKind.Held, lesson => lesson.Id);
+        var circles = ApiResults.MapAll(erased.Circles, directory.GetAudienceName);
+        return new(erased.Runs, circles, erased.IsWaiting, [.. isHeld[true]], [.. DescribeLeft(erased, [.. isHeld[false]])]);
+    }
+
+    private static IEnumerable<string> DescribeLeft(RunsErased erased, List<string> keptLessons)
+    {
+        if (keptLessons.Count > 0)
+        {
+            yield return $"Lessons that cite these runs, because they are retired, or also rest on other runs or a person: {string.Join(", ", keptLessons)}.";
+        }
+
+        if (erased.Circles.Count > 0)
+        {
+            yield return "Lessons from other members' runs, which only those members can trace. They withhold theirs: see 'hyperspace lessons pending'.";
+        }
+
+        if (erased.HadCalls)
+        {
+            yield return "Amounts and receipts of tool calls, and the hashed word counts that rank tools, because they hold no text.";
+            yield return "A paid result whose arguments were shortened or changed in the run, because they identify it. The seller's retention deletes it.";
+        }
+
+        yield return "Lessons whose runs have expired, notes, tasks, and calls that were made without the middleware, because they name no user.";
+        yield return "Earlier backups, and the copies of model providers, tools' backends and peers outside the circle, because this peer cannot reach them.";
     }
 }

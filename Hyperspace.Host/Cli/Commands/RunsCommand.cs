@@ -114,7 +114,9 @@ internal static class RunsCommand
     {
         var others = erased.Circles.Count == 0 ? "" : $" The peers of {LessonFormatter.DescribeAudience(erased.Circles)} delete theirs";
         var time = erased.Waiting ? " when they come online." : ".";
-        return $"Runs deleted on this peer: {erased.Runs}." + (others.Length > 0 ? others + time : "");
+        var deleted = $"Runs deleted on this peer: {erased.Runs}." + (others.Length > 0 ? others + time : "");
+        var withheld = erased.Withheld.Select(LessonFormatter.Shorten).Select(id => $"Withheld lesson {id}. To erase its text: hyperspace lessons delete {id}");
+        return string.Join('\n', [deleted, .. withheld, "Not erased:", .. erased.Left.Select(left => $"- {left}")]);
     }
 
     private static void PrintRecorded(RecordedRun result)

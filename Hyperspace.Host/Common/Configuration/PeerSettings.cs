@@ -406,7 +406,7 @@ internal static class PeerSettings
             "retention",
             Days,
             "30d",
-            "The time after which trace payloads, idle sessions and ended tasks are deleted, in days such as 7 or 7d, or 'unlimited'",
+            "The time after which runs (30 days at most), trace payloads, idle sessions and ended tasks are deleted, such as 7 or 7d, or 'unlimited'",
             (o, v) => o with { Retention = o.Retention with { Traces = v } },
             shared: o => o.Retention.Traces
         ),

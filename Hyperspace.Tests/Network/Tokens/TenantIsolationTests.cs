@@ -169,7 +169,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     {
         var rival = await ConnectAsync(new("rival"));
         await CallAsync(_acme, new RecursiveRun(ToJson(Secret), Plan: new([new("ok", Approval: Secret)])));
-        await RequestAsync(_acme, HttpMethod.Post, "agent-protocol/threads", new { metadata = new { Secret } });
+        await RequestAsync(_acme, HttpMethod.Post, "agent-protocol/threads", new { metadata = new { text = Secret } });
         await RequestAsync(
             _acme,
             HttpMethod.Put,
@@ -178,7 +178,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             {
                 @namespace = new[] { "a" },
                 key = Key,
-                value = new { Secret },
+                value = new { text = Secret },
             }
         );
 
@@ -361,12 +361,14 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     {
         var tool = $"{_mate.Id}/count";
         var session = (await CallAsync(_acme, new StateBegin(1m, IdempotencyKey: Key))).Id;
-        await CallAsync(_acme, new ToolInvoke(tool, session, ToJson(new { Secret }), IdempotencyKey: Key));
+        await CallAsync(_acme, new ToolInvoke(tool, session, ToJson(new { text = Secret }), IdempotencyKey: Key));
 
         // One reflection stays open, and another is due.
         var other = await ConnectAsync(new(Marker));
         await CallAsync(other, new LessonsAdd(Secret));
         await CallAsync(other, Converse());
+        await CallAsync(other, Converse() with { User = "43" });
+        await CallAsync(_acme, Converse() with { User = "43" });
         var reflection = await Network.PollAsync(() => CallAsync(other, new LearningBeginReflection(Model: "m")), begun => begun.Id is not null);
         await CallAsync(_acme, Converse(RunId));
         await CallAsync(_acme, new LearningFeedback(RunId, ToJson(false), Secret, "reviewer"));

@@ -173,6 +173,8 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
             Assert.Equal(i == 10 ? null : outcome.Content, await PaidOutcomes.For(peer.Engine.System).FindAsync("buyer", outcome.RequestId));
         }
 
+        await PaidOutcomes.For(peer.Engine.System).DeleteAsync(outcomes[19].Content[..PaidOutcomes.TagBytes], beforeMs: 0);
+        Assert.Null(await PaidOutcomes.For(peer.Engine.System).FindAsync("buyer", outcomes[19].RequestId));
         Assert.Equal(1, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(*) FROM hyperspace.large_outcomes"));
         Assert.Equal(0, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(tags) FROM hyperspace.payments_journal"));
 

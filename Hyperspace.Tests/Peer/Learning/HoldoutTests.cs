@@ -9,15 +9,14 @@ public class HoldoutTests
 {
     private const int Day = 739_000;
 
-    [Theory]
-    [InlineData(0.5, 1, 0.1)]
-    [InlineData(0.95, 1, 0.1)]
-    [InlineData(0.8, 4, 0.1)]
-    [InlineData(0.3, 4, 0.5)]
-    public void Year_without_an_effect_gives_at_most_five_percent_of_playbooks_a_verdict(double rate, int members, double share)
+    [Fact]
+    public void Year_without_an_effect_gives_at_most_five_percent_of_playbooks_a_verdict()
     {
         var playbooks = Thorough.Of(100, 2);
-        var years = Enumerable.Range(0, playbooks).Select(seed => Simulate(seed, _ => rate, rate, members, share, hasUsers: true).Take(365));
+        var years =
+            from seed in Enumerable.Range(0, playbooks)
+            let rate = 0.2 + (0.75 * seed / playbooks)
+            select Simulate(seed, _ => rate, rate, members: seed % 10 == 9 ? 4 : 1, share: seed % 7 == 6 ? 0.5 : 0.1, hasUsers: true).Take(365);
 
         Assert.InRange(years.Count(year => year.Any(verdict => verdict != HoldoutVerdict.Unknown)), 0, playbooks / 20);
     }

@@ -15,9 +15,13 @@ public sealed class ReflectionModelTests : RealTimeTest
         var model = new ModelEndpoint(ModelWire.Ollama, stub.Url, "small-model", null);
         var peer = await Network.StartAsync("peer", options => options with { Learning = options.Learning with { ReflectionModel = model } });
 
-        await peer.CallAsync(new SelfImprovingRecordTrajectory("general", [new("refund", Ok: false, Error: "Expected cents")], 0));
+        var run = new SelfImprovingRecordTrajectory("general", [new("refund", Ok: false, Error: "Expected cents")], 0);
+        await Task.WhenAll(peer.CallAsync(run with { User = "ann" }), peer.CallAsync(run with { User = "ben" }));
 
-        await Network.PollAsync(() => peer.CallAsync(new LessonsList()), page => page.Lessons is [{ Text: "refund takes cents.", Generated: true }]);
+        await Network.PollAsync(
+            () => peer.CallAsync(new LessonsList()),
+            page => page.Lessons.Any(lesson => lesson is { Text: "refund takes cents.", Generated: true })
+        );
         Assert.Single(stub.Requests);
     }
 

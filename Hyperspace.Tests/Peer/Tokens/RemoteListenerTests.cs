@@ -147,8 +147,10 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         static AgentStep Fail(string error) => new(Model: "m", Task: "Pay.", Run: new([new("pay", "{}", error, Ok: false), new("pay", """{"iban":1}""")]));
         static Task<ReflectionRequest> BeginAsync(Tenant tenant) => tenant.CallAsync(new LearningBeginReflection(Model: "m"));
         await victim.CallAsync(Fail("Missing parameter quokka."));
+        await victim.CallAsync(Fail("Missing parameter quokka.") with { User = "other" });
         Assert.Null((await BeginAsync(attacker)).Id);
         await attacker.CallAsync(Fail("Missing parameter iban."));
+        await attacker.CallAsync(Fail("Missing parameter iban.") with { User = "other" });
 
         var own = await BeginAsync(attacker);
         await attacker.CallAsync(new LearningEndReflection(own.Id!, """{"lessons":[]}""", int.MaxValue));

@@ -40,11 +40,11 @@ public sealed class TokenModelTests : RealTimeTest
         await broke.CallAsync(search);
         await broke.CallAsync(new RecursiveRun(Input, Plan: new([new("step", Tool: "missing", Input: Input)]), TimeoutMs: 1_000)).ErrorCodeAsync();
         await broke.CallAsync(new RecursivePlan(Input)).ErrorCodeAsync();
-        await broke.CallAsync(FailedRun);
+        await Task.WhenAll(broke.CallAsync(FailedRun), broke.CallAsync(FailedRun));
 
         // The reflection on this run follows the attempt for the other token.
         using var funded = await ConnectAsync(buyer, new("funded"));
-        await funded.CallAsync(FailedRun);
+        await Task.WhenAll(funded.CallAsync(FailedRun), funded.CallAsync(FailedRun));
         var reflected = await ExpectChargeAsync(0);
         Assert.Single(backend.Requests);
         await funded.CallAsync(new RecursivePlan(Input)).ErrorCodeAsync();
@@ -76,7 +76,8 @@ public sealed class TokenModelTests : RealTimeTest
         using var token = await ConnectAsync(peer, new("app"));
 
         Assert.Equal(ErrorCodes.OperationDenied, await token.CallAsync(new RecursivePlan(Input)).ErrorCodeAsync());
-        await token.CallAsync(new AgentStep(Model: "own", Task: "Refund the order.", Run: new(Calls: [new("refund", Output: "Expected cents", Ok: false)])));
+        var step = new AgentStep(Model: "own", Task: "Refund the order.", Run: new(Calls: [new("refund", Output: "Expected cents", Ok: false)]));
+        await Task.WhenAll(token.CallAsync(step), token.CallAsync(step with { User = "other" }));
         await Eventually.PollAsync(() => token.CallAsync(new LearningBeginReflection(Model: "own")), request => request.Prompt is not null);
     }
 

@@ -914,6 +914,10 @@ class ErasedRuns(Record):
     """The names of the circles whose members delete theirs."""
     waiting: bool
     """Whether no other member has received the request yet. Members receive it when they connect."""
+    withheld: List[str]
+    """The IDs of the lessons from this peer's erased runs that await a person, who can delete or approve them."""
+    left: List[str]
+    """The data that the erasure did not reach, each with its reason."""
 
 
 class ErrorTrend(Record):

@@ -2883,6 +2883,10 @@ export interface ErasedRuns {
   circles: string[]
   /** Whether no other member has received the request yet. Members receive it when they connect. */
   waiting: boolean
+  /** The IDs of the lessons from this peer's erased runs that await a person, who can delete or approve them. */
+  withheld: string[]
+  /** The data that the erasure did not reach, each with its reason. */
+  left: string[]
 }
 
 /** How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it. */

@@ -53,11 +53,18 @@ internal static class OutcomeLimits
 
 /// <summary>Reads the stored outcomes of paid calls from the payments journal. Outcomes of calls that this process served are also cached in memory.</summary>
 /// <param name="find">Looks up the outcome for a caller and a request id. Returns null if the outcome was never stored or has been evicted.</param>
-internal sealed class PaidOutcomes(Func<string, string, Task<byte[]?>> find) : Setup
+/// <param name="delete">Implements <see cref="DeleteAsync"/> for one table.</param>
+internal sealed class PaidOutcomes(Func<string, string, Task<byte[]?>> find, Func<string, byte[], long, Task> delete) : Setup
 {
+    /// <summary>The length of the tag with which an erasable outcome ends.</summary>
+    public const int TagBytes = 16;
+
     /// <summary>Returns the instance that reads the results of paid calls from an actor system's journal.</summary>
     public static PaidOutcomes For(ActorSystem system) => system.Settings.Setup.Get<PaidOutcomes>().Value;
 
     /// <summary>Returns the stored outcome of a request, or null if there is none.</summary>
     public Task<byte[]?> FindAsync(string caller, string requestId) => find(caller, requestId);
+
+    /// <summary>Deletes the outcomes that end with one of the concatenated tags, or are from before a Unix time in milliseconds.</summary>
+    public Task DeleteAsync(byte[] tags, long beforeMs) => Task.WhenAll(delete("outcomes", tags, beforeMs), delete("large_outcomes", tags, beforeMs));
 }

@@ -52,7 +52,17 @@ internal static class PostgresOutcomes
 
     /// <summary>Creates the outcome reader for a database.</summary>
     public static PaidOutcomes CreateReader(string connection) =>
-        new((caller, requestId) => PostgresConnection.ScalarAsync<byte[]>(connection, Find, requestId, caller));
+        new(
+            (caller, requestId) => PostgresConnection.ScalarAsync<byte[]>(connection, Find, requestId, caller),
+            (table, tags, beforeMs) => PostgresConnection.ScalarAsync<object>(connection, GetDeletion(table), tags, beforeMs)
+        );
+
+    private static string GetDeletion(string table) =>
+        $"""
+            DELETE FROM hyperspace.{table}
+            WHERE created < $2 OR (length($1) > 0 AND length(outcome) > {PaidOutcomes.TagBytes}
+                AND position(substring(outcome FROM length(outcome) - {PaidOutcomes.TagBytes - 1}) IN $1) > 0)
+            """;
 
     private static string ToTag(PaidOutcome outcome) =>
         string.Join(

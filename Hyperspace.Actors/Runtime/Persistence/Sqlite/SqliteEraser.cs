@@ -44,6 +44,16 @@ internal sealed class SqliteEraser : IDisposable
         _timer = RealTime.Clock.CreateTimer(_ => Run(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>Rebuilds the copy of a file whose erasure was still pending, so that a new backup holds no residual data.</summary>
+    public static void FinishIn(SqliteConnection copy)
+    {
+        using var mark = copy.Command("PRAGMA application_id");
+        if (mark.ExecuteScalar() is not CleanMark)
+        {
+            Rebuild(copy, isLarge: true);
+        }
+    }
+
     /// <summary>Schedules an erasure. Call this method after the deletion is committed.</summary>
     public void Request() => Schedule(needsRebuild: true);
 

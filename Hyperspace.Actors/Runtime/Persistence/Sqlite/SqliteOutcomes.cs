@@ -36,7 +36,33 @@ internal static class SqliteOutcomes
 
     /// <summary>Creates the outcome reader for a journal file.</summary>
     public static PaidOutcomes CreateReader(SqliteDatabase file) =>
-        new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
+        new(
+            (caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]),
+            (table, tags, beforeMs) => DeleteAsync(file, table, tags, beforeMs)
+        );
+
+    private static async Task DeleteAsync(SqliteDatabase database, string table, byte[] tags, long beforeMs)
+    {
+        // An erasure rebuilds the file even without a match, because an evicted outcome can remain in its free pages.
+        var oldest = await database.ReadAsync(file => file.Scalar($"SELECT created FROM {table} ORDER BY number LIMIT 1") as long?).ConfigureAwait(false);
+        if (oldest < beforeMs || (oldest is not null && tags.Length > 0))
+        {
+            await database.WriteAsync(Delete).ConfigureAwait(false);
+        }
+
+        void Delete(SqliteStatements file)
+        {
+            file.Connection.Execute("PRAGMA secure_delete=ON");
+            file.Execute(
+                $"DELETE FROM {table} WHERE created < $1 OR (length(outcome) > $2 AND instr($0, substr(outcome, -$2)) > 0)",
+                tags,
+                beforeMs,
+                PaidOutcomes.TagBytes
+            );
+            file.Connection.Execute("PRAGMA secure_delete=OFF");
+            database.Erase();
+        }
+    }
 
     private static string GetTableSchema(string name) =>
         $"""
