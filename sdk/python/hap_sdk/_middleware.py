@@ -20,7 +20,9 @@ _KNOWN_OPTIONS = """
 """.split()
 # LiteLLM takes a cloud's credentials and region as request options.
 _CLOUD_PREFIXES = ("aws", "azure", "vertex")
-_OPTION_GROUPS = ("extrabody", "extraargs", "options", "provideroptions", "gateway")
+_OPTION_GROUPS = ("extrabody", "extraargs", "modelkwargs", "options", "provideroptions", "gateway")
+# A limit of output tokens among a provider's own options overrides the framework's.
+_OUTPUT_LIMIT = re.compile("max(output|completion|new)?tokens|numpredict")
 # Any header can be a credential, so a reflection drops only those that belong to a run.
 _RUN_SPECIFIC_HEADER = re.compile("conversation|previous|continuation|thread|(user|session|resource|response|request|trace)id$|^(end)?user$|idempotency")
 
@@ -129,6 +131,26 @@ def for_reflection(options: Mapping[str, Any]) -> Dict[str, Any]:
         elif key in _KNOWN_OPTIONS or key.startswith(_CLOUD_PREFIXES):
             copied[name] = value
     return copied
+
+
+def read_limit(options: Mapping[str, Any]) -> int:
+    """Return the highest limit of output tokens in a request's options, or 0 if they have none."""
+    nested = [read_limit(value) for name, value in options.items() if _is_group(name, value)]
+    return max([0, *nested, *(value for name, value in options.items() if _is_limit(name, value))])
+
+
+def lower_limits(options: Mapping[str, Any], limit: int) -> Dict[str, Any]:
+    """Return request options in which no limit of output tokens exceeds the given one."""
+    groups = {name: lower_limits(value, limit) for name, value in options.items() if _is_group(name, value)}
+    return {**options, **groups, **{name: limit for name, value in options.items() if _is_limit(name, value) and not 0 < value < limit}}
+
+
+def _is_group(name: str, value: object) -> bool:
+    return isinstance(value, dict) and _simplify(name) in _OPTION_GROUPS
+
+
+def _is_limit(name: str, value: object) -> bool:
+    return isinstance(value, int) and bool(_OUTPUT_LIMIT.fullmatch(_simplify(name)))
 
 
 def _simplify(name: str) -> str:

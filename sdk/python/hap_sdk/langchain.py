@@ -11,6 +11,7 @@ from langchain.agents.middleware import AgentMiddleware, ModelRequest, ModelResp
 from langchain_core.language_models import BaseChatModel
 from langchain_core.messages import AIMessage, HumanMessage, SystemMessage, ToolMessage
 from langchain_core.messages.utils import count_tokens_approximately
+from langchain_core.runnables import RunnableBinding
 from langchain_core.tools import BaseTool, StructuredTool, ToolException
 from langgraph.config import get_config
 from langgraph.errors import GraphBubbleUp
@@ -19,7 +20,7 @@ from langgraph.prebuilt.tool_node import ToolCallRequest
 from . import api
 from ._calls import ToolCall, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
-from ._middleware import Middleware, for_reflection
+from ._middleware import Middleware, for_reflection, lower_limits, read_limit
 from ._rpc import to_recordable
 from ._runs import ModelCall, Reply, RunInfo, Turn, read_run_options
 from .errors import HAPError
@@ -194,12 +195,17 @@ def _complete(model: BaseChatModel, settings: dict[str, Any], prompt: str, max_t
 
 
 def _read_limit(request: ModelRequest) -> int | None:
-    limits = [request.model_settings.get(name) for name in _OUTPUT_LIMITS] + [getattr(request.model, name, None) for name in _OUTPUT_LIMITS]
-    return next((limit for limit in limits if isinstance(limit, int) and limit > 0), None)
+    fields = {name: getattr(request.model, name, None) for name in (*_OUTPUT_LIMITS, *_REQUEST_FIELDS)}
+    limit = read_limit(fields | request.model_settings)
+    # Binding tools can drop the options that were bound before, so their limit can only raise the reservation.
+    return max(limit, read_limit(getattr(request.model, "kwargs", {}))) if limit else None
 
 
-def _limit_model(model: BaseChatModel, limit: int) -> BaseChatModel:
-    update = {name: limit for name in _OUTPUT_LIMITS if name in getattr(type(model), "model_fields", ())}
+def _limit_model(model: Any, limit: int) -> Any:
+    if isinstance(model, RunnableBinding):
+        return model.model_copy(update={"bound": _limit_model(model.bound, limit), "kwargs": lower_limits(model.kwargs, limit)})
+    update: dict[str, Any] = {name: limit for name in _OUTPUT_LIMITS if name in getattr(type(model), "model_fields", ())}
+    update |= {name: lower_limits(value, limit) for name in _REQUEST_FIELDS if (value := getattr(model, name, None))}
     return model.model_copy(update=update) if update else model
 
 
@@ -210,8 +216,7 @@ def _prepare(request: ModelRequest, call: ModelCall) -> ModelRequest:
 def _with_limit(request: ModelRequest, limit: int | None) -> ModelRequest:
     if limit is None:
         return request
-    settings = {name: limit if name in _OUTPUT_LIMITS else value for name, value in request.model_settings.items()}
-    return request.override(model=_limit_model(request.model, limit), model_settings=settings)
+    return request.override(model=_limit_model(request.model, limit), model_settings=lower_limits(request.model_settings, limit))
 
 
 def _with_instructions(request: ModelRequest, instructions: str | None) -> ModelRequest:

@@ -15,7 +15,7 @@ from agents.mcp import MCPServer
 
 from ._calls import ToolCall, parse_input, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
-from ._middleware import Middleware, for_reflection
+from ._middleware import Middleware, for_reflection, lower_limits, read_limit
 from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options
 from .errors import HAPError
 
@@ -172,9 +172,11 @@ class _LearningModel(Model):
             answer_schema=output_schema.json_schema() if output_schema and not output_schema.is_plain_text() else None,
         )
         input_tokens = estimate_tokens([system, items, [(tool.description, tool.params_json_schema) for tool in functions]])
-        call = await self._runs.abegin_call(turn, input_tokens, settings.max_tokens)
+        call = await self._runs.abegin_call(turn, input_tokens, read_limit(vars(settings)) or None)
         instructions = "\n\n".join(filter(None, [system, call.run.instructions])) or system
-        return call, instructions, replace(settings, max_tokens=call.reservation.max_output or settings.max_tokens)
+        if limit := call.reservation.max_output:
+            settings = replace(settings, **lower_limits({**vars(settings), "max_tokens": settings.max_tokens or limit}, limit))
+        return call, instructions, settings
 
     def _finish(self, call: ModelCall, response: Any) -> None:
         info = self._runs.finish(call, _read_reply(response))

@@ -57,7 +57,7 @@ class LangChainTests(FeatureTest):
 
         from hap_sdk.langchain import HyperspaceMiddleware
 
-        self.hyperspace = HyperspaceMiddleware(client=self.client, task_type="triage", max_wait=30)
+        self.hyperspace = HyperspaceMiddleware(client=self.client, task_type="triage", max_wait=30, max_tokens=9000)
         self.addCleanup(self.hyperspace.close)
         model = ChatOpenAI(model="m", api_key="none", use_responses_api=True, http_client=httpx.Client(transport=self.transport), **fields)
         agent = create_agent(model, list(tools), system_prompt="Route it.", middleware=[self.hyperspace])
@@ -71,6 +71,10 @@ class LangChainTests(FeatureTest):
         self.assertEqual(self.requests[1]["instructions"], "A lesson.")
         self.assertEqual([turn["text"] for run in self.sent("run") for turn in run["turns"] or []], ["Hi.", "Done.", "[image]"])
         self.assertEqual((set(self.sent("systemPrompt")), len(set(self.sent("conversation")))), ({"Route it."}, 1))
+
+    def test_budget_lowers_the_providers_own_limit(self):
+        self.create(max_tokens=10, extra_body={"max_output_tokens": 50_000})("Hi.")
+        self.assertLess(self.requests[0]["max_output_tokens"], 9000)
 
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]
@@ -116,9 +120,16 @@ class OpenAIAgentsTests(FeatureTest):
 
         set_tracing_disabled(True)
         self.runner = Runner
-        hyperspace = HyperspaceMiddleware(client=self.client, task_type=name, max_wait=30)
+        hyperspace = HyperspaceMiddleware(client=self.client, task_type=name, max_wait=30, max_tokens=9000)
         model = OpenAIResponsesModel("m", AsyncOpenAI(api_key="none", http_client=httpx.AsyncClient(transport=self.transport)))
         return hyperspace, Agent(name=name, model=hyperspace.wrap(model), **fields)
+
+    async def test_budget_lowers_the_providers_own_limit(self):
+        from agents import ModelSettings
+
+        _, agent = self.create("triage", model_settings=ModelSettings(max_tokens=10, extra_body={"max_output_tokens": 50_000}))
+        await self.runner.run(agent, "Hi.")
+        self.assertLess(self.requests[0]["max_output_tokens"], 9000)
 
     async def test_feedback_after_a_handoff_rates_the_agent_of_its_middleware(self):
         self.outputs = [[{"type": "function_call", "call_id": "call_1", "name": "transfer_to_billing", "arguments": "{}"}]]

@@ -2,7 +2,7 @@ import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, asSc
 import { type RequestedCall, type ToolCall, parseInput, readHostedTools } from './calls.js'
 import { describeContent, remember } from './conversations.js'
 import type { ToolOutput } from './tool-output.js'
-import { Middleware, copyOptions } from './middleware.js'
+import { Middleware, copyOptions, lowerLimits, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -138,12 +138,14 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
 
   async #send<T>(model: Model, params: Request, send: (request: Request) => PromiseLike<T>): Promise<{ call: ModelCall; response: T }> {
     this.#hasFileParts = model.specificationVersion >= 'v4'
-    const call = await this.runs.beginCall(this.#readTurn(model, params), [params.prompt, params.tools], params.maxOutputTokens, params.abortSignal)
-    const request = { ...params, prompt: withInstructions(params.prompt, call.instructions) }
-    if (call.maxOutput) request.maxOutputTokens = call.maxOutput
+    // The options of other providers have no effect, so their limits can only raise the reservation.
+    const limit = params.maxOutputTokens && readLimit(params, ...Object.values(params.providerOptions ?? {}))
+    const call = await this.runs.beginCall(this.#readTurn(model, params), [params.prompt, params.tools], limit, params.abortSignal)
+    let request = { ...params, prompt: withInstructions(params.prompt, call.instructions) }
+    if (call.maxOutput) request = lowerLimits({ ...request, maxOutputTokens: request.maxOutputTokens ?? call.maxOutput }, call.maxOutput)
     // A gateway would receive the end user's ID.
-    if (params.providerOptions?.hyperspace) {
-      const { hyperspace: _, ...providerOptions } = params.providerOptions
+    if (request.providerOptions?.hyperspace) {
+      const { hyperspace: _, ...providerOptions } = request.providerOptions
       request.providerOptions = providerOptions
     }
     try {

@@ -1,7 +1,7 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
 import { type ToolCall, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent } from './conversations.js'
-import { Middleware, copyOptions, copySettings } from './middleware.js'
+import { Middleware, copyOptions, copySettings, lowerLimits, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type Reply, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -61,8 +61,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const model = (await request.model._getModelInstance?.()) ?? request.model
     const content = [request.systemMessage.content, request.messages.map(message => [message.content, message.tool_calls])]
     const tools = request.tools.map(tool => [tool.name, tool.description])
-    const limit = outputLimits.map(name => Number(model[name])).find(value => value > 0)
-    const call = await this.runs.beginCall(readTurn(model, request), [content, tools], limit, request.runtime.signal)
+    const call = await this.runs.beginCall(readTurn(model, request), [content, tools], readLimit(model), request.runtime.signal)
     const changed = {
       ...request,
       // Text that is added to a list of blocks becomes a new block, so a cached block does not change.
@@ -154,7 +153,7 @@ function readReply({ text, tool_calls = [], usage_metadata: usage, response_meta
 // A model accepts a limit only in its constructor.
 function copyModel(model: Model, limit: number, isReflection: boolean): Model {
   const own = { ...(model.fields ?? model.lc_kwargs) }
-  const fields = isReflection ? copySettings(own) : own
+  const fields = isReflection ? copySettings(own) : lowerLimits(own, limit)
   const copy = new model.constructor({ ...fields, ...Object.fromEntries(outputLimits.map(name => [name, limit])) })
   if (model.defaultOptions) copy.defaultOptions = isReflection ? copyOptions(model.defaultOptions) : model.defaultOptions
   return copy

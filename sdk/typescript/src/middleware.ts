@@ -11,6 +11,8 @@ const knownOptions = new Set(
 )
 // The options that hold further request options.
 const optionGroups = /^(providerdata|extrabody|modelkwargs|invocationkwargs|additionalmodelrequestfields|options)$/
+// A limit of output tokens among a provider's own options overrides the framework's.
+const outputLimit = /^(max(output|completion|new)?tokens|numpredict)$/
 // Any header or setting of a client can be a credential or an address, so a reflection drops only those that belong to a run.
 const runSpecificSetting = new RegExp(
   [
@@ -81,8 +83,30 @@ export function copySettings<T>(settings: T): T {
   })
 }
 
+/** Returns the highest limit of output tokens in some request options, or undefined if they have none. */
+export function readLimit(...options: unknown[]): number | undefined {
+  const limits = options.flatMap(group => Object.entries(group ?? {})).map(([name, value]) => {
+    if (optionGroups.test(simplify(name))) return readLimit(value)
+    return outputLimit.test(simplify(name)) ? Number(value) : 0
+  })
+  return Math.max(0, ...limits.map(limit => limit || 0)) || undefined
+}
+
+/** Returns request options in which no limit of output tokens exceeds `limit`. */
+export function lowerLimits<T>(options: T, limit: number): T {
+  return copyMembers(options, (name, value) => {
+    if (name === 'provideroptions') return copyMembers(value, (_, own) => lowerLimits(own, limit))
+    if (optionGroups.test(name)) return lowerLimits(value, limit)
+    return outputLimit.test(name) && typeof value === 'number' && (value < 0 || value > limit) ? limit : value
+  })
+}
+
+function simplify(name: string): string {
+  return name.toLowerCase().replace(/[^a-z]/g, '')
+}
+
 function copyMembers<T>(source: T, copy: (name: string, value: unknown) => unknown): T {
   if (typeof source !== 'object' || source === null || Object.getPrototypeOf(source) !== Object.prototype) return source
-  const members = Object.entries(source).map(([name, value]) => [name, copy(name.toLowerCase().replace(/[^a-z]/g, ''), value)])
+  const members = Object.entries(source).map(([name, value]) => [name, copy(simplify(name), value)])
   return Object.fromEntries(members.filter(([, value]) => value !== undefined)) as T
 }

@@ -1,7 +1,7 @@
 // The types of OpenAI Agents are declared by their shapes, so that the package needs no copy of it.
 import { type ToolCall, parseInput, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent, remember } from './conversations.js'
-import { Middleware, copyOptions } from './middleware.js'
+import { Middleware, copyOptions, lowerLimits, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -218,8 +218,9 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       previousResponse: request.previousResponseId,
       complete: (prompt, maxTokens) => complete(model, prompt, { ...copyOptions({ ...settings }), maxTokens }),
     }
-    const call = await this.runs.beginCall(turn, [systemInstructions, input, tools], settings.maxTokens, signal)
-    const modelSettings = { ...settings, ...(hyperspace && { providerData }), ...(call.maxOutput && { maxTokens: call.maxOutput }) }
+    const call = await this.runs.beginCall(turn, [systemInstructions, input, tools], readLimit(settings), signal)
+    const own = { ...settings, ...(hyperspace && { providerData }) }
+    const modelSettings = call.maxOutput ? lowerLimits({ ...own, maxTokens: own.maxTokens ?? call.maxOutput }, call.maxOutput) : own
     const instructions = call.instructions ? [systemInstructions, call.instructions].filter(Boolean).join('\n\n') : systemInstructions
     return { call, request: { ...request, modelSettings, systemInstructions: instructions } }
   }

@@ -15,18 +15,30 @@ const server = { serverLabel: 'db', serverUrl: 'http://127.0.0.1/', allowedTools
 const callOf = (name, input) => ({ type: 'function_call', id: 'fc_1', call_id: crypto.randomUUID(), name, arguments: JSON.stringify(input) })
 const outputs = []
 const usage = { input_tokens: 1, output_tokens: 1, total_tokens: 2 }
-globalThis.fetch = async () => Response.json({ id: `resp_${crypto.randomUUID()}`, created_at: 0, model: 'm', output: outputs.shift() ?? [answer], usage })
+const requests = []
+globalThis.fetch = async (_, { body }) => {
+  requests.push(JSON.parse(body))
+  const choices = [{ index: 0, message: { role: 'assistant', content: 'Done.' } }]
+  return Response.json({ id: `resp_${crypto.randomUUID()}`, created_at: 0, model: 'm', output: outputs.shift() ?? [answer], choices, usage })
+}
 
 const openai = createOpenAI({ apiKey: 'none' })
 const runner = new Runner({ tracingDisabled: true })
 const agentsModel = await new OpenAIProvider({ apiKey: 'none' }).getModel('m')
+const createChat = fields => new ChatOpenAI({ model: 'm', apiKey: 'none', useResponsesApi: true, ...fields })
+const start = {
+  ai: (hyperspace, { model = openai('m'), ...agent }) => generateText({ model: hyperspace.wrap(model), prompt: 'Hi.', ...agent }),
+  'openai-agents': (hyperspace, agent) => runner.run(new Agent({ name: 'triage', model: hyperspace.wrap(agentsModel, 'm'), ...agent }), 'Hi.'),
+  langchain: (hyperspace, agent) => createAgent({ model: createChat(), middleware: [hyperspace], ...agent }).invoke({ messages: ['Hi.'] }),
+}
 
-async function attach(adapter, taskType = 'triage') {
+async function attach(adapter, taskType = 'triage', maxTokens) {
   const { HyperspaceMiddleware } = await import(`../../../../../sdk/typescript/dist/esm/${adapter}.js`)
   const [sent, warnings] = [[], []]
   const call = async request => sent.push(request) && { instructions: '', warnings: [], runId: request.run?.id }
   const client = { agent: { step: call }, learning: { feedback: call } }
-  return { sent, warnings, hyperspace: new HyperspaceMiddleware({ client, taskType, reflect: false, onWarning: warning => warnings.push(warning) }) }
+  const options = { client, taskType, maxTokens, reflect: false, onWarning: warning => warnings.push(warning) }
+  return { sent, warnings, hyperspace: new HyperspaceMiddleware(options) }
 }
 
 // Each agent has a hosted MCP server, and returns the ID of its response.
@@ -40,7 +52,7 @@ const agents = {
     return (await runner.run(agent, prompt, { previousResponseId })).lastResponseId
   },
   async langchain(hyperspace, prompt, id) {
-    const model = new ChatOpenAI({ model: 'm', apiKey: 'none', useResponsesApi: true })
+    const model = createChat()
     const tools = [{ type: 'mcp', server_label: 'db', server_url: server.serverUrl, allowed_tools: ['query'] }]
     const chain = { name: 'chain', wrapModelCall: (request, handler) => handler({ ...request, modelSettings: { previous_response_id: id } }) }
     const { messages } = await createAgent({ model, tools, systemPrompt: 'Route it.', middleware: [chain, hyperspace] }).invoke({ messages: [prompt] })
@@ -86,3 +98,14 @@ test('code mode reveals its wrapped tools and their failures, and otherwise warn
     assert.deepEqual(sent[1].run.calls[0], { name: 'query', input: '{}', output: failure.error, ok: false })
   }
 })
+
+for (const [adapter, agent] of Object.entries({
+  ai: { model: openai.chat('gpt-5'), maxOutputTokens: 10, providerOptions: { openai: { maxCompletionTokens: 50_000 } } },
+  'openai-agents': { modelSettings: { maxTokens: 10, providerData: { max_output_tokens: 50_000 } } },
+  langchain: { model: createChat({ maxTokens: 10, modelKwargs: { max_output_tokens: 50_000 } }) },
+})) {
+  test(`${adapter} lowers the provider's own limit to the budget`, async () => {
+    await start[adapter]((await attach(adapter, 'triage', 3000)).hyperspace, agent)
+    assert.ok((requests.at(-1).max_output_tokens ?? requests.at(-1).max_completion_tokens) < 3000)
+  })
+}
