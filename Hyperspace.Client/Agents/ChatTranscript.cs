@@ -72,6 +72,15 @@ internal static class ChatTranscript
                 calls.Remove(call);
                 calls.Add(WithResult(call, result));
             }
+            else if (content is ToolApprovalRequestContent { ToolCall: McpServerToolCallContent awaited } approval)
+            {
+                calls.Add(new(approval.RequestId, awaited.Name, ToText(awaited.Arguments)));
+            }
+            else if (content is ToolApprovalResponseContent { ToolCall: McpServerToolCallContent decided } decision)
+            {
+                var status = decision.Approved ? CallStatus.Approved : CallStatus.Denied;
+                calls.Add(new(decision.RequestId, decided.Name, ToText(decided.Arguments), decision.Reason, status));
+            }
             else if (content is McpServerToolCallContent hosted)
             {
                 calls.Add(new(hosted.CallId, hosted.Name, ToText(hosted.Arguments), Status: CallStatus.Ok));
@@ -130,9 +139,14 @@ internal static class ChatTranscript
             return call with { Output = error.Message, Status = CallStatus.Failed };
         }
 
-        // A denial has no flag.
+        // Neither an unknown function nor a denial has a flag.
         var completed = WithOutput(call, result.Result);
         var output = completed.Output!;
+        if (output.StartsWith("Error: Requested function", StringComparison.Ordinal))
+        {
+            return completed with { Status = CallStatus.Failed };
+        }
+
         var isDenied = output.StartsWith("Tool call invocation", StringComparison.Ordinal) && output.Contains("rejected", StringComparison.Ordinal);
         return isDenied ? completed with { Status = CallStatus.Denied } : completed;
     }

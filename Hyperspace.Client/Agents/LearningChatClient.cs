@@ -36,7 +36,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         var run = await BeginAsync(request, options).ConfigureAwait(false);
         options = AddInstructions(request, WithoutRunOptions(options), run.Instructions);
         using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
-        options = WithLimit(options, reservation.MaxOutput);
+        options = OutputLimit.Lower(options, reservation.MaxOutput);
         ChatResponse response;
         try
         {
@@ -75,7 +75,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         var run = await BeginAsync(request, options).ConfigureAwait(false);
         options = AddInstructions(request, WithoutRunOptions(options), run.Instructions);
         using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
-        options = WithLimit(options, reservation.MaxOutput);
+        options = OutputLimit.Lower(options, reservation.MaxOutput);
         List<ChatResponseUpdate> updates = [];
         var isComplete = false;
         var isAtReader = false;
@@ -175,18 +175,6 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         return copy;
     }
 
-    private static ChatOptions? WithLimit(ChatOptions? options, int? maxOutput)
-    {
-        if (maxOutput is null)
-        {
-            return options;
-        }
-
-        var copy = options?.Clone() ?? new();
-        copy.MaxOutputTokens = maxOutput;
-        return copy;
-    }
-
     // Google's client counts reasoning only in the total.
     private static long? GetOutputTokens(UsageDetails? usage) => new[] { usage?.OutputTokenCount, usage?.TotalTokenCount - usage?.InputTokenCount }.Max();
 
@@ -197,12 +185,23 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         return 1 + ((ChatTranscript.GetLength(request) + (options?.Instructions?.Length ?? 0) + toolsLength) / CharactersPerToken);
     }
 
+    private (int? Highest, int? Fixed) ReadLimit(ChatOptions? options) => peer.Meter.HasLimit ? OutputLimit.Read(options, InnerClient) : default;
+
     private async Task<UsageMeter.Reservation> ReserveAsync(TrackedRun run, List<ChatMessage> request, ChatOptions? options, CancellationToken token)
     {
         try
         {
             var input = peer.Meter.HasLimit ? EstimateInput(request, options) : 0;
-            return await peer.Meter.ReserveAsync(input, options?.MaxOutputTokens, token).ConfigureAwait(false);
+            var limit = ReadLimit(options);
+            var reservation = await peer.Meter.ReserveAsync(input, limit.Highest, token).ConfigureAwait(false);
+            if (limit.Fixed > reservation.MaxOutput)
+            {
+                reservation.Dispose();
+                var cause = $"The budget covers {reservation.MaxOutput} output tokens, but the request's Patch allows {limit.Fixed}.";
+                throw new HyperspaceException($"{cause} Use MaxOutputTokens instead, or set a larger budget.", "BUDGET_EXCEEDED");
+            }
+
+            return reservation;
         }
         catch
         {
@@ -213,6 +212,11 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
 
     private Task<TrackedRun> BeginAsync(List<ChatMessage> messages, ChatOptions? options)
     {
+        if (options?.ContinuationToken is not null)
+        {
+            peer.Warn("Each poll of a background response is recorded as a run without a task. Turn off AllowBackgroundResponses.");
+        }
+
         var model = options?.ModelId ?? InnerClient.GetService<ChatClientMetadata>()?.DefaultModelId;
         var calls = ChatTranscript.ReadCalls(messages).FindAll(call => call.Status != CallStatus.Pending);
         var runOptions = options?.AdditionalProperties?.GetValueOrDefault(RunOptions.Key) as RunOptions ?? new();
@@ -238,21 +242,34 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
             peer.Warn("An answer reached the budget's limit of output tokens. Set MaxOutputTokens, or a larger budget.");
         }
 
-        runs.Finish(run, response.Text, ChatTranscript.ReadCalls(response.Messages), response.ConversationId);
+        var contents = response.Messages.SelectMany(message => message.Contents).ToList();
+        if (peer.Meter.HasLimit && contents.Exists(content => content is FunctionResultContent))
+        {
+            peer.Warn("The wrapped client makes several model calls, which together can exceed the budget. Wrap the model below function invocation.");
+        }
+
+        // A structured answer is the last message, which can follow commentary.
+        var answer = run.Last.AnswerSchema is not null && response.Messages is [.., var last] ? last.Text : response.Text;
+
+        // OpenAI's client drops the error of a response without output.
+        var isEmpty = contents.Count == 0 && response is { Usage: null, ContinuationToken: null };
+        run.HasFailed = isEmpty || (answer.Length == 0 && contents.Exists(content => content is ErrorContent));
+        runs.Finish(run, answer, ChatTranscript.ReadCalls(response.Messages), response.ConversationId);
     }
 
     private async Task<LearningEndReflection> CompleteAsync(ReflectionRequest reflection, ChatOptions options)
     {
         List<ChatMessage> request = [new(ChatRole.User, reflection.Prompt)];
         var input = EstimateInput(request, options);
+        var limit = ReadLimit(options).Highest ?? reflection.MaxTokens;
 
         // The agent's own calls must not have to wait for a reflection.
-        if (!peer.Meter.CanAfford(2 * input, 2 * options.MaxOutputTokens.GetValueOrDefault()))
+        if (!peer.Meter.CanAfford(2 * input, 2 * limit))
         {
             throw new HyperspaceException("The rest of the budget is too small for a reflection. Set a larger budget.", "BUDGET_EXCEEDED");
         }
 
-        using var reservation = await peer.Meter.ReserveAsync(input, options.MaxOutputTokens, CancellationToken.None).ConfigureAwait(false);
+        using var reservation = await peer.Meter.ReserveAsync(input, limit, CancellationToken.None).ConfigureAwait(false);
         var response = await InnerClient.GetResponseAsync(request, options).ConfigureAwait(false);
         int? reported = response.Usage?.InputTokenCount is > 0 and long count ? int.CreateSaturating(count) : null;
         return new(reflection.Id!, response.Text, int.CreateSaturating(Count(request, options, response)), reported);

@@ -8,6 +8,9 @@ internal enum CallStatus
     Ok,
     Failed,
     Denied,
+
+    /// <summary>A person approved a hosted call, which has yet to run.</summary>
+    Approved,
 }
 
 /// <summary>A tool call. Its output is the result, the error of a failed call, or a person's reason for a denial.</summary>

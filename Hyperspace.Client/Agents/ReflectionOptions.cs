@@ -37,11 +37,12 @@ internal static partial class ReflectionOptions
         }
 
         var copy = Activator.CreateInstance(type);
+        var thinks = type.GetProperty("Thinking")?.GetValue(options) is not null;
         foreach (var property in properties[true].Where(property => property.CanWrite && property.GetValue(options) is not null))
         {
             // Anthropic's own limit overrides the common one, and must stay above its thinking budget.
             var value = property.GetValue(options);
-            property.SetValue(copy, (property.Name, value) is ("MaxTokens", long own) ? Math.Max(own, maxTokens) : value);
+            property.SetValue(copy, (property.Name, value) is ("MaxTokens", long own) ? Math.Max(thinks ? own : 0, maxTokens) : value);
         }
 
         return copy;

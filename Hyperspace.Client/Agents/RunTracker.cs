@@ -418,7 +418,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             peer.Warn($"Only the last {MaxCalls} calls of a run are recorded.");
         }
 
-        var kept = run.Calls.Where(call => call.Status != CallStatus.Denied).TakeLast(MaxCalls).ToList();
+        var kept = run.Calls.Where(call => call.Status is CallStatus.Ok or CallStatus.Failed).TakeLast(MaxCalls).ToList();
         var maxLength = Math.Min(MaxTextLength, MaxRunLength / Math.Max(1, 2 * kept.Count));
         var calls = kept.ConvertAll(call => new AgentCall(
             GetToolId(call.Name),

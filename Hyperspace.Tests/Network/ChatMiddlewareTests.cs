@@ -4,6 +4,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Agents;
 using Hyperspace.Client.Api;
 using Microsoft.Extensions.AI;
+using ChatCompletionOptions = OpenAI.Chat.ChatCompletionOptions;
 
 namespace Hyperspace.Tests.Network;
 
@@ -52,6 +53,65 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
         await model.GetResponseAsync("One.");
 
         Assert.Equal("BUDGET_EXCEEDED", (await Assert.ThrowsAsync<HyperspaceException>(() => model.GetResponseAsync("Two."))).Code);
+    }
+
+    [Fact]
+    public async Task Budget_lowers_the_providers_own_limits()
+    {
+        ChatOptions sent = null!;
+        _serve = (_, options) =>
+        {
+            sent = options!;
+            return Task.FromResult(Answer());
+        };
+        using var model = Create("triage", maxTokens: 3000).Wrap(new ScriptedChat(this));
+        var own = new ChatOptions { MaxOutputTokens = 10, RawRepresentationFactory = _ => new ChatCompletionOptions { MaxOutputTokenCount = 50_000 } };
+        own.AdditionalProperties = new() { ["num_predict"] = -1 };
+
+        await model.GetResponseAsync("Hi.", own);
+
+        Assert.InRange(((ChatCompletionOptions)sent.RawRepresentationFactory!(model)!).MaxOutputTokenCount ?? 0, 2900, 3000);
+        Assert.InRange((int)sent.AdditionalProperties!["num_predict"]!, 2900, 3000);
+    }
+
+    [Fact]
+    public async Task Patched_limit_above_the_budget_is_rejected()
+    {
+        using var model = Create("triage", maxTokens: 3000).Wrap(new ScriptedChat(this));
+        var raw = new ChatCompletionOptions();
+#pragma warning disable SCME0001 // Patch is experimental.
+        raw.Patch.Set("$.max_tokens"u8, 50_000);
+#pragma warning restore SCME0001
+
+        var error = await Assert.ThrowsAsync<HyperspaceException>(() => model.GetResponseAsync("Hi.", new() { RawRepresentationFactory = _ => raw }));
+
+        Assert.Equal("BUDGET_EXCEEDED", error.Code);
+    }
+
+    [Fact]
+    public async Task Run_continues_after_a_hosted_approval_and_an_unknown_function_until_an_error()
+    {
+        var approval = new ToolApprovalRequestContent("1", new McpServerToolCallContent("1", "query", "db"));
+        var outputs = new Queue<AIContent>([approval, new FunctionCallContent("2", "missing"), new ErrorContent("Down.")]);
+        _serve = (_, _) => Task.FromResult(new ChatResponse(new ChatMessage(ChatRole.Assistant, [outputs.Dequeue()])));
+        using var agent = new FunctionInvokingChatClient(Model);
+
+        var first = await agent.GetResponseAsync("Count.");
+        await agent.GetResponseAsync([new(ChatRole.User, "Count."), .. first.Messages, new(ChatRole.User, [approval.CreateResponse(true)])]);
+        await Middleware.FlushAsync();
+
+        Assert.True(Assert.Single(_api.Runs) is { Crashed: true, Calls: [{ Name: "missing", Ok: false }] });
+    }
+
+    [Fact]
+    public async Task Structured_answer_excludes_commentary()
+    {
+        _serve = (_, _) => Task.FromResult(new ChatResponse([new(ChatRole.Assistant, "Counting."), new(ChatRole.Assistant, """{"data":1}""")]));
+
+        await Model.GetResponseAsync<int>("Count.");
+        await Middleware.FlushAsync();
+
+        Assert.Equal("""{"data":1}""", Assert.Single(_api.Runs).Structured?.Json);
     }
 
     [Fact]
