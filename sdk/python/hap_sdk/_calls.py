@@ -22,7 +22,7 @@ class ToolCall:
     input: Any
     output: Any = None
     """The result, the error of a failed call, or a person's reason for a denial."""
-    status: Literal["pending", "ok", "failed", "denied"] = "pending"
+    status: Literal["pending", "ok", "failed", "denied", "approved"] = "pending"
     remedy: Optional[str] = None
     """How to reveal the true result, if the framework may have hidden it."""
 

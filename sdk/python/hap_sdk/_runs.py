@@ -68,6 +68,8 @@ class Reply:
     id: Optional[str] = None
     completed: Sequence[ToolCall] = ()
     """The calls that the provider ran."""
+    has_failed: bool = False
+    """Whether the framework cannot use this output. The run has crashed unless it goes on."""
 
 
 @dataclass
@@ -76,8 +78,8 @@ class Turn:
 
     model: str
     transcript: Transcript
-    tools: Dict[str, Optional[List[str]]]
-    """The offered tools, with the names of their parameters if those are known."""
+    tools: Dict[str, Optional[Dict[str, Any]]]
+    """The offered tools, with the JSON Schemas of their arguments if those are known."""
     calls: List[ToolCall]
     """The calls since the user's last message."""
     complete: Callable[[str, int], Reply]
@@ -204,9 +206,12 @@ class RunTracker:
         for completed in reply.completed:
             self._add_hosted(run, completed)
         self._conversations.add(run.conversation, run.first, reply.text, reply.id)
+        run.has_failed = reply.has_failed
         if reply.requested:
             run.requested = run.awaited = reply.requested
             self._suspend(run)
+        elif run.has_failed:
+            self._interrupt(run)
         else:
             self._end(run, reply.text)
         exposure = run.exposure or {}
@@ -217,12 +222,15 @@ class RunTracker:
         is_canceled = not isinstance(error, Exception)
         self._meter.add(call.input_tokens if is_canceled else 0, 0)
         self._meter.release(call.reservation)
-        # A framework retries above the middleware, and its retry continues the run.
         call.run.has_failed = not is_canceled
-        if call.run.has_failed and (call.run.requested or call.run.is_compared):
-            self._suspend(call.run)
+        self._interrupt(call.run)
+
+    def _interrupt(self, run: Run) -> None:
+        """A framework retries above the middleware, and its retry continues the run."""
+        if run.has_failed and (run.requested or run.is_compared):
+            self._suspend(run)
         else:
-            self._end(call.run)
+            self._end(run)
 
     def feedback(self, run_id: str, reward: object, details: Mapping[str, Any]) -> api.FeedbackReceipt:
         if not isinstance(reward, (int, float)) or not 0 <= reward <= 1:
@@ -302,7 +310,7 @@ class RunTracker:
         run = self._resume(turn) or self._retry(turn) or self._create_run(turn)
         self.end_suspended(lambda _, since: time.monotonic() - since > _MAX_IDLE or len(self._suspended) >= _MAX_RUNS)
         # Constant instructions keep the provider's prompt cache valid.
-        if run.turn.tools != turn.tools:
+        if run.turn.tools.keys() != turn.tools.keys():
             run.instructions = None
             # Agents that share a middleware also share the run of a handoff.
             if turn.transcript.system not in run.first.system:
@@ -385,13 +393,13 @@ class RunTracker:
     def _close(self, run: Run, answer: Optional[str]) -> Optional[Dict[str, Any]]:
         """Return the request that records a run, if there is anything to record. If a run ends on tool calls, they are its answer."""
         self._release(run)
-        is_parsed = run.is_compared and run.turn.answer_schema and answer is not None and len(answer) <= _MAX_RUN_LENGTH
-        structured = {"schema": run.turn.answer_schema, "json": answer} if is_parsed else None
-        if run.awaited and answer is None:
-            answer = _describe_calls(run.requested)
         results = {call: self.log.take(call) for call in run.awaited}
         run.calls += filter(None, results.values())
         run.awaited = [call for call, result in results.items() if not result]
+        # A tool that ran has accepted its arguments, so only a call without a result is checked.
+        structured = _find_structured(run, answer) if run.is_compared else None
+        if results and answer is None:
+            answer = _describe_calls(run.requested)
         crashed = run.has_failed or any(result and result.status == "failed" for result in results.values())
         if run.is_recorded or (answer is None and not run.calls and not (crashed and run.is_compared)):
             return None
@@ -445,7 +453,7 @@ class RunTracker:
             "task": self._to_text(first.task),
             "systemPrompt": self._to_text(first.system, _MAX_SYSTEM_LENGTH) or None,
             "tools": [self._tool_ids.get(name, name) for name in {**turn.tools, **self._hosted_tools}],
-            "parameters": {name: ",".join(parameters) for name, parameters in turn.tools.items() if parameters is not None and name not in self._tool_ids},
+            "parameters": {name: ",".join(schema.get("properties", ())) for name, schema in turn.tools.items() if schema and name not in self._tool_ids},
             "user": first.user and str(first.user),
             "conversation": run.conversation.id,
             "opening": run.conversation.opening,
@@ -455,7 +463,7 @@ class RunTracker:
     def _shorten(self, run: Run, answer: Optional[str]) -> Dict[str, Any]:
         if len(run.calls) > _MAX_CALLS:
             self.warn(f"Only the last {_MAX_CALLS} calls of a run are recorded.")
-        kept = [call for call in run.calls if call.status != "denied"][-_MAX_CALLS:]
+        kept = [call for call in run.calls if call.status in ("ok", "failed")][-_MAX_CALLS:]
         max_length = min(_MAX_TEXT_LENGTH, _MAX_RUN_LENGTH // max(1, 2 * len(kept)))
         calls = [
             {
@@ -584,6 +592,14 @@ def estimate_tokens(content: object) -> int:
         return sum(map(estimate_tokens, cast("Sequence[object]", content)))
     text = str(content or "")
     return 0 if text.startswith("data:") else -(-len(text) // _CHARACTERS_PER_TOKEN)
+
+
+def _find_structured(run: Run, answer: Optional[str]) -> Optional[Dict[str, Any]]:
+    """A framework parses the answer above the middleware, so the peer checks whether that fails."""
+    schema = run.turn.answer_schema
+    if run.awaited:
+        schema, answer = run.turn.tools.get(run.awaited[-1].name), json.dumps(to_recordable(run.awaited[-1].input))
+    return {"schema": schema, "json": answer} if schema and answer is not None and len(answer) <= _MAX_RUN_LENGTH else None
 
 
 def _describe_calls(calls: Sequence[ToolCall]) -> str:

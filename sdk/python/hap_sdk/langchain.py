@@ -4,15 +4,19 @@ from __future__ import annotations
 
 from base64 import b64encode
 from contextlib import contextmanager
-from dataclasses import asdict
+from contextvars import ContextVar
+from dataclasses import asdict, replace
 from typing import Any, Awaitable, Callable, Iterator
 
 from langchain.agents.middleware import AgentMiddleware, ModelRequest, ModelResponse
+from langchain.agents.structured_output import StructuredOutputError
+from langchain_core.callbacks import BaseCallbackHandler
 from langchain_core.language_models import BaseChatModel
 from langchain_core.messages import AIMessage, HumanMessage, SystemMessage, ToolMessage
 from langchain_core.messages.utils import count_tokens_approximately
 from langchain_core.runnables import RunnableBinding
 from langchain_core.tools import BaseTool, StructuredTool, ToolException
+from langchain_core.tracers.context import register_configure_hook
 from langgraph.config import get_config
 from langgraph.errors import GraphBubbleUp
 from langgraph.prebuilt.tool_node import ToolCallRequest
@@ -22,7 +26,7 @@ from ._calls import ToolCall, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
 from ._middleware import Middleware, for_reflection, lower_limits, read_limit
 from ._rpc import to_recordable
-from ._runs import ModelCall, Reply, RunInfo, Turn, read_run_options
+from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, read_run_options
 from .errors import HAPError
 from .files import File
 
@@ -55,20 +59,14 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
 
     def wrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], ModelResponse]) -> ModelResponse:
         call = self._runs.begin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
-        try:
+        with self._watch(call):
             response = self._runs.send(lambda: handler(_prepare(request, call)))
-        except BaseException as error:
-            self._runs.fail(call, error)
-            raise
         return self._finish(call, response)
 
     async def awrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], Awaitable[ModelResponse]]) -> ModelResponse:
         call = await self._runs.abegin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
-        try:
+        with self._watch(call):
             response = await self._runs.asend(lambda: handler(_prepare(request, call)))
-        except BaseException as error:
-            self._runs.fail(call, error)
-            raise
         return self._finish(call, response)
 
     def wrap_tool_call(self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Any]) -> Any:
@@ -90,6 +88,21 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         return runs
 
     @contextmanager
+    def _watch(self, call: ModelCall) -> Iterator[None]:
+        token = _request_check.set(_RequestCheck(self._runs, call))
+        try:
+            yield
+        except StructuredOutputError as error:
+            # An answer that violates its schema was paid for.
+            self._runs.finish(call, replace(_read_reply(error.ai_message), requested=(), has_failed=True))
+            raise
+        except BaseException as error:
+            self._runs.fail(call, error)
+            raise
+        finally:
+            _request_check.reset(token)
+
+    @contextmanager
     def _observe(self, request: ToolCallRequest) -> Iterator[ToolCall]:
         with self._runs.log.observe(ToolCall(request.tool_call["id"], request.tool_call["name"], request.tool_call["args"])) as call:
             try:
@@ -102,6 +115,8 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     def _estimate_input(self, request: ModelRequest) -> int:
         if not self._runs.has_limit:
             return 0
+        if any(message.additional_kwargs.get("lc_source") == "summarization" for message in request.messages):
+            self._runs.warn("The budget does not cover the calls that summarize a conversation. Set a limit on the summaries' model.")
         tools = [(tool.name, tool.description, tool.args) if isinstance(tool, BaseTool) else tool for tool in request.tools]
         return count_tokens_approximately([request.system_message or "", *request.messages, str(tools)])
 
@@ -126,17 +141,42 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         return StructuredTool(name=tool.name, description=tool.description, args_schema=schema, func=call, handle_tool_error=True)
 
 
+class _RequestCheck(BaseCallbackHandler):
+    """Warns if a later middleware replaces the prompt that has the lessons, or the model that has the budget's limit."""
+
+    run_inline = True
+
+    def __init__(self, runs: RunTracker, call: ModelCall) -> None:
+        self._runs = runs
+        self._call = call
+
+    def on_chat_model_start(self, serialized: Any, messages: Any, *, invocation_params: Any = None, metadata: Any = None, **_: Any) -> None:
+        options, limit = invocation_params or {}, self._call.reservation.max_output
+        texts = [options.get("instructions") or "", *(message.text for message in messages[0])]
+        if not any((self._call.run.instructions or "") in text for text in texts):
+            self._runs.warn("A model call lacks the lessons. List HyperspaceMiddleware last, after any middleware that replaces the prompt.")
+        if limit and not 0 < (read_limit(options) or (metadata or {}).get("ls_max_tokens") or 0) <= limit:
+            self._runs.warn("A model call lacks the budget's limit. List HyperspaceMiddleware last, after any middleware that replaces the model.")
+
+
+_request_check: ContextVar[BaseCallbackHandler | None] = ContextVar("hyperspace", default=None)
+register_configure_hook(_request_check, inheritable=False)
+
+
 def _to_block(file: File) -> dict[str, Any]:
     block = {"type": "image", "base64": b64encode(file.data or b"").decode(), "mime_type": file.mime_type}
     return block if str(file.mime_type).startswith("image/") else {**block, "type": "file", "extras": {"filename": file.name or "result.pdf"}}
 
 
 def _set_result(call: ToolCall, result: Any) -> Any:
-    if isinstance(result, ToolMessage):
-        call.output, call.status = result.text, "failed" if result.status == "error" else "ok"
-        # The mark is stored with the message, because another process can resume the run.
-        if result.status == "error":
-            result.response_metadata[_EXECUTED] = True
+    # A Command holds the result in its update.
+    update = getattr(result, "update", None)
+    for message in update.get("messages", []) if isinstance(update, dict) else [result]:
+        if isinstance(message, ToolMessage) and message.tool_call_id == call.id:
+            call.output, call.status = message.text, "failed" if message.status == "error" else "ok"
+            # The mark is stored with the message, because another process can resume the run.
+            if message.status == "error":
+                message.response_metadata[_EXECUTED] = True
     return result
 
 
@@ -152,7 +192,8 @@ def _read_turn(request: ModelRequest) -> Turn:
     return Turn(
         model=str(getattr(model, "model_name", None) or getattr(model, "model", None) or type(model).__name__),
         transcript=transcript,
-        tools={tool.name: list(tool.args) for tool in request.tools if isinstance(tool, BaseTool)} | hosted,
+        # The hook for tool calls sees invalid arguments, so the names suffice.
+        tools={tool.name: {"properties": {name: {} for name in tool.args}} for tool in request.tools if isinstance(tool, BaseTool)} | hosted,
         calls=_read_calls(request),
         complete=lambda prompt, max_tokens: _complete(model, request.model_settings, prompt, max_tokens),
     )
@@ -168,7 +209,7 @@ def _read_calls(request: ModelRequest) -> list[ToolCall]:
         elif isinstance(message, AIMessage):
             requested.update({call["id"]: call for call in message.tool_calls})
         elif isinstance(message, ToolMessage) and (call := requested.get(message.tool_call_id)):
-            status = "failed" if message.status == "error" else "ok"
+            status = "failed" if message.status == "error" or message.text.startswith("Error: Failed to parse structured output") else "ok"
             # A reviewer's rejection looks like an error, but no tool ran.
             if status == "failed" and call["name"] in offered and _EXECUTED not in message.response_metadata:
                 status = "failed" if message.text.startswith("Tool call limit exceeded") else "denied"
@@ -178,11 +219,15 @@ def _read_calls(request: ModelRequest) -> list[ToolCall]:
 
 def _read_reply(message: AIMessage) -> Reply:
     usage = message.usage_metadata or {}
-    requested = [ToolCall(call["id"], call["name"], call["args"]) for call in message.tool_calls]
+    requested = [ToolCall(call["id"], call["name"], call["args"]) for call in message.tool_calls or message.invalid_tool_calls]
     cache_write = usage.get("input_token_details", {}).get("cache_creation")
     items = [*message.additional_kwargs.get("tool_outputs", []), *(block for block in message.content if isinstance(block, dict))]
     tokens = usage.get("input_tokens"), usage.get("output_tokens"), cache_write, usage.get("total_tokens")
-    return Reply(str(message.text), requested, *tokens, id=message.response_metadata.get("id"), completed=read_hosted_calls(items))
+    commentary = [block for block in items if block.get("phase") == "commentary"]
+    answer = AIMessage([block for block in message.content if block not in commentary]) if commentary else message
+    # An agent stops at arguments that are not JSON.
+    has_failed = bool(requested) and not message.tool_calls
+    return Reply(str(answer.text), requested, *tokens, id=message.response_metadata.get("id"), completed=read_hosted_calls(items), has_failed=has_failed)
 
 
 def _complete(model: BaseChatModel, settings: dict[str, Any], prompt: str, max_tokens: int) -> Reply:

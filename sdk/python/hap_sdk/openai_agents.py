@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import re
 import threading
 import weakref
 from concurrent.futures import wait
 from dataclasses import replace
-from typing import Any, AsyncIterator, Coroutine, Sequence
+from typing import Any, AsyncIterator, Coroutine, Iterator, Sequence
 
 from agents import FunctionTool, ItemHelpers, Model, ModelProvider, ModelResponse, ModelSettings, ModelTracing, Tool
 from agents.mcp import MCPServer
@@ -22,6 +23,8 @@ from .errors import HAPError
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
 
 _ERROR_PREFIX = "An error occurred while running the tool. Please try again. Error: "
+_OTHER_ERROR = re.compile(r"An error occurred while parsing tool arguments\.|Tool '.+' timed out after ")
+_BUILT_IN_TOOLS = ("shell", "local_shell", "apply_patch", "computer")
 _DENIAL = "Tool execution was not approved."
 _LOOP_ENDED = "The agent's event loop ended before a reflection did. Await hyperspace.aflush() before it ends."
 _LOOP_POLL_INTERVAL = 0.2
@@ -153,7 +156,9 @@ class _LearningModel(Model):
         settings = replace(settings, extra_args=extra_args or None)
         items = ItemHelpers.input_to_new_input_list(input)
         functions = [tool for tool in tools if isinstance(tool, FunctionTool)]
-        others = [name for tool in tools for name in read_hosted_tools(getattr(tool, "tool_config", {}))] + [handoff.tool_name for handoff in handoffs]
+        others = [name for tool in tools for name in read_hosted_tools(getattr(tool, "tool_config", {}))]
+        others += [tool.name for tool in tools if not isinstance(tool, FunctionTool)]
+        schemas = {tool.name: tool.params_json_schema for tool in functions} | {handoff.tool_name: handoff.input_json_schema for handoff in handoffs}
         messages = [Message(item["role"], describe_content(item.get("content"))) for item in items if "role" in item]
         transcript = Transcript(
             "\n\n".join(filter(None, [system, *(text for role, text in messages if role in ("system", "developer"))])),
@@ -165,7 +170,7 @@ class _LearningModel(Model):
         turn = Turn(
             model=str(getattr(self._model, "model", None) or type(self._model).__name__),
             transcript=transcript,
-            tools={tool.name: list(tool.params_json_schema.get("properties", ())) for tool in functions} | dict.fromkeys(others),
+            tools=schemas | dict.fromkeys(others),
             calls=_read_calls(items),
             complete=lambda prompt, max_tokens: _run_on(loop, self._complete(settings, prompt, max_tokens)),
             is_ready=loop.is_running,
@@ -179,7 +184,8 @@ class _LearningModel(Model):
         return call, instructions, settings
 
     def _finish(self, call: ModelCall, response: Any) -> None:
-        info = self._runs.finish(call, _read_reply(response))
+        calls_unknown_tool = any(item.type == "function_call" and item.name not in call.run.turn.tools for item in response.output)
+        info = self._runs.finish(call, replace(_read_reply(response), has_failed=calls_unknown_tool))
         for item in response.output[-1:]:
             _runs_by_item[id(item)] = info
             weakref.finalize(item, _runs_by_item.pop, id(item), None)
@@ -224,6 +230,8 @@ def _read_text(content: Any) -> str:
 def _read_output(output: Any) -> tuple[Any, Any]:
     if isinstance(output, str) and output.startswith(_ERROR_PREFIX):
         return output.removeprefix(_ERROR_PREFIX), "failed"
+    if isinstance(output, str) and _OTHER_ERROR.match(output):
+        return output, "failed"
     return output, "denied" if isinstance(output, str) and output == _DENIAL else "ok"
 
 
@@ -241,12 +249,35 @@ def _read_calls(items: list[Any]) -> list[ToolCall]:
             remedy = None if isinstance(item["output"], str) else "Pass its MCP server through hyperspace.wrap_server()."
             output, status = _read_output(_read_text(item["output"]))
             calls.append(ToolCall(item["call_id"], call.get("name", ""), parse_input(call.get("arguments")), output, status, remedy))
+        elif item.get("type") == "mcp_approval_response":
+            calls.append(ToolCall(item["approval_request_id"], "", None, item.get("reason"), "approved" if item["approve"] else "denied"))
+        elif item.get("type", "").removesuffix("_call_output") in _BUILT_IN_TOOLS:
+            calls.append(_read_built_in_result(item))
     return calls
 
 
+def _read_built_in_result(item: Any) -> ToolCall:
+    output, has_failed = item.get("output"), item.get("status") == "failed"
+    if item["type"] == "shell_call_output":
+        has_failed |= any(command["outcome"].get("exit_code") != 0 for command in output)
+        output = "\n".join(command["stdout"] + command["stderr"] for command in output)
+    call = ToolCall(item.get("call_id") or item.get("id"), "", None, "[image]" if isinstance(output, dict) else output, "failed" if has_failed else "ok")
+    return replace(call, status="denied") if output == _DENIAL else call
+
+
+def _read_requests(items: list[dict[str, Any]]) -> Iterator[ToolCall]:
+    # A hosted shell's result is in the same response.
+    answered = {item.get("call_id") for item in items if item["type"].endswith("_output")}
+    for item in items:
+        if item["type"] in ("function_call", "mcp_approval_request"):
+            yield ToolCall(item.get("call_id", item.get("id")), item["name"], parse_input(item["arguments"]))
+        elif (name := item["type"].removesuffix("_call")) in _BUILT_IN_TOOLS and item["call_id"] not in answered:
+            yield ToolCall(item["call_id"], name, item.get("action") or item.get("operation"))
+
+
 def _read_reply(response: Any) -> Reply:
-    text = "".join(part.text for item in response.output if item.type == "message" for part in item.content if part.type == "output_text")
-    requested = [ToolCall(item.call_id, item.name, parse_input(item.arguments)) for item in response.output if item.type == "function_call"]
+    items = [item.model_dump(exclude_none=True, warnings=False) for item in response.output]
+    text = "".join(_read_text(item["content"]) for item in items if item["type"] == "message" and item.get("phase") != "commentary")
     usage = {name: getattr(response.usage, name, None) for name in ("input_tokens", "output_tokens", "total_tokens")}
     response_id = getattr(response, "response_id", None) or getattr(response, "id", None)
-    return Reply(text, requested, id=response_id, completed=read_hosted_calls(map(vars, response.output)), **usage)
+    return Reply(text, list(_read_requests(items)), id=response_id, completed=read_hosted_calls(items), **usage)

@@ -5,6 +5,7 @@ import logging
 import threading
 import unittest
 import uuid
+from dataclasses import dataclass
 from types import SimpleNamespace
 from unittest.mock import patch
 
@@ -17,6 +18,19 @@ ANSWER = {"type": "message", "id": "msg_1", "role": "assistant", "content": [{"t
 FAILURE = {"type": "mcp_call", "id": "mcp_1", "server_label": "db", "name": "query", "arguments": "{}", "error": "No such column."}
 SERVER = {"type": "mcp", "server_label": "db", "server_url": "http://127.0.0.1/", "allowed_tools": ["query"], "require_approval": "never"}
 USAGE = {"input_tokens": 7, "output_tokens": 1, "total_tokens": 90, "input_tokens_details": {"cached_tokens": 0}}
+
+
+@dataclass
+class Route:
+    queue: str
+
+
+def route(queue: str):
+    """Route a ticket."""
+
+
+def call_of(name, arguments):
+    return {"type": "function_call", "call_id": uuid.uuid4().hex, "name": name, "arguments": arguments}
 
 
 class FeatureTest(unittest.IsolatedAsyncioTestCase):
@@ -51,7 +65,7 @@ class FeatureTest(unittest.IsolatedAsyncioTestCase):
 
 
 class LangChainTests(FeatureTest):
-    def create(self, tools=(), **fields):
+    def create(self, tools=(), later=(), response_format=None, **fields):
         from langchain.agents import create_agent
         from langchain_openai import ChatOpenAI
 
@@ -60,7 +74,7 @@ class LangChainTests(FeatureTest):
         self.hyperspace = HyperspaceMiddleware(client=self.client, task_type="triage", max_wait=30, max_tokens=9000)
         self.addCleanup(self.hyperspace.close)
         model = ChatOpenAI(model="m", api_key="none", use_responses_api=True, http_client=httpx.Client(transport=self.transport), **fields)
-        agent = create_agent(model, list(tools), system_prompt="Route it.", middleware=[self.hyperspace])
+        agent = create_agent(model, list(tools), system_prompt="Route it.", middleware=[self.hyperspace, *later], response_format=response_format)
         return lambda *messages: agent.invoke({"messages": list(messages)})["messages"]
 
     def test_continued_response_receives_lessons_and_keeps_its_turns(self):
@@ -75,6 +89,34 @@ class LangChainTests(FeatureTest):
     def test_budget_lowers_the_providers_own_limit(self):
         self.create(max_tokens=10, extra_body={"max_output_tokens": 50_000})("Hi.")
         self.assertLess(self.requests[0]["max_output_tokens"], 9000)
+
+    def test_rejected_answer_is_a_crash_that_spends_the_budget(self):
+        from langchain.agents.structured_output import ToolStrategy
+
+        self.outputs = [[call_of("Route", "{}")]]
+        self.assertRaisesRegex(Exception, "Failed to parse", self.create(response_format=ToolStrategy(Route, handle_errors=False)), "Hi.")
+        self.hyperspace.flush()
+        self.assertEqual((self.sent("run")[0]["crashed"], self.sent("usage")[-1]["tokens"]), (True, 90))
+
+    def test_error_in_a_command_is_a_failed_call_and_invalid_json_is_a_crash(self):
+        from langchain_core.messages import ToolMessage
+        from langchain_core.tools import tool
+        from langgraph.types import Command
+
+        self.outputs = [[call_of("move", "{}")], [call_of("move", "{x")]]
+        command = Command(update={"messages": [ToolMessage("No.", status="error", tool_call_id=self.outputs[0][0]["call_id"])]})
+        self.create([tool("move", description="Move.")(lambda: command)])("Hi.")
+        self.hyperspace.flush()
+        [run] = self.sent("run")
+        self.assertEqual(([call["ok"] for call in run["calls"]], run["crashed"]), ([False], True))
+
+    def test_later_middleware_that_drops_the_lessons_causes_a_warning(self):
+        from langchain.agents.middleware import dynamic_prompt
+
+        logging.disable(logging.NOTSET)
+        with self.assertLogs("hap_sdk") as logs:
+            self.create(later=[dynamic_prompt(lambda _: "Replaced.")])("Hi.")
+        self.assertIn("lacks the lessons", logs.output[0])
 
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]
@@ -130,6 +172,32 @@ class OpenAIAgentsTests(FeatureTest):
         _, agent = self.create("triage", model_settings=ModelSettings(max_tokens=10, extra_body={"max_output_tokens": 50_000}))
         await self.runner.run(agent, "Hi.")
         self.assertLess(self.requests[0]["max_output_tokens"], 9000)
+
+    async def test_invalid_answer_has_its_schema_and_an_unknown_tool_is_a_crash(self):
+        from agents import ModelBehaviorError, function_tool
+
+        hyperspace, agent = self.create("triage", tools=[function_tool(route, failure_error_function=None)])
+        for name in ("route", "missing"):
+            self.outputs = [[call_of(name, "{}")]]
+            with self.assertRaises(ModelBehaviorError):
+                await self.runner.run(agent, "Hi.")
+            await hyperspace.aflush()
+        invalid, unknown = self.sent("run")
+        self.assertEqual((invalid["structured"]["json"], invalid["structured"]["schema"]["required"], unknown["crashed"]), ("{}", ["queue"], True))
+
+    async def test_built_in_tools_approvals_and_commentary_make_one_run(self):
+        from agents import HostedMCPTool, ShellTool, function_tool
+
+        shell = {"type": "shell_call", "id": "sh_1", "call_id": "call_1", "status": "completed", "action": {"commands": ["ls"]}}
+        approval = {**FAILURE, "type": "mcp_approval_request"}
+        self.outputs = [[shell], [approval], [call_of("route", "{x")], [{**ANSWER, "phase": "commentary"}, ANSWER]]
+        tools = [ShellTool(executor=lambda _: self.fail("No.")), HostedMCPTool(SERVER, lambda _: {"approve": True}), function_tool(route)]
+        hyperspace, agent = self.create("triage", tools=tools)
+        logging.disable(logging.ERROR)
+        await self.runner.run(agent, "Hi.")
+        await hyperspace.aflush()
+        [run] = self.sent("run")
+        self.assertEqual(([(call["name"], call["ok"]) for call in run["calls"]], run["answer"]), ([("shell", False), ("route", False)], "Done."))
 
     async def test_feedback_after_a_handoff_rates_the_agent_of_its_middleware(self):
         self.outputs = [[{"type": "function_call", "call_id": "call_1", "name": "transfer_to_billing", "arguments": "{}"}]]

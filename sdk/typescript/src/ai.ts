@@ -1,5 +1,5 @@
 import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, asSchema, dynamicTool, jsonSchema, wrapLanguageModel } from 'ai'
-import { type RequestedCall, type ToolCall, parseInput, readHostedTools } from './calls.js'
+import { type RequestedCall, type ToolCall, parseInput, readApproval, readHostedTools } from './calls.js'
 import { describeContent, remember } from './conversations.js'
 import type { ToolOutput } from './tool-output.js'
 import { Middleware, copyOptions, lowerLimits, readLimit } from './middleware.js'
@@ -40,6 +40,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
   readonly #nestedTools = new Map<string, Turn['tools']>()
   // Code mode can describe those tools in messages, which are not the user's.
   readonly #catalogs = new Map<string | undefined, string>()
+  readonly #models = new WeakSet<object>()
 
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options))
@@ -48,7 +49,10 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
   /** Returns the model with this middleware. */
   wrap(model: Parameters<typeof wrapLanguageModel>[0]['model']): Model {
     if (typeof model === 'string') throw new TypeError(`Expected a model, but got its ID. Pass gateway('${model}').`)
-    return wrapLanguageModel({ model, middleware: this })
+    // A second layer would count every call twice.
+    const wrapped = this.#models.has(model) ? (model as Model) : wrapLanguageModel({ model, middleware: this })
+    this.#models.add(wrapped)
+    return wrapped
   }
 
   /** Returns the same tools, whose true results the middleware observes. A model does not receive the failures of MCP tools, or the results that end a run. */
@@ -86,7 +90,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
   readonly wrapStream = async ({ model, params }: { model: Model; params: Request }): Promise<StreamResponse> => {
     const { call, response } = await this.#send(model, params, request => model.doStream(request))
     const output = new Output()
-    const failIfUnfinished = () => (output.usage ? undefined : call.fail(output.text, output.hasError))
+    const failIfUnfinished = (hasError: boolean) => (output.usage ? undefined : call.fail(output.text, hasError || output.hasError))
     // The buffer lets a run finish, with its real usage, if the reader leaves without canceling the stream.
     const { readable, writable } = new TransformStream<StreamPart, StreamPart>(
       {
@@ -101,8 +105,9 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
       undefined,
       { highWaterMark: maxBufferedParts },
     )
-    // The pipe passes an error on to the reader.
-    response.stream.pipeTo(writable).then(failIfUnfinished, failIfUnfinished)
+    // The pipe passes an error on to the reader. It also fails if the reader cancels, but that closes the provider's stream without an error.
+    const piped = response.stream.pipeTo(writable).catch(() => response.stream.getReader().closed)
+    piped.then(() => failIfUnfinished(false), () => failIfUnfinished(true))
     return { ...response, stream: readable }
   }
 
@@ -165,7 +170,8 @@ class Output implements Reply {
   requested: RequestedCall[] = []
   completed: ToolCall[] = []
   usage: Reply['usage']
-  readonly #inputs = new Map<string, unknown>()
+  readonly #hosted = new Map<string, RequestedCall>()
+  #isCommentary = false
 
   static of({ content, usage, response }: Response): Output {
     const output = new Output()
@@ -176,20 +182,27 @@ class Output implements Reply {
   }
 
   add(part: StreamPart | Response['content'][number]): void {
-    if (part.type === 'text') this.text += part.text
-    if (part.type === 'text-delta') this.text += part.delta
+    if (part.type === 'text' || part.type === 'text-start') {
+      this.#isCommentary = Object.values(part.providerMetadata ?? {}).some(metadata => metadata?.phase === 'commentary')
+    }
+    if (part.type === 'text' && !this.#isCommentary) this.text += part.text
+    if (part.type === 'text-delta' && !this.#isCommentary) this.text += part.delta
     if (part.type === 'response-metadata') this.id ??= part.id
     if (part.type === 'error') this.hasError = true
     if (part.type === 'finish') this.#setUsage(part.usage)
     if (part.type === 'tool-call') {
-      if (part.providerExecuted) this.#inputs.set(part.toolCallId, parseInput(part.input))
-      else this.requested.push({ id: part.toolCallId, name: part.toolName, input: parseInput(part.input) })
+      const call = { id: part.toolCallId, name: part.toolName, input: parseInput(part.input) }
+      if (part.providerExecuted) this.#hosted.set(call.id, call)
+      else this.requested.push(call)
+    }
+    if (part.type === 'tool-approval-request' && this.#hosted.has(part.toolCallId)) {
+      this.requested.push({ ...this.#hosted.get(part.toolCallId)!, id: part.approvalId })
     }
     if (part.type === 'tool-result' && !part.preliminary) {
       const { toolCallId: id, toolName: name } = part
       // OpenAI's hosted MCP tools report an error without the flag.
       const error = Object(part.result).serverLabel && Object(part.result).error
-      this.completed.push({ id, name, input: this.#inputs.get(id), output: error || part.result, status: error || part.isError ? 'failed' : 'ok' })
+      this.completed.push({ id, name, input: this.#hosted.get(id)?.input, output: error || part.result, status: error || part.isError ? 'failed' : 'ok' })
     }
   }
 
@@ -223,7 +236,7 @@ function readTurn(model: Model, request: Request): Turn {
       ...[providers.anthropic?.mcpServers].flat().flatMap(server => readHostedTools(Object(server).toolConfiguration)),
     ],
     calls: readCalls(prompt),
-    answerSchema: responseFormat?.type === 'json' ? responseFormat.schema : undefined,
+    answerSchema: responseFormat?.type === 'json' ? (responseFormat.schema ?? {}) : undefined,
     user,
     lessons,
     // Mastra's memory names its thread in a header.
@@ -258,6 +271,7 @@ function readCalls(prompt: Prompt): ToolCall[] {
   for (const { content } of prompt.slice(prompt.map(message => message.role).lastIndexOf('user') + 1)) {
     for (const part of typeof content === 'string' ? [] : content) {
       if (part.type === 'tool-call') inputs.set(part.toolCallId, part.input)
+      if (part.type === 'tool-approval-response') calls.push(readApproval(part.approvalId, part.approved, part.reason))
       if (part.type !== 'tool-result') continue
       const { toolCallId: id, toolName: name, output } = part
       const call = { id, name, input: inputs.get(id) }

@@ -9,7 +9,8 @@ export interface RequestedCall {
 export interface ToolCall extends RequestedCall {
   /** The result, the error of a failed call, or a person's reason for a denial. */
   output: unknown
-  status: 'ok' | 'failed' | 'denied'
+  /** An approved call is a hosted one that has yet to run. */
+  status: 'ok' | 'failed' | 'denied' | 'approved'
   /** How to reveal the true result, if the framework may have hidden it. */
   remedy?: string | undefined
 }
@@ -103,6 +104,11 @@ export function parseInput(input: string): unknown {
 export function readHostedCall(item: unknown): ToolCall[] {
   const { type, id = '', name = '', arguments: input = '', output, error } = Object(item) as Record<string, string | undefined>
   return type === 'mcp_call' ? [{ id, name, input: parseInput(input), output: error ?? output, status: error ? 'failed' : 'ok' }] : []
+}
+
+/** Returns a person's decision on a hosted call, which resumes its run. */
+export function readApproval(id: string, isApproved: boolean, reason: string | undefined): ToolCall {
+  return { id, name: '', input: undefined, output: reason, status: isApproved ? 'approved' : 'denied' }
 }
 
 /** Returns the allowed tools in the settings of a hosted MCP server, in any framework's spelling. */

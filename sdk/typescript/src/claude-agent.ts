@@ -100,7 +100,9 @@ class Session {
     this.#start = start
     this.#runOptions = runOptions
     const onPrompt = { hooks: [(input: { prompt: string; session_id: string }) => this.#begin(input.prompt, input.session_id)] }
-    const options: Options = { ...this.#options, hooks: { ...hooks, UserPromptSubmit: [...(hooks?.UserPromptSubmit ?? []), onPrompt] } }
+    const onSubagent = { hooks: [async () => this.#addLessons('SubagentStart')] }
+    const added = { UserPromptSubmit: [...(hooks?.UserPromptSubmit ?? []), onPrompt], SubagentStart: [...(hooks?.SubagentStart ?? []), onSubagent] }
+    const options: Options = { ...this.#options, hooks: { ...hooks, ...added } }
     if (canUseTool) {
       options.canUseTool = async (name, input, context) => {
         const decision = await canUseTool(name, input, context)
@@ -137,8 +139,12 @@ class Session {
       storedIn: sessionId,
       complete: (text, maxTokens) => this.#complete(text, maxTokens),
     })
-    const additionalContext = this.#run.instructions
-    return additionalContext ? { hookSpecificOutput: { hookEventName: 'UserPromptSubmit', additionalContext } } : {}
+    return this.#addLessons('UserPromptSubmit')
+  }
+
+  #addLessons(hookEventName: string): object {
+    const additionalContext = this.#run?.instructions
+    return additionalContext ? { hookSpecificOutput: { hookEventName, additionalContext } } : {}
   }
 
   // Claude Code lists its tools only after the first prompt's hooks.
@@ -154,6 +160,9 @@ class Session {
       for await (const message of messages) {
         if (message.type === 'system' && message.subtype === 'init') this.#init = message
         if (Array.isArray(message.message?.content)) message.message.content.forEach(block => this.#read(block))
+        if (message.type === 'result' && message.usage?.output_tokens && this.#messages.length === 0) {
+          this.#runs.warn('Claude Code ran no hook, so the run has no lessons and is not recorded. Do not use its bare mode.')
+        }
         if (message.type === 'result' && this.#run) {
           message.hyperspace = this.#runs.describeRun(this.#run)
           this.#end(this.#run, message)

@@ -18,6 +18,7 @@ interface Message {
   response_metadata: Record<string, unknown>
   additional_kwargs: { lc_source?: string; lc_data?: { decision?: string }; tool_outputs?: unknown[] }
   tool_calls?: { id: string; name: string; args: unknown }[]
+  invalid_tool_calls?: Message['tool_calls']
   tool_call_id?: string
   name?: string
   status?: string
@@ -61,6 +62,9 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const model = (await request.model._getModelInstance?.()) ?? request.model
     const content = [request.systemMessage.content, request.messages.map(message => [message.content, message.tool_calls])]
     const tools = request.tools.map(tool => [tool.name, tool.description])
+    if (this.runs.meter.usage && request.messages.some(message => message.additional_kwargs.lc_source === 'summarization')) {
+      this.runs.warn("The budget does not cover the calls that summarize a conversation. Set a limit on the summaries' model.")
+    }
     const call = await this.runs.beginCall(readTurn(model, request), [content, tools], readLimit(model), request.runtime.signal)
     const changed = {
       ...request,
@@ -72,7 +76,9 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       if (call.maxOutput) changed.model = copyModel(model, call.maxOutput, false)
       response = await call.send(() => handler(changed as never))
     } catch (error) {
-      call.fail()
+      const rejected = findRejectedAnswer(error)
+      if (rejected) call.finish({ ...rejected, requested: [], hasFailed: true })
+      else call.fail()
       throw error
     }
     // A structured answer has further messages, and ends the run.
@@ -84,7 +90,11 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     return response
   }
 
-  readonly afterAgent = (state: { messages: object[] }): undefined => void this.runs.endAfter(readConversation(state.messages as Message[]))
+  readonly afterAgent = (state: { messages: object[] }): undefined => {
+    const messages = state.messages as Message[]
+    // This hook also runs before the model repeats an invalid structured answer, whose error names no tool.
+    if (messages.at(-1)?.type !== 'tool' || messages.at(-1)?.name) this.runs.endAfter(readConversation(messages))
+  }
 
   protected readRuns(result: AgentResult): unknown[] {
     const messages = (result?.messages ?? []) as Message[]
@@ -124,7 +134,7 @@ function readConversation(history: Message[]): Pick<Turn, 'messages' | 'calls'> 
       messages.push({ role: 'user', text: describeContent(message.content) })
       calls = []
     } else if (message.type === 'ai') {
-      messages.push({ role: 'assistant', text: message.text })
+      messages.push({ role: 'assistant', text: readText(message) })
     } else if (message.type === 'tool') {
       const id = message.tool_call_id ?? ''
       const output = message.text.replace(/^(?:Error: )?(.*)\n Please fix your mistakes\.$/s, '$1')
@@ -134,18 +144,36 @@ function readConversation(history: Message[]): Pick<Turn, 'messages' | 'calls'> 
   return { messages, calls }
 }
 
-function readStatus({ status, additional_kwargs: { lc_source, lc_data } }: Message): ToolCall['status'] {
+function readStatus({ status, text, additional_kwargs: { lc_source, lc_data } }: Message): ToolCall['status'] {
   if (lc_source === 'hitl_interrupt_decision' && lc_data?.decision === 'reject') return 'denied'
-  return status === 'error' ? 'failed' : 'ok'
+  return status === 'error' || text.startsWith('Failed to parse structured output') ? 'failed' : 'ok'
 }
 
-function readReply({ text, tool_calls = [], usage_metadata: usage, response_metadata, additional_kwargs }: Message): Reply {
+// An answer that violates its schema was paid for. If the error lacks that answer, its tokens are estimated.
+function findRejectedAnswer(error: unknown): Reply | undefined {
+  if (!(error instanceof Error)) return undefined
+  if (error instanceof SyntaxError) return { text: '' }
+  if (!('aiMessage' in error)) return findRejectedAnswer(error.cause)
+  return error.aiMessage ? readReply(error.aiMessage as Message) : { text: '' }
+}
+
+function readText({ text, content }: Message): string {
+  const blocks = Array.isArray(content) ? (content as { type: string; text: string; phase?: string }[]) : []
+  const answer = blocks.filter(block => block.phase !== 'commentary')
+  return answer.length < blocks.length ? answer.map(block => (block.type === 'text' ? block.text : '')).join('') : text
+}
+
+function readReply(message: Message): Reply {
+  const { tool_calls = [], invalid_tool_calls = [], usage_metadata: usage, response_metadata, additional_kwargs } = message
+  // An agent stops at arguments that are not JSON.
+  const hasFailed = tool_calls.length === 0 && invalid_tool_calls.length > 0
   const cacheWrite = usage?.input_token_details?.cache_creation
   return {
     id: response_metadata.id as string | undefined,
-    text,
+    text: readText(message),
+    hasFailed,
     completed: additional_kwargs.tool_outputs?.flatMap(readHostedCall) ?? [],
-    requested: tool_calls.map(({ id, name, args }) => ({ id, name, input: args })),
+    requested: (hasFailed ? invalid_tool_calls : tool_calls).map(({ id, name, args }) => ({ id, name, input: args })),
     usage: usage && { input: usage.input_tokens, output: usage.output_tokens, total: usage.total_tokens, cacheWrite },
   }
 }

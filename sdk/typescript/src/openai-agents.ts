@@ -1,5 +1,5 @@
 // The types of OpenAI Agents are declared by their shapes, so that the package needs no copy of it.
-import { type ToolCall, parseInput, readHostedCall, readHostedTools } from './calls.js'
+import { type RequestedCall, type ToolCall, parseInput, readApproval, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent, remember } from './conversations.js'
 import { Middleware, copyOptions, lowerLimits, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
@@ -20,8 +20,12 @@ interface Item {
   callId?: string
   name?: string
   arguments?: string
+  action?: unknown
+  operation?: unknown
+  phase?: string
+  status?: string
   output?: Content
-  providerData?: object
+  providerData?: { id?: string; name?: string; arguments?: string; approval_request_id?: string; approve?: boolean; reason?: string }
 }
 
 interface Request {
@@ -31,7 +35,7 @@ interface Request {
   previousResponseId?: string
   outputType: string | { schema?: unknown }
   handoffs: { toolName: string }[]
-  modelSettings: Record<string, unknown> & { maxTokens?: number; providerData?: { hyperspace?: RunOptions } }
+  modelSettings: Record<string, unknown> & { maxTokens?: number; providerData?: { hyperspace?: RunOptions; instructions?: string } }
   tools: { name: string; parameters?: unknown; providerData?: object }[]
   signal?: AbortSignal
 }
@@ -70,6 +74,7 @@ interface Server {
 }
 
 const hiddenError = 'An error occurred while running the tool.'
+const timeoutError = /^Tool '.+' timed out after \d+ms\.$/
 const defaultDenial = 'Tool execution was not approved.'
 const maxDenials = 1000
 const maxStreamedResponses = 10_000
@@ -166,7 +171,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   async #respond(named: NamedModel, original: Request): Promise<Response> {
     const { call, request } = await this.#begin(named, original)
     try {
-      return finish(call, await call.send(() => named.model.getResponse(request)))
+      return finish(call, request, await call.send(() => named.model.getResponse(request)))
     } catch (error) {
       call.fail()
       throw error
@@ -182,7 +187,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       for await (const event of await call.send(() => open(named.model.getStreamedResponse(request)))) {
         text = (text ?? '') + (event.type === 'output_text_delta' ? event.delta : '')
         isFinished ||= event.type === 'response_done'
-        yield event.type === 'response_done' ? { ...event, response: this.#finishStream(call, event.response!) } : event
+        yield event.type === 'response_done' ? { ...event, response: this.#finishStream(call, request, event.response!) } : event
       }
     } catch (error) {
       hasError = true
@@ -192,15 +197,16 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     }
   }
 
-  #finishStream(call: ModelCall, response: Response): Response {
+  #finishStream(call: ModelCall, request: Request, response: Response): Response {
     const requestId = response.requestId ?? crypto.randomUUID()
     remember(this.#streamed, requestId, call.info, maxStreamedResponses)
-    return finish(call, { ...response, requestId })
+    return finish(call, request, { ...response, requestId })
   }
 
   async #begin({ model, name }: NamedModel, request: Request): Promise<{ call: ModelCall; request: Request }> {
-    const { systemInstructions, input, tools, handoffs, outputType, modelSettings: settings, signal } = request
-    const { hyperspace, ...providerData } = settings.providerData ?? {}
+    const { input, tools, handoffs, outputType, modelSettings: settings, signal } = request
+    // Instructions among the provider's own options replace the agent's.
+    const { hyperspace, instructions: systemInstructions = request.systemInstructions, ...providerData } = settings.providerData ?? {}
     const items = typeof input === 'string' ? [{ role: 'user', content: input }] : input
     const developer = items.filter(item => item.role === 'system' || item.role === 'developer').map(item => textOf(item.content))
     const turn: Turn = {
@@ -219,7 +225,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       complete: (prompt, maxTokens) => complete(model, prompt, { ...copyOptions({ ...settings }), maxTokens }),
     }
     const call = await this.runs.beginCall(turn, [systemInstructions, input, tools], readLimit(settings), signal)
-    const own = { ...settings, ...(hyperspace && { providerData }) }
+    const own = { ...settings, ...(settings.providerData && { providerData }) }
     const modelSettings = call.maxOutput ? lowerLimits({ ...own, maxTokens: own.maxTokens ?? call.maxOutput }, call.maxOutput) : own
     const instructions = call.instructions ? [systemInstructions, call.instructions].filter(Boolean).join('\n\n') : systemInstructions
     return { call, request: { ...request, modelSettings, systemInstructions: instructions } }
@@ -230,10 +236,14 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const calls: ToolCall[] = []
     for (const { type, callId: id = '', name = '', ...item } of items.slice(items.map(item => item.role).lastIndexOf('user') + 1)) {
       if (type === 'function_call') inputs.set(id, parseInput(item.arguments ?? ''))
+      const { approval_request_id: approvalId, approve, reason } = item.providerData ?? {}
+      if (approvalId && approve !== undefined) calls.push(readApproval(approvalId, approve, reason))
       if (!id || !/_(result|output)$/.test(type ?? '')) continue
       const output = textOf(item.output)
       const call = { id, name, input: inputs.get(id), output }
       if (output === defaultDenial || this.#denials.has(output)) calls.push({ ...call, status: 'denied' })
+      else if (type === 'shell_call_output') calls.push({ ...call, ...readShellOutput(item.output) })
+      else if (item.status === 'failed' || timeoutError.test(output)) calls.push({ ...call, status: 'failed' })
       else if (output.startsWith(hiddenError)) calls.push({ ...call, status: 'failed', ...this.#remedy('Pass its options through hyperspace.wrapTool().') })
       else calls.push({ ...call, status: 'ok', ...(isMcpContent(item.output) && { remedy: 'Pass its MCP server through hyperspace.wrapServer().' }) })
     }
@@ -266,21 +276,37 @@ async function open<T>(stream: AsyncIterable<T>): Promise<AsyncIterable<T>> {
   })()
 }
 
-function finish(call: ModelCall, response: Response): Response {
-  call.finish(readReply(response))
+function finish(call: ModelCall, request: Request, response: Response): Response {
+  const reply = readReply(response)
+  // The framework throws after a refusal or a call of an unknown tool, and repeats a request that has no answer.
+  const offered = [...request.tools.map(tool => tool.name), ...request.handoffs.map(handoff => handoff.toolName)]
+  const callsUnknownTool = response.output.some(({ type, name = '' }) => type === 'function_call' && !offered.some(tool => name.endsWith(tool)))
+  const hasAnswer = response.output.some(({ role, content }) => role === 'assistant' && ![content].flat().some(part => Object(part).type === 'refusal'))
+  call.finish({ ...reply, hasFailed: callsUnknownTool || !(hasAnswer || reply.requested?.length) })
   return { ...response, providerData: { ...response.providerData, hyperspace: call.info } }
 }
 
 function readReply({ id, responseId, output, usage }: Response): Reply {
   return {
     id: responseId ?? id,
-    text: output.map(item => (item.role === 'assistant' ? textOf(item.content) : '')).join(''),
-    requested: output
-      .filter(item => item.type?.endsWith('_call') && item.callId)
-      .map(item => ({ id: item.callId!, name: item.name ?? item.type!, input: parseInput(item.arguments ?? '') })),
+    text: output.map(item => (item.role === 'assistant' && item.phase !== 'commentary' ? textOf(item.content) : '')).join(''),
+    requested: output.flatMap(readRequest),
     completed: output.flatMap(item => readHostedCall({ ...item.providerData, output: item.output })),
     usage: { input: usage.inputTokens, output: usage.outputTokens, total: usage.totalTokens },
   }
+}
+
+function readRequest({ type = '', callId, name, providerData: hosted, ...item }: Item): RequestedCall[] {
+  if (name === 'mcp_approval_request' && hosted?.id) return [{ id: hosted.id, name: hosted.name ?? name, input: parseInput(hosted.arguments ?? '') }]
+  if (!type.endsWith('_call') || !callId) return []
+  return [{ id: callId, name: name ?? type.replace(/_call$/, ''), input: item.action ?? item.operation ?? parseInput(item.arguments ?? '') }]
+}
+
+function readShellOutput(output: unknown): Pick<ToolCall, 'output' | 'status'> {
+  const commands = output as { stdout: string; stderr: string; outcome: { exitCode?: number | null } }[]
+  const text = commands.map(({ stdout, stderr }) => stdout + stderr).join('\n')
+  if (text === defaultDenial) return { output: text, status: 'denied' }
+  return { output: text, status: commands.every(({ outcome }) => outcome.exitCode === 0) ? 'ok' : 'failed' }
 }
 
 // A function's result is one text, and an MCP result is a list of blocks.

@@ -89,6 +89,8 @@ export interface Reply {
   requested?: RequestedCall[]
   /** The calls that the provider ran. */
   completed?: ToolCall[]
+  /** Whether the framework cannot use this output. The run has crashed unless it goes on. */
+  hasFailed?: boolean
   /** The reported tokens. The input includes cached tokens, and the output includes reasoning. */
   usage?: { input: number | undefined; output: number | undefined; cacheWrite?: number | undefined; total?: number | undefined } | undefined
 }
@@ -235,12 +237,16 @@ export class RunTracker {
       finish: reply => {
         this.#count(size, reply)
         this.meter.release(reservation)
-        if ((reply.usage?.output ?? 0) >= (reservation.maxOutput ?? Infinity)) {
+        const output = reply.usage?.output ?? 0
+        if (this.meter.usage && output > (reservation.maxOutput ?? maxOutput ?? Infinity) + (turn.reasoning ?? 0)) {
+          this.warn('A call exceeded its limit of output tokens, so it can exceed the budget. Request one choice, and apply this middleware last.')
+        } else if (output >= (reservation.maxOutput ?? Infinity)) {
           this.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
         }
         for (const call of reply.completed ?? []) this.#addHosted(run, call)
         this.#conversations.add(run.conversation, run.turn, reply.text, reply.id)
-        if (!reply.requested?.length) return this.end(run, reply.text)
+        run.hasFailed = reply.hasFailed ?? false
+        if (!reply.requested?.length) return run.hasFailed ? this.#interrupt(run) : this.end(run, reply.text)
         run.requested = run.awaited = reply.requested
         this.#suspend(run)
       },
@@ -250,9 +256,7 @@ export class RunTracker {
         if (isCanceled) this.meter.add(size.input, estimateTokens(partialText))
         this.meter.release(reservation)
         run.hasFailed = hasError && !signal?.aborted
-        // A framework retries above the middleware, and its retry continues the run.
-        if (run.hasFailed && (run.requested.length > 0 || run.exposure?.share)) this.#suspend(run)
-        else this.end(run)
+        this.#interrupt(run)
       },
     }
   }
@@ -272,6 +276,10 @@ export class RunTracker {
   end(run: Run, answer?: string): void {
     this.#release(run)
     const structured = run.exposure?.share ? findStructured(run, answer) : undefined
+    if (structured?.json.startsWith('```')) this.warn('JSON in a code block counts as a crash. If a middleware extracts it, wrap the model that has it.')
+    if (this.#reportsEnd && run.awaited.length > 0 && !run.hasFailed) {
+      this.warn('A run stopped before its tools returned. The framework does not report why, so if it threw, rate it with reward: false.')
+    }
     const answered = run.calls.length
     if (run.awaited.length > 0) answer ??= describeCalls(run.requested)
     this.#collect(run, call => this.log.take(call))
@@ -395,6 +403,12 @@ export class RunTracker {
     return { id: crypto.randomUUID(), turn: { ...turn, lessons }, conversation, task: '', calls, requested: calls.slice(-1), awaited: [] }
   }
 
+  // A framework retries above the middleware, and its retry continues the run.
+  #interrupt(run: Run): void {
+    if (run.hasFailed && (run.requested.length > 0 || run.exposure?.share)) this.#suspend(run)
+    else this.end(run)
+  }
+
   // A run whose first call failed has crashed only if no retry follows.
   #retry(turn: Turn): Run | undefined {
     const identify = ({ system, messages, user, conversation, previousResponse, storedIn, lessons }: Turn) =>
@@ -488,7 +502,7 @@ export class RunTracker {
 
   #shorten({ id, calls: all, exposure, conversation: { turns } }: Run, answer: string | undefined) {
     if (all.length > maxCalls) this.warn(`Only the last ${maxCalls} calls of a run are recorded.`)
-    const kept = all.filter(call => call.status !== 'denied').slice(-maxCalls)
+    const kept = all.filter(({ status }) => status === 'ok' || status === 'failed').slice(-maxCalls)
     const maxLength = Math.min(maxTextLength, Math.floor(maxRunLength / (2 * kept.length)))
     const calls = kept.map(({ name, input, output, status }) => ({
       name: this.#toolIds.get(name) ?? name,
@@ -580,7 +594,9 @@ function withTimeout(): { signal: AbortSignal } {
 // A framework parses the answer above the middleware, so the peer checks whether that fails.
 function findStructured({ turn, awaited }: Run, answer: string | undefined): StructuredAnswer | undefined {
   const call = awaited.at(-1)
-  const [schema, json] = call ? [turn.tools.find(tool => tool.name === call.name)?.schema, toJson(call.input)] : [turn.answerSchema, answer]
+  const [declared, json] = call ? [turn.tools.find(tool => tool.name === call.name)?.schema, toJson(call.input)] : [turn.answerSchema, answer]
+  // A Zod schema converts itself.
+  const schema = Object(declared).toJSONSchema?.({ io: 'input', unrepresentable: 'any' }) ?? declared
   const isJsonSchema = Object.getPrototypeOf(schema ?? 0) === Object.prototype
   return isJsonSchema && json !== undefined && json.length <= maxRunLength ? { schema, json } : undefined
 }

@@ -210,3 +210,16 @@ test('a session that the peer rejects is named as the cause', async () => {
   await assert.rejects(run(), { code: 'BUDGET_EXCEEDED', message: /The session was not found/ })
   await hyperspace.close()
 })
+
+test('a broken stream is one crash, even if its model is wrapped twice, and a canceled stream is none', async () => {
+  const { peer, hyperspace } = createAgent()
+  const open = async (text, source) => {
+    const model = hyperspace.wrap(hyperspace.wrap({ specificationVersion: 'v4', doStream: async () => ({ stream: new ReadableStream(source) }) }))
+    return (await model.doStream({ prompt: [{ role: 'user', content: [{ type: 'text', text }] }] })).stream.getReader()
+  }
+  await (await open('Canceled.', {})).cancel()
+  await assert.rejects((await open('Broken.', { pull: () => assert.fail('Reset.') })).read())
+  await new Promise(setImmediate)
+  await hyperspace.flush()
+  assert.deepEqual(peer.runs.map(({ task, run }) => [task, run.crashed]), [['Broken.', true]])
+})

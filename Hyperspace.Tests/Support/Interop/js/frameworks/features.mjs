@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
 import { ChatOpenAI } from '@langchain/openai'
-import { Agent, OpenAIProvider, Runner, hostedMcpTool } from '@openai/agents'
-import { generateText, stepCountIs, tool } from 'ai'
-import { createAgent } from 'langchain'
+import { Agent, OpenAIProvider, Runner, applyPatchTool, hostedMcpTool, shellTool, tool as agentsTool } from '@openai/agents'
+import { Output, generateText, stepCountIs, tool } from 'ai'
+import { createAgent, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
 import { z } from 'zod'
 
 const answer = { type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Done.', annotations: [] }] }
@@ -25,7 +25,7 @@ globalThis.fetch = async (_, { body }) => {
 const openai = createOpenAI({ apiKey: 'none' })
 const runner = new Runner({ tracingDisabled: true })
 const agentsModel = await new OpenAIProvider({ apiKey: 'none' }).getModel('m')
-const createChat = fields => new ChatOpenAI({ model: 'm', apiKey: 'none', useResponsesApi: true, ...fields })
+const createChat = fields => new ChatOpenAI({ model: 'm', apiKey: 'none', useResponsesApi: true, maxRetries: 0, ...fields })
 const start = {
   ai: (hyperspace, { model = openai('m'), ...agent }) => generateText({ model: hyperspace.wrap(model), prompt: 'Hi.', ...agent }),
   'openai-agents': (hyperspace, agent) => runner.run(new Agent({ name: 'triage', model: hyperspace.wrap(agentsModel, 'm'), ...agent }), 'Hi.'),
@@ -35,7 +35,7 @@ const start = {
 async function attach(adapter, taskType = 'triage', maxTokens) {
   const { HyperspaceMiddleware } = await import(`../../../../../sdk/typescript/dist/esm/${adapter}.js`)
   const [sent, warnings] = [[], []]
-  const call = async request => sent.push(request) && { instructions: '', warnings: [], runId: request.run?.id }
+  const call = async request => sent.push(request) && { instructions: 'A lesson.', exposure: { lessons: [], share: 0.1 }, warnings: [], runId: request.run?.id }
   const client = { agent: { step: call }, learning: { feedback: call } }
   const options = { client, taskType, maxTokens, reflect: false, onWarning: warning => warnings.push(warning) }
   return { sent, warnings, hyperspace: new HyperspaceMiddleware(options) }
@@ -107,5 +107,49 @@ for (const [adapter, agent] of Object.entries({
   test(`${adapter} lowers the provider's own limit to the budget`, async () => {
     await start[adapter]((await attach(adapter, 'triage', 3000)).hyperspace, agent)
     assert.ok((requests.at(-1).max_output_tokens ?? requests.at(-1).max_completion_tokens) < 3000)
+  })
+}
+
+const schema = z.object({ queue: z.string() }).meta({ title: 'route' })
+const say = (text, phase) => ({ ...answer, phase, content: [{ ...answer.content[0], text }] })
+const builtIn = (type, fields) => ({ type, id: 'call_1', call_id: crypto.randomUUID(), status: 'completed', ...fields })
+const fail = () => assert.fail(failure.error)
+const approval = { type: 'mcp_approval_request', id: `mcpr_${crypto.randomUUID()}`, server_label: 'db', name: 'query', arguments: '{}' }
+const approvedServer = hostedMcpTool({ ...server, requireApproval: 'always', onApproval: async () => ({ approve: true }) })
+const slowTool = agentsTool({ name: 'slow', description: '', parameters: z.object({}), timeoutMs: 1, execute: () => new Promise(() => {}) })
+const routing = { tools: [chainTool(() => 'Routed.', { name: 'route', schema })] }
+const commentary = [[say('Checking.', 'commentary'), answer]]
+const shellCall = builtIn('shell_call', { action: { commands: ['ls'] } })
+const patchCall = builtIn('apply_patch_call', { operation: { type: 'delete_file', path: 'a' } })
+const route = queue => [callOf('route', { queue })]
+
+// Each row has the model's outputs, the agent's options, and the expected record.
+for (const [adapter, feature, script, agent, expected] of [
+  ...Object.keys(start).map(adapter => [adapter, 'commentary', commentary, {}, { answer: 'Done.' }]),
+  ['ai', 'JSON in a code block', [[say('```{}```')]], { output: Output.json() }, { parsed: '```{}```', warnings: 1 }],
+  ['openai-agents', 'a refusal', [[{ ...answer, content: [{ type: 'refusal', refusal: 'No.' }] }]], {}, { crashed: true }],
+  ['openai-agents', 'an unknown tool', [route('fraud')], {}, { crashed: true }],
+  ['openai-agents', 'a response without an answer', [[{ type: 'reasoning', id: 'rs_1', summary: [] }]], {}, { answer: 'Done.' }],
+  ['openai-agents', 'a hosted approval', [[approval], [failure, answer]], { tools: [approvedServer] }, { failed: ['query'] }],
+  ['openai-agents', 'a timeout', [[callOf('slow', {})]], { tools: [slowTool] }, { failed: ['slow'] }],
+  ['openai-agents', 'a shell', [[shellCall]], { tools: [shellTool({ shell: { run: fail } })] }, { failed: ['shell'] }],
+  ['openai-agents', 'a patch', [[patchCall]], { tools: [applyPatchTool({ editor: { deleteFile: fail } })] }, { failed: ['apply_patch'] }],
+  ['openai-agents', "the provider's instructions", [], { modelSettings: { providerData: { instructions: 'Route it.' } } }, {}],
+  ['langchain', 'a repeated answer', [route(1), route('fraud')], { responseFormat: toolStrategy(schema) }, { failed: ['route'] }],
+  ['langchain', 'an answer that is not JSON', [], { responseFormat: providerStrategy(schema) }, { crashed: true, warnings: 1 }],
+  ['langchain', 'a rejected answer', [[say('{}')]], { responseFormat: providerStrategy(schema) }, { crashed: true, tokens: 2 }],
+  ['langchain', 'a rejected answer tool', [route(1)], { responseFormat: toolStrategy(schema, { handleError: false }) }, { crashed: true, warnings: 1 }],
+  ['langchain', 'arguments that are not JSON', [[{ ...callOf('route'), arguments: '{' }]], routing, { crashed: true, parsed: '"{"' }],
+]) {
+  test(`${adapter} records one true run with ${feature}`, async () => {
+    const { sent, warnings, hyperspace } = await attach(adapter, 'triage', 3000)
+    outputs.push(...script)
+    await Promise.allSettled([start[adapter](hyperspace, agent)])
+    await hyperspace.close()
+    const [{ run, usage }, ...others] = sent.filter(step => step.run)
+    const failed = run.calls.filter(call => !call.ok).map(call => call.name)
+    const actual = { ...run, others, failed, parsed: run.structured?.json, tokens: usage.tokens, warnings: warnings.length }
+    assert.deepEqual(actual, { ...actual, others: [], failed: [], crashed: false, warnings: 0, ...expected })
+    assert.match(JSON.stringify(requests.at(-1)), /A lesson/)
   })
 }
