@@ -398,6 +398,13 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             WantsProgress = OnProgress is not null,
         };
 
+        // The room that a repetition states omits other results in flight, so the seller would send a result that cannot arrive, and deny its refund.
+        if (IsCanceling && purchase.IsCapped)
+        {
+            await StopIfCappedAsync(purchase, request).ConfigureAwait(false);
+            return null;
+        }
+
         var (timeout, token) = IsCanceling ? (CancelTimeout, CancellationToken.None) : (RemainingTime, Deadline);
         ToolInvocationFrame? answer = null;
         await foreach (var frame in purchase.CallAsync<ToolInvocationFrame>(RpcMethods.ToolInvoke, request, timeout, idle: null, token).ConfigureAwait(false))
