@@ -72,9 +72,10 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
         var peer = await Network.StartAsync("peer");
         await peer.CallAsync(new LessonsAdd(text, Tools: [adapter == Claude ? "mcp__shop__total" : "total"]));
 
-        // A lesson needs the same error from a second user.
+        // A lesson needs the same error from a second user, in the agent's project.
         var failed = new AgentCall(adapter == Claude ? "mcp__shop__refund" : "refund", "{}", SupportModel.Error, Ok: false);
-        await peer.CallAsync(new AgentStep("support", User: "another", Run: new([failed])));
+        using var client = new Client.HyperspaceClient(new() { DataDirectory = peer.DataDirectory });
+        await client.CallAsync(new AgentStep("support", User: "another", Run: new([failed])));
         var agent = await CreateAgentAsync(adapter, peer, "refund 1") with { Reflect = true, Streams = true, Budget = adapter == Claude ? null : 1000 };
 
         var report = await agent.RunAsync();
