@@ -159,9 +159,13 @@ internal sealed class RunRecorder(
             PublishesCounts = Access.PublishesCounts(command),
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",
-            Agent = new() { SystemPrompt = Redactor.Apply(command.Adapter?.SystemPrompt ?? "", Audience.Private), Tools = { command.Adapter?.Tools ?? [] } },
-            Turns = { (command.Adapter?.Turns ?? []).Select(turn => Redactor.Apply(turn, Audience.Private)) },
         };
+        if (command.Adapter is { } agent)
+        {
+            content.Agent = new() { SystemPrompt = Redactor.Apply(agent.SystemPrompt ?? "", Audience.Private), Tools = { agent.Tools } };
+            content.Turns.AddRange(agent.Turns.Select(turn => Redactor.Apply(turn, Audience.Private)));
+        }
+
         var exposure = command.Adapter is null ? contexts.FindExposure(content) : command.Exposure;
         content.Lessons.AddRange(exposure?.Lessons ?? []);
 
