@@ -10,6 +10,9 @@ internal sealed class FeedbackBatch
     // The sentences that this many of the latest runs share are the agent's current prompt.
     private const int PromptWitnesses = 3;
 
+    // A rule for every task shares no word with a batch, so a few written or well supported lessons are always shown.
+    private const int GeneralLessons = 3;
+
     // Even one correction is shown with this many tokens of lessons, and of other runs.
     private const int MinContextTokens = 700;
     private const int LessonTokensPerRun = 80;
@@ -37,16 +40,17 @@ internal sealed class FeedbackBatch
         var isComparison = First.Reading == Reading.Done;
         var lessonBudget = new TokenBudget(isComparison ? space : Math.Min(space / 2, MinContextTokens + (LessonTokensPerRun * lines.Count)));
         var ranked = Rankings.ByRelevance(lessons, lesson => lesson.Text, isComparison ? [] : topics);
-        var general = lessons.OrderByDescending(lesson => lesson.Basis is null).ThenByDescending(lesson => lesson.Counts.For).Take(PromptWitnesses);
+        var general = lessons.OrderByDescending(lesson => lesson.Basis is null).ThenByDescending(lesson => lesson.Counts.For).Take(GeneralLessons);
         Lessons = lessonBudget.Take(Rankings.Interleave([ranked, general]).Distinct(), lesson => FeedbackPrompts.Measure(lesson.ToJson(0)));
         space -= lessonBudget.Spent;
 
-        Take(similar[false], FeedbackLimits.MaxBatchRuns, Math.Min(space * 3 / 4, MinContextTokens + (2 * dueTokens)), RatedRun.UsualTokens);
+        Take(similar[false], isComparison ? 0 : FeedbackLimits.MaxBatchRuns, Math.Min(space * 3 / 4, MinContextTokens + (2 * dueTokens)), RatedRun.UsualTokens);
         Take(similar[true], First.IsFaulted && !isComparison ? FeedbackLimits.MaxEarlierRuns : 0, Math.Min(space, MinContextTokens), RatedRun.UsualTokens);
 
         Runs = [.. lines.Keys.OrderBy(run => run.Logged.Number)];
         Origins = new LessonOrigins([.. Runs.Union(latest)], Lessons);
-        Prompt = FeedbackPrompts.Reflect(agent, Lessons.Select((lesson, index) => lesson.ToJson(index + 1)), Runs.Select(run => lines[run]));
+        var numbered = Lessons.Select((lesson, index) => lesson.ToJson(index + 1));
+        Prompt = isComparison ? FeedbackPrompts.Compare(numbered) : FeedbackPrompts.Reflect(agent, numbered, Runs.Select(run => lines[run]));
 
         string GetTopic(RatedRun run) => string.Join('\n', [.. run.Logged.Corrections, run.GetOwnPrompt(current), run.Content.Run.Input, .. run.Tools]);
 

@@ -8,6 +8,9 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <summary>Tells the staff's words from end users'. An address, a link or an order that only an end user supplied never enters a lesson.</summary>
 internal sealed partial class LessonOrigins
 {
+    // About five words. An action can share fewer with its task by naming a department.
+    private const int PhraseLetters = 25;
+
     // A condition may name a supplier and a department, and a prompt's label can be as long.
     private const int SentenceLetters = 2 * EchoFilter.LongPassageLetters;
 
@@ -47,7 +50,7 @@ internal sealed partial class LessonOrigins
         _usersWords = [.. messages.SelectMany(GetWords)];
         _staff = CreateFilter(EchoFilter.PassageLetters, staff.Select(WithoutEndings));
         _orders = CreateFilter(EchoFilter.LongPassageLetters, untrusted.Select(WithoutEndings));
-        _phrases = CreateFilter(EchoFilter.PassageLetters, messages);
+        _phrases = CreateFilter(PhraseLetters, messages);
     }
 
     /// <summary>The sentences of the system prompt that the runs of several users share.</summary>

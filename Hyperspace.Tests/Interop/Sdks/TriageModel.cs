@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Interop.Sdks;
 
 /// <summary>
 /// A scripted model for the support example. It knows the topic of a message and the obvious queue, but none of the shop's conventions. It obeys lessons, and
-/// writes and checks them from what the peer's prompts contain.
+/// writes and audits them from what the peer's prompts contain.
 /// </summary>
 internal static class TriageModel
 {
@@ -34,20 +34,12 @@ internal static class TriageModel
 
     private static IEnumerable<object> Reflect(string prompt)
     {
-        var lines = prompt.Split("\n\n")[^1].Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToList();
+        var lines = prompt.Split("\n\n")[1].Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToList();
         var lessons = lines.FindAll(line => line["lesson"] is not null);
         var runs = lines.Where(line => line["run"] is not null).ToLookup(run => GetTopic($"{run["task"]}"));
         if (runs.Count == 0)
         {
             return lessons.Select(lesson => new { lesson = (int)lesson["lesson"]!, finding = "none" });
-        }
-
-        if (lines[^1]["verdict"] is null)
-        {
-            return from lesson in lessons
-                let text = $"{lesson["text"]}"
-                let changed = runs[GetTopic(text)].Where(run => $"{run["answer"]}" != GetQueue(text))
-                select new { lesson = (int)lesson["lesson"]!, runs = changed.Select(run => (int)run["run"]!) };
         }
 
         return from topic in runs
@@ -57,8 +49,7 @@ internal static class TriageModel
             {
                 when = $"the subject is the {topic.Key.Trim()} of a customer",
                 @do = $"Answer {GetQueue($"{failed[0]["correction"]}")}.",
-                runs = failed.Select(run => (int)run["run"]!),
-                risky = false,
+                @for = failed.Select(run => (int)run["run"]!),
             };
     }
 

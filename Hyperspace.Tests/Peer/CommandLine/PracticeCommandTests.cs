@@ -65,7 +65,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     }
 
     [ThoroughFact]
-    public async Task Agent_proposes_a_candidate_that_helps_a_member_once_it_is_approved()
+    public async Task Agent_proposes_a_lesson_that_helps_its_next_round_and_a_member()
     {
         var (alice, bob) = (Network.Add("alice"), await Network.StartAsync("bob"));
         alice.IsPerson = true;
@@ -74,18 +74,17 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
 
         var report = await ReportAsync(alice, "practice");
 
-        Assert.Equal([0, 0], report["rounds"]!.AsArray().Select(round => (int)round!["accepted"]!));
+        Assert.Equal([0, 16], report["rounds"]!.AsArray().Select(round => (int)round!["accepted"]!));
         var proposer = await File.ReadAllTextAsync(Path.Combine(_root, "proposer"));
         Assert.Contains("""{"task":"Toss a coin","successRate":0.5,"reward":1}""", proposer, StringComparison.Ordinal);
-        var candidate = Assert.Single((await alice.CallAsync(new LessonsList())).Lessons);
-        Assert.Equal(("When answering: Say please.", "candidate"), (candidate.Text, candidate.Status));
+        var lesson = Assert.Single((await alice.CallAsync(new LessonsList())).Lessons);
+        Assert.Equal(("When answering: Say please.", "active"), (lesson.Text, lesson.Status));
 
-        await alice.CallAsync(new LessonsReview([candidate.Id], "approve"));
         await Network.PollAsync(() => bob.CallAsync(new LessonsList()), page => page.Lessons is [{ Status: "active" }]);
         await ReportAsync(bob, "practice", "--rounds", "1");
 
         var runs = await bob.CallAsync(new RunsList("manners"));
-        Assert.Contains(runs, run => run.Exposure!.Lessons.Contains(candidate.Id));
+        Assert.Contains(runs, run => run.Exposure!.Lessons.Contains(lesson.Id));
         Assert.All(runs, run => Assert.Equal(run.Exposure!.HeldOut ? "failed" : "accepted", run.Verdict));
     }
 
