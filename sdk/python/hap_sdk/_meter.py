@@ -87,16 +87,16 @@ class Meter:
         if reply.get("maxTokens") is not None:
             self._max_tokens = reply["maxTokens"]
 
-    def plan(self, input_tokens: int, max_output: Optional[int]) -> Reservation:
+    def plan(self, input_tokens: int, max_output: Optional[int], choices: int = 1) -> Reservation:
         """Return a model call's reservation. Its limit changes only if the remainder does not pay for it. Raises BUDGET_EXCEEDED."""
         requested = max_output or _MAX_MODEL_OUTPUT
-        affordable = self._get_affordable_output(input_tokens)
+        affordable = self._get_affordable_output(input_tokens) / choices
         if affordable < 1:
             raise self._create_error(f"The budget is spent, and the next call needs about {input_tokens} tokens before its answer")
         if affordable >= requested:
-            return self._estimate(input_tokens, requested)
+            return self._estimate(input_tokens, choices * requested)
         limit = int(min(max_output or _SAFE_MAX_OUTPUT, affordable))
-        return replace(self._estimate(input_tokens, limit), max_output=limit)
+        return replace(self._estimate(input_tokens, choices * limit), max_output=limit)
 
     def can_afford(self, input_tokens: int, max_output: int) -> bool:
         """Return whether a model call fits beside the calls in flight."""

@@ -23,6 +23,7 @@ _CLOUD_PREFIXES = ("aws", "azure", "vertex")
 _OPTION_GROUPS = ("extrabody", "extraargs", "modelkwargs", "options", "provideroptions", "gateway")
 # A limit of output tokens among a provider's own options overrides the framework's.
 _OUTPUT_LIMIT = re.compile("max(output|completion|new)?tokens|numpredict")
+_CHOICE_COUNTS = ("n", "candidatecount", "bestof")
 # Any header can be a credential, so a reflection drops only those that belong to a run.
 _RUN_SPECIFIC_HEADER = re.compile("conversation|previous|continuation|thread|(user|session|resource|response|request|trace)id$|^(end)?user$|idempotency")
 
@@ -137,6 +138,12 @@ def read_limit(options: Mapping[str, Any]) -> int:
     """Return the highest limit of output tokens in a request's options, or 0 if they have none."""
     nested = [read_limit(value) for name, value in options.items() if _is_group(name, value)]
     return max([0, *nested, *(value for name, value in options.items() if _is_limit(name, value))])
+
+
+def read_choices(options: Mapping[str, Any]) -> int:
+    """Return the number of answers that a request's options ask for."""
+    nested = [read_choices(value) for name, value in options.items() if _is_group(name, value)]
+    return max([1, *nested, *(value for name, value in options.items() if isinstance(value, int) and _simplify(name) in _CHOICE_COUNTS)])
 
 
 def lower_limits(options: Mapping[str, Any], limit: int) -> Dict[str, Any]:

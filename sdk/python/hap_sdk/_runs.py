@@ -88,6 +88,8 @@ class Turn:
     """Whether complete can run now."""
     answer_schema: Any = None
     """The JSON Schema that the answer must match."""
+    choices: int = 1
+    """The number of answers that the request asks for."""
 
 
 @dataclass(eq=False)
@@ -162,7 +164,7 @@ class RunTracker:
         run = self._begin(turn)
         input_tokens += estimate_tokens(run.instructions or "")
         try:
-            return ModelCall(run, input_tokens, self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output)))
+            return ModelCall(run, input_tokens, self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, turn.choices)))
         except BaseException:
             self._end(run)
             raise
@@ -171,7 +173,7 @@ class RunTracker:
         run = await asyncio.to_thread(self._begin, turn)
         input_tokens += estimate_tokens(run.instructions or "")
         try:
-            return ModelCall(run, input_tokens, await self._meter.areserve(lambda: self._meter.plan(input_tokens, max_output)))
+            return ModelCall(run, input_tokens, await self._meter.areserve(lambda: self._meter.plan(input_tokens, max_output, turn.choices)))
         except BaseException:
             self._end(run)
             raise
@@ -201,7 +203,7 @@ class RunTracker:
         run, limit = call.run, call.reservation.max_output
         self._count(call.input_tokens, reply)
         self._meter.release(call.reservation)
-        if limit and (reply.output_tokens or 0) >= limit:
+        if limit and (reply.output_tokens or 0) >= limit * run.turn.choices:
             self.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
         for completed in reply.completed:
             self._add_hosted(run, completed)

@@ -24,7 +24,7 @@ from langgraph.prebuilt.tool_node import ToolCallRequest
 from . import api
 from ._calls import ToolCall, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
-from ._middleware import Middleware, for_reflection, lower_limits, read_limit
+from ._middleware import Middleware, for_reflection, lower_limits, read_choices, read_limit
 from ._rpc import to_recordable
 from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, read_run_options
 from .errors import HAPError
@@ -195,6 +195,7 @@ def _read_turn(request: ModelRequest) -> Turn:
         # The hook for tool calls sees invalid arguments, so the names suffice.
         tools={tool.name: {"properties": {name: {} for name in tool.args}} for tool in request.tools if isinstance(tool, BaseTool)} | hosted,
         calls=_read_calls(request),
+        choices=max(map(read_choices, (vars(getattr(model, "bound", model)), getattr(model, "kwargs", {}), request.model_settings))),
         complete=lambda prompt, max_tokens: _complete(model, request.model_settings, prompt, max_tokens),
     )
 
@@ -233,6 +234,7 @@ def _read_reply(message: AIMessage) -> Reply:
 def _complete(model: BaseChatModel, settings: dict[str, Any], prompt: str, max_tokens: int) -> Reply:
     fields = {name: for_reflection(value) for name in _REQUEST_FIELDS if (value := getattr(model, name, None))}
     fields |= {name: None for name in _RUN_FIELDS if getattr(model, name, None)}
+    fields |= {"n": 1} if getattr(model, "n", None) else {}
     options = for_reflection(settings)
     # Anthropic rejects a limit below the thinking budget.
     thinking = options.get("thinking") or getattr(model, "thinking", None) or {}

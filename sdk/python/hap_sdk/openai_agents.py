@@ -16,7 +16,7 @@ from agents.mcp import MCPServer
 
 from ._calls import ToolCall, parse_input, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
-from ._middleware import Middleware, for_reflection, lower_limits, read_limit
+from ._middleware import Middleware, for_reflection, lower_limits, read_choices, read_limit
 from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options
 from .errors import HAPError
 
@@ -173,6 +173,7 @@ class _LearningModel(Model):
             tools=schemas | dict.fromkeys(others),
             calls=_read_calls(items),
             complete=lambda prompt, max_tokens: _run_on(loop, self._complete(settings, prompt, max_tokens)),
+            choices=read_choices(vars(settings)),
             is_ready=loop.is_running,
             answer_schema=output_schema.json_schema() if output_schema and not output_schema.is_plain_text() else None,
         )

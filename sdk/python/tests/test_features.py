@@ -90,6 +90,10 @@ class LangChainTests(FeatureTest):
         self.create(max_tokens=10, extra_body={"max_output_tokens": 50_000})("Hi.")
         self.assertLess(self.requests[0]["max_output_tokens"], 9000)
 
+    def test_choices_share_the_budget(self):
+        self.create(max_tokens=4000, extra_body={"n": 3})("Hi.")
+        self.assertLess(self.requests[0]["max_output_tokens"], 3000)
+
     def test_rejected_answer_is_a_crash_that_spends_the_budget(self):
         from langchain.agents.structured_output import ToolStrategy
 
@@ -172,6 +176,13 @@ class OpenAIAgentsTests(FeatureTest):
         _, agent = self.create("triage", model_settings=ModelSettings(max_tokens=10, extra_body={"max_output_tokens": 50_000}))
         await self.runner.run(agent, "Hi.")
         self.assertLess(self.requests[0]["max_output_tokens"], 9000)
+
+    async def test_choices_share_the_budget(self):
+        from agents import ModelSettings
+
+        _, agent = self.create("triage", model_settings=ModelSettings(max_tokens=4000, extra_body={"n": 3}))
+        await self.runner.run(agent, "Hi.")
+        self.assertLess(self.requests[0]["max_output_tokens"], 3000)
 
     async def test_invalid_answer_has_its_schema_and_an_unknown_tool_is_a_crash(self):
         from agents import ModelBehaviorError, function_tool

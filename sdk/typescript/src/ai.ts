@@ -2,7 +2,7 @@ import { type LanguageModelMiddleware, type ProviderMetadata, type ToolSet, asSc
 import { type RequestedCall, type ToolCall, parseInput, readApproval, readHostedTools } from './calls.js'
 import { describeContent, remember } from './conversations.js'
 import type { ToolOutput } from './tool-output.js'
-import { Middleware, copyOptions, lowerLimits, readLimit } from './middleware.js'
+import { Middleware, copyOptions, lowerLimits, readChoices, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -243,6 +243,7 @@ function readTurn(model: Model, request: Request): Turn {
     conversation: conversation ?? headers?.['x-thread-id'],
     storedIn: findId('conversation'),
     previousResponse: findId('previousResponseId') ?? findId('previousInteractionId') ?? readThread(request)?.previousMessageId,
+    choices: readChoices(...Object.values(providers)),
     reasoning: readThinkingBudget(providerOptions) || boundDerivedBudget(model, request),
     complete: async (text, maxOutputTokens) =>
       Output.of(await model.doGenerate({ ...options, prompt: [{ role: 'user', content: [{ type: 'text', text }] }], maxOutputTokens })),

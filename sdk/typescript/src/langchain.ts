@@ -1,8 +1,8 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
 import { type ToolCall, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent } from './conversations.js'
-import { Middleware, copyOptions, copySettings, lowerLimits, readLimit } from './middleware.js'
-import { type MiddlewareOptions, type Reply, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
+import { Middleware, copyOptions, copySettings, lowerLimits, readChoices, readLimit } from './middleware.js'
+import { type MiddlewareOptions, type ModelCall, type Reply, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -29,12 +29,14 @@ interface Model extends Record<string, unknown> {
   constructor: new (fields: object) => Model
   lc_kwargs: Record<string, unknown>
   fields?: Record<string, unknown>
+  caller: { onFailedAttempt(error: Error): unknown }
   _getModelInstance?(): Promise<Model>
   invoke(prompt: string, options: object): Promise<Message>
 }
 
 interface Request {
   model: Model
+  responseFormat?: unknown
   modelSettings?: { previous_response_id?: string }
   systemMessage: { text: string; content: unknown; concat(text: string): unknown }
   messages: Message[]
@@ -71,9 +73,11 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       // Text that is added to a list of blocks becomes a new block, so a cached block does not change.
       ...(call.instructions && { systemMessage: request.systemMessage.concat(`${request.systemMessage.text && '\n\n'}${call.instructions}`) }),
     }
+    const countsRejected = this.runs.meter.usage && request.responseFormat && 'clientConfig' in model
     let response: Response
     try {
-      if (call.maxOutput) changed.model = copyModel(model, call.maxOutput, false)
+      const fields = countsRejected ? this.#countRejectedAnswers(model, call) : undefined
+      if (call.maxOutput || fields) changed.model = copyModel(model, call.maxOutput, false, fields)
       response = await call.send(() => handler(changed as never))
     } catch (error) {
       const rejected = findRejectedAnswer(error)
@@ -96,6 +100,27 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     if (messages.at(-1)?.type !== 'tool' || messages.at(-1)?.name) this.runs.endAfter(readConversation(messages))
   }
 
+  // OpenAI's client throws away an answer that it cannot parse, with its usage, and LangChain would pay for six more. These fields of a model prevent both.
+  #countRejectedAnswers(model: Model, call: ModelCall): object {
+    const configuration = (model.fields ?? model.lc_kwargs).configuration as { fetch?: typeof fetch } | undefined
+    let paid: Response | undefined
+    const send: typeof fetch = async (...request) => {
+      const response = await (configuration?.fetch ?? fetch)(...request)
+      paid = response.ok && response.headers.get('content-type')?.includes('json') ? response.clone() : undefined
+      return response
+    }
+    const onFailedAttempt = async (error: Error) => {
+      // A broken body is an ordinary failure of the request.
+      const body = await paid?.json().catch(() => undefined)
+      if (!body) return model.caller.onFailedAttempt(error)
+      const { input_tokens, prompt_tokens, output_tokens, completion_tokens } = Object(body).usage ?? {}
+      call.count({ text: JSON.stringify(body), usage: { input: input_tokens ?? prompt_tokens, output: output_tokens ?? completion_tokens } })
+      this.runs.warn('A structured answer was not JSON. To repeat such calls within the budget, list modelRetryMiddleware() before HyperspaceMiddleware.')
+      throw error
+    }
+    return { configuration: { ...configuration, fetch: send }, onFailedAttempt }
+  }
+
   protected readRuns(result: AgentResult): unknown[] {
     const messages = (result?.messages ?? []) as Message[]
     const runs = messages.map(message => message.response_metadata?.hyperspace)
@@ -114,6 +139,7 @@ function readTurn(model: Model, { systemMessage, messages, tools, modelSettings,
     ...options,
     conversation: options.conversation ?? configurable?.thread_id?.toString(),
     previousResponse: modelSettings?.previous_response_id,
+    choices: readChoices(model, modelSettings),
     async complete(prompt, maxTokens) {
       // By default, a call inherits the callbacks and the signal of the run in whose context it starts, and its tokens would enter that run's stream.
       const options = { ...copyOptions(modelSettings), callbacks: [], signal: new AbortController().signal }
@@ -152,7 +178,6 @@ function readStatus({ status, text, additional_kwargs: { lc_source, lc_data } }:
 // An answer that violates its schema was paid for. If the error lacks that answer, its tokens are estimated.
 function findRejectedAnswer(error: unknown): Reply | undefined {
   if (!(error instanceof Error)) return undefined
-  if (error instanceof SyntaxError) return { text: '' }
   if (!('aiMessage' in error)) return findRejectedAnswer(error.cause)
   return error.aiMessage ? readReply(error.aiMessage as Message) : { text: '' }
 }
@@ -179,10 +204,11 @@ function readReply(message: Message): Reply {
 }
 
 // A model accepts a limit only in its constructor.
-function copyModel(model: Model, limit: number, isReflection: boolean): Model {
+function copyModel(model: Model, limit: number | undefined, isReflection: boolean, overrides?: object): Model {
   const own = { ...(model.fields ?? model.lc_kwargs) }
-  const fields = isReflection ? copySettings(own) : lowerLimits(own, limit)
-  const copy = new model.constructor({ ...fields, ...Object.fromEntries(outputLimits.map(name => [name, limit])) })
+  const fields = isReflection ? copySettings(own) : own
+  const limited = limit ? { ...lowerLimits(fields, limit), ...Object.fromEntries(outputLimits.map(name => [name, limit])) } : fields
+  const copy = new model.constructor({ ...limited, ...overrides })
   if (model.defaultOptions) copy.defaultOptions = isReflection ? copyOptions(model.defaultOptions) : model.defaultOptions
   return copy
 }

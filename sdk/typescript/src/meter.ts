@@ -29,6 +29,8 @@ export interface CallSize {
   maxOutput?: number | undefined
   /** The reasoning tokens that the provider allows beyond that limit. */
   reasoning?: number | undefined
+  /** The number of answers, each of which can reach those limits. */
+  choices?: number | undefined
 }
 
 // The most that a model writes in a call without a limit.
@@ -87,13 +89,13 @@ export class Meter {
   }
 
   /** Reserves a model call. Its limit changes only if the remainder does not pay for it. Throws BUDGET_EXCEEDED if no output is affordable. */
-  reserve({ input, maxOutput, reasoning = 0 }: CallSize, signal?: AbortSignal): Promise<Reservation> {
+  reserve({ input, maxOutput, reasoning = 0, choices = 1 }: CallSize, signal?: AbortSignal): Promise<Reservation> {
     const requested = maxOutput ?? maxModelOutput
     return this.#admit(() => {
-      const affordable = this.#getAffordableOutput(input) - reasoning
+      const affordable = Math.floor(this.#getAffordableOutput(input) / choices) - reasoning
       const limit = affordable >= requested ? requested : Math.min(maxOutput ?? safeMaxOutput, affordable)
       if (limit < 1) throw this.#createError(`The budget is spent, and the next call needs about ${input + reasoning} tokens before its answer`)
-      return { ...this.#estimate(input, limit + reasoning), ...(limit < requested && { maxOutput: limit }) }
+      return { ...this.#estimate(input, choices * (limit + reasoning)), ...(limit < requested && { maxOutput: limit }) }
     }, signal)
   }
 

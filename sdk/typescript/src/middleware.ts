@@ -13,11 +13,13 @@ const knownOptions = new Set(
 const optionGroups = /^(providerdata|extrabody|modelkwargs|invocationkwargs|additionalmodelrequestfields|options)$/
 // A limit of output tokens among a provider's own options overrides the framework's.
 const outputLimit = /^(max(output|completion|new)?tokens|numpredict)$/
+const choiceCount = /^(n|candidatecount|bestof)$/
 // Any header or setting of a client can be a credential or an address, so a reflection drops only those that belong to a run.
 const runSpecificSetting = new RegExp(
   [
     'conversation|^previous|continuation|thread|(user|session|resource|response|request|trace)id$|^(end)?user$|safetyidentifier|cachekey|idempotency',
     '^metadata$|^container$|^stop|cachedcontent|instructions|mcpservers|tool|prediction|contextmanagement|format$',
+    choiceCount.source,
   ].join('|'),
 )
 
@@ -85,11 +87,12 @@ export function copySettings<T>(settings: T): T {
 
 /** Returns the highest limit of output tokens in some request options, or undefined if they have none. */
 export function readLimit(...options: unknown[]): number | undefined {
-  const limits = options.flatMap(group => Object.entries(group ?? {})).map(([name, value]) => {
-    if (optionGroups.test(simplify(name))) return readLimit(value)
-    return outputLimit.test(simplify(name)) ? Number(value) : 0
-  })
-  return Math.max(0, ...limits.map(limit => limit || 0)) || undefined
+  return readHighest(outputLimit, options)
+}
+
+/** Returns the number of answers that some request options ask for, or undefined if they name none. */
+export function readChoices(...options: unknown[]): number | undefined {
+  return readHighest(choiceCount, options)
 }
 
 /** Returns request options in which no limit of output tokens exceeds `limit`. */
@@ -99,6 +102,14 @@ export function lowerLimits<T>(options: T, limit: number): T {
     if (optionGroups.test(name)) return lowerLimits(value, limit)
     return outputLimit.test(name) && typeof value === 'number' && (value < 0 || value > limit) ? limit : value
   })
+}
+
+function readHighest(names: RegExp, options: unknown[]): number | undefined {
+  const values = options.flatMap(group => Object.entries(group ?? {})).map(([name, value]) => {
+    if (optionGroups.test(simplify(name))) return readHighest(names, [value])
+    return names.test(simplify(name)) ? Number(value) : 0
+  })
+  return Math.max(0, ...values.map(value => value || 0)) || undefined
 }
 
 function simplify(name: string): string {

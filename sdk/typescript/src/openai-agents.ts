@@ -1,7 +1,7 @@
 // The types of OpenAI Agents are declared by their shapes, so that the package needs no copy of it.
 import { type RequestedCall, type ToolCall, parseInput, readApproval, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent, remember } from './conversations.js'
-import { Middleware, copyOptions, lowerLimits, readLimit } from './middleware.js'
+import { Middleware, copyOptions, lowerLimits, readChoices, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunInfo, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
@@ -222,6 +222,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       ...readRunOptions(hyperspace),
       storedIn: request.conversationId,
       previousResponse: request.previousResponseId,
+      choices: readChoices(settings),
       complete: (prompt, maxTokens) => complete(model, prompt, { ...copyOptions({ ...settings }), maxTokens }),
     }
     const call = await this.runs.beginCall(turn, [systemInstructions, input, tools], readLimit(settings), signal)

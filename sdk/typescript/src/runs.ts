@@ -78,6 +78,8 @@ export interface Turn extends RunOptions, Transcript {
   complete(prompt: string, maxTokens: number): Promise<Reply>
   /** The reasoning tokens that the provider allows beyond a request's limit. */
   reasoning?: number | undefined
+  /** The number of answers that the request asks for. */
+  choices?: number | undefined
 }
 
 /** The output of a model call. */
@@ -124,6 +126,8 @@ export interface ModelCall {
   readonly maxOutput: number | undefined
   /** Sends the request, and repeats it if a reflection made it fail. */
   send<T>(request: () => T | PromiseLike<T>): Promise<T>
+  /** Counts an answer that was paid for, but that the framework threw away. */
+  count(reply: Reply): void
   finish(reply: Reply): void
   /** Reports an error or a cancellation, with the text that arrived before it. A stream that ends early was canceled, unless it has an error. */
   fail(partialText?: string, hasError?: boolean): void
@@ -221,7 +225,7 @@ export class RunTracker {
   async beginCall(turn: Turn, content: unknown, maxOutput: number | undefined, signal: AbortSignal | undefined): Promise<ModelCall> {
     const run = await this.begin(turn)
     const instructions = run.instructions ?? ''
-    const size = { input: estimateTokens([content, instructions]), maxOutput, reasoning: turn.reasoning }
+    const size = { input: estimateTokens([content, instructions]), maxOutput, reasoning: turn.reasoning, choices: turn.choices }
     let reservation: Reservation
     try {
       reservation = await this.meter.reserve(size, signal)
@@ -234,12 +238,13 @@ export class RunTracker {
       instructions,
       maxOutput: reservation.maxOutput,
       send: async request => (this.#poller ? this.#poller.protect(request, signal) : request()),
+      count: reply => this.#count(size, reply),
       finish: reply => {
         this.#count(size, reply)
         this.meter.release(reservation)
-        const output = reply.usage?.output ?? 0
+        const output = (reply.usage?.output ?? 0) / (turn.choices ?? 1)
         if (this.meter.usage && output > (reservation.maxOutput ?? maxOutput ?? Infinity) + (turn.reasoning ?? 0)) {
-          this.warn('A call exceeded its limit of output tokens, so it can exceed the budget. Request one choice, and apply this middleware last.')
+          this.warn('A call exceeded its limit of output tokens, so it can exceed the budget. Apply this middleware last.')
         } else if (output >= (reservation.maxOutput ?? Infinity)) {
           this.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
         }

@@ -110,6 +110,17 @@ for (const [adapter, agent] of Object.entries({
   })
 }
 
+for (const [adapter, agent] of Object.entries({
+  ai: { maxOutputTokens: 2000, providerOptions: { openai: { n: 3 } } },
+  'openai-agents': { modelSettings: { maxTokens: 2000, providerData: { n: 3 } } },
+  langchain: { model: createChat({ maxTokens: 2000, n: 3 }) },
+})) {
+  test(`${adapter} divides the budget among the choices`, async () => {
+    await start[adapter]((await attach(adapter, 'triage', 3000)).hyperspace, agent)
+    assert.ok(requests.at(-1).max_output_tokens < 1000)
+  })
+}
+
 const schema = z.object({ queue: z.string() }).meta({ title: 'route' })
 const say = (text, phase) => ({ ...answer, phase, content: [{ ...answer.content[0], text }] })
 const builtIn = (type, fields) => ({ type, id: 'call_1', call_id: crypto.randomUUID(), status: 'completed', ...fields })
@@ -121,6 +132,7 @@ const routing = { tools: [chainTool(() => 'Routed.', { name: 'route', schema })]
 const commentary = [[say('Checking.', 'commentary'), answer]]
 const shellCall = builtIn('shell_call', { action: { commands: ['ls'] } })
 const patchCall = builtIn('apply_patch_call', { operation: { type: 'delete_file', path: 'a' } })
+const retrying = useResponsesApi => ({ model: createChat({ useResponsesApi, maxTokens: 10, maxRetries: 1 }), responseFormat: providerStrategy(schema) })
 const route = queue => [callOf('route', { queue })]
 
 // Each row has the model's outputs, the agent's options, and the expected record.
@@ -136,7 +148,8 @@ for (const [adapter, feature, script, agent, expected] of [
   ['openai-agents', 'a patch', [[patchCall]], { tools: [applyPatchTool({ editor: { deleteFile: fail } })] }, { failed: ['apply_patch'] }],
   ['openai-agents', "the provider's instructions", [], { modelSettings: { providerData: { instructions: 'Route it.' } } }, {}],
   ['langchain', 'a repeated answer', [route(1), route('fraud')], { responseFormat: toolStrategy(schema) }, { failed: ['route'] }],
-  ['langchain', 'an answer that is not JSON', [], { responseFormat: providerStrategy(schema) }, { crashed: true, warnings: 1 }],
+  ['langchain', 'an answer that is not JSON', [], retrying(true), { crashed: true, warnings: 1, tokens: 2, requests: 1 }],
+  ['langchain', 'a completion that is not JSON', [], retrying(false), { crashed: true, warnings: 1, tokens: 2, requests: 1 }],
   ['langchain', 'a rejected answer', [[say('{}')]], { responseFormat: providerStrategy(schema) }, { crashed: true, tokens: 2 }],
   ['langchain', 'a rejected answer tool', [route(1)], { responseFormat: toolStrategy(schema, { handleError: false }) }, { crashed: true, warnings: 1 }],
   ['langchain', 'arguments that are not JSON', [[{ ...callOf('route'), arguments: '{' }]], routing, { crashed: true, parsed: '"{"' }],
@@ -144,11 +157,12 @@ for (const [adapter, feature, script, agent, expected] of [
   test(`${adapter} records one true run with ${feature}`, async () => {
     const { sent, warnings, hyperspace } = await attach(adapter, 'triage', 3000)
     outputs.push(...script)
+    requests.length = 0
     await Promise.allSettled([start[adapter](hyperspace, agent)])
     await hyperspace.close()
     const [{ run, usage }, ...others] = sent.filter(step => step.run)
     const failed = run.calls.filter(call => !call.ok).map(call => call.name)
-    const actual = { ...run, others, failed, parsed: run.structured?.json, tokens: usage.tokens, warnings: warnings.length }
+    const actual = { ...run, others, failed, parsed: run.structured?.json, tokens: usage.tokens, warnings: warnings.length, requests: requests.length }
     assert.deepEqual(actual, { ...actual, others: [], failed: [], crashed: false, warnings: 0, ...expected })
     assert.match(JSON.stringify(requests.at(-1)), /A lesson/)
   })
