@@ -11,9 +11,11 @@ import secrets
 import threading
 import time
 from concurrent.futures import Future, wait
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from typing import Any, Awaitable, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Set, TypeVar, cast
+from typing import Any, Awaitable, Callable, Dict, Generator, Iterable, List, Mapping, Optional, Sequence, Set, TypeVar, cast
 
 from . import api
 from ._calls import CallLog, ToolCall
@@ -90,6 +92,10 @@ class Turn:
     """The JSON Schema that the answer must match."""
     choices: int = 1
     """The number of answers that the request asks for."""
+    handoffs: Sequence[str] = ()
+    """The names of the tools that hand the run to another agent."""
+    hides_errors: bool = False
+    """Whether the framework can raise between two model calls, which only watch reveals."""
 
 
 @dataclass(eq=False)
@@ -109,9 +115,14 @@ class Run:
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     instructions: Optional[str] = None
     exposure: Optional[Dict[str, Any]] = None
+    is_watched: bool = False
     is_recorded: bool = False
     has_failed: bool = False
     """Whether the last model call failed."""
+
+    @property
+    def is_handed_off(self) -> bool:
+        return bool(self.awaited) and all(call.name in self.turn.handoffs for call in self.awaited)
 
     @property
     def is_compared(self) -> bool:
@@ -154,10 +165,27 @@ class RunTracker:
         self._tool_ids: Dict[str, str] = {}
         self._warned: Set[str] = set()
         self._free_calls = itertools.count()
+        self._watched: ContextVar[Optional[List[Run]]] = ContextVar("hyperspace_runs", default=None)
 
     @property
     def has_limit(self) -> bool:
         return self._meter.usage is not None
+
+    @contextmanager
+    def watch(self, is_crash: Callable[[Exception], bool]) -> Generator[None, None, None]:
+        runs: List[Run] = []
+        token = self._watched.set(runs)
+        try:
+            yield
+        except Exception as error:
+            if is_crash(error):
+                # The answer was not delivered, so a record without it replaces the earlier one.
+                for run in runs:
+                    run.has_failed, run.is_recorded = True, False
+                    self._end(run)
+            raise
+        finally:
+            self._watched.reset(token)
 
     def begin_call(self, turn: Turn, input_tokens: int, max_output: Optional[int]) -> ModelCall:
         """Begin a model call within the budget, from its estimated input tokens and its own limit. Raises BUDGET_EXCEEDED."""
@@ -310,6 +338,10 @@ class RunTracker:
 
     def _begin(self, turn: Turn) -> Run:
         run = self._resume(turn) or self._retry(turn) or self._create_run(turn)
+        watched = self._watched.get()
+        run.is_watched = watched is not None
+        if watched is not None and run not in watched and len(watched) < _MAX_RUNS:
+            watched.append(run)
         self.end_suspended(lambda _, since: time.monotonic() - since > _MAX_IDLE or len(self._suspended) >= _MAX_RUNS)
         # Constant instructions keep the provider's prompt cache valid.
         if run.turn.tools.keys() != turn.tools.keys():
@@ -365,6 +397,8 @@ class RunTracker:
 
         with self._lock:
             run = next(filter(continues, self._suspended), None)
+            # A handoff can filter its own result out of the history.
+            run = run or next((run for run in self._watched.get() or () if run.is_handed_off), None)
             if run is None:
                 return None
             self._release(run)
@@ -395,6 +429,9 @@ class RunTracker:
     def _close(self, run: Run, answer: Optional[str]) -> Optional[Dict[str, Any]]:
         """Return the request that records a run, if there is anything to record. If a run ends on tool calls, they are its answer."""
         self._release(run)
+        if run.turn.hides_errors and run.awaited and not (run.has_failed or run.is_watched):
+            remedy = "Run the agent in 'with hyperspace.watch():'."
+            self.warn(f"A run stopped at a tool call, and the framework hides whether it ended, raised or was handed off. {remedy}")
         results = {call: self.log.take(call) for call in run.awaited}
         run.calls += filter(None, results.values())
         run.awaited = [call for call, result in results.items() if not result]

@@ -9,9 +9,9 @@ import threading
 import weakref
 from concurrent.futures import wait
 from dataclasses import replace
-from typing import Any, AsyncIterator, Coroutine, Iterator, Sequence
+from typing import Any, AsyncIterator, ContextManager, Coroutine, Iterator, Sequence
 
-from agents import FunctionTool, ItemHelpers, Model, ModelProvider, ModelResponse, ModelSettings, ModelTracing, Tool
+from agents import FunctionTool, InputGuardrailTripwireTriggered, ItemHelpers, Model, ModelProvider, ModelResponse, ModelSettings, ModelTracing, Tool
 from agents.mcp import MCPServer
 
 from ._calls import ToolCall, parse_input, read_hosted_calls, read_hosted_tools
@@ -70,6 +70,10 @@ class HyperspaceMiddleware(Middleware):
 
         server.call_tool = observe
         return server
+
+    def watch(self) -> ContextManager[None]:
+        """Follow one call of the Runner in a with block. If it raises, its runs have crashed. A filtered or nested handoff continues its run."""
+        return self._runs.watch(_is_crash)
 
     def flush(self) -> None:
         """Flush after Runner.run_sync. In a coroutine, await aflush() instead."""
@@ -174,6 +178,8 @@ class _LearningModel(Model):
             calls=_read_calls(items),
             complete=lambda prompt, max_tokens: _run_on(loop, self._complete(settings, prompt, max_tokens)),
             choices=read_choices(vars(settings)),
+            handoffs=[handoff.tool_name for handoff in handoffs],
+            hides_errors=True,
             is_ready=loop.is_running,
             answer_schema=output_schema.json_schema() if output_schema and not output_schema.is_plain_text() else None,
         )
@@ -208,6 +214,11 @@ async def _open(stream: AsyncIterator[Any]) -> AsyncIterator[Any]:
             yield event
 
     return follow()
+
+
+def _is_crash(error: Exception) -> bool:
+    """A spent budget and a blocked input say nothing about the agent."""
+    return getattr(error, "code", None) != "BUDGET_EXCEEDED" and not isinstance(error, InputGuardrailTripwireTriggered)
 
 
 def _run_on(loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, Reply]) -> Reply:

@@ -105,12 +105,13 @@ async def create_openai_agent():
     config = RunConfig(model_provider=provider, tracing_disabled=True, model_settings=ModelSettings(extra_args={"hyperspace": RUN_OPTIONS}))
 
     async def run(task):
-        if job["streams"]:
-            result = Runner.run_streamed(agent, task, run_config=config)
-            async for _ in result.stream_events():
-                pass
-        else:
-            result = await Runner.run(agent, task, run_config=config)
+        with hyperspace.watch():
+            if job["streams"]:
+                result = Runner.run_streamed(agent, task, run_config=config)
+                async for _ in result.stream_events():
+                    pass
+            else:
+                result = await Runner.run(agent, task, run_config=config)
         if not result.interruptions:
             return result
         state = result.to_state()

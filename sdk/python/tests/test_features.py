@@ -210,6 +210,34 @@ class OpenAIAgentsTests(FeatureTest):
         [run] = self.sent("run")
         self.assertEqual(([(call["name"], call["ok"]) for call in run["calls"]], run["answer"]), ([("shell", False), ("route", False)], "Done."))
 
+    async def test_turn_limit_is_a_crash_if_it_is_watched_and_otherwise_warns(self):
+        from agents import MaxTurnsExceeded, function_tool
+
+        hyperspace, agent = self.create("triage", tools=[function_tool(route)])
+        self.outputs = [[call_of("route", '{"queue": "fraud"}')] for _ in range(2)]
+        with self.assertRaises(MaxTurnsExceeded), hyperspace.watch():
+            await self.runner.run(agent, "Hi.", max_turns=1)
+        await hyperspace.aflush()
+        self.assertEqual([run["crashed"] for run in self.sent("run")], [True])
+        with self.assertRaises(MaxTurnsExceeded):
+            await self.runner.run(agent, "Hi.", max_turns=1)
+        logging.disable(logging.NOTSET)
+        with self.assertLogs("hap_sdk") as logs:
+            await hyperspace.aflush()
+        self.assertIn("hyperspace.watch()", logs.output[0])
+
+    async def test_filtered_and_nested_handoffs_continue_a_watched_run(self):
+        from agents import handoff
+        from agents.extensions.handoff_filters import remove_all_tools
+
+        hyperspace, agent = self.create("triage")
+        for options in ({"input_filter": remove_all_tools}, {"nest_handoff_history": True}):
+            self.outputs = [[call_of("transfer_to_billing", "{}")]]
+            with hyperspace.watch():
+                await self.runner.run(agent.clone(handoffs=[handoff(agent.clone(name="billing"), **options)]), "Hi.")
+        await hyperspace.aflush()
+        self.assertEqual([run["answer"] for run in self.sent("run")], ["Done.", "Done."])
+
     async def test_feedback_after_a_handoff_rates_the_agent_of_its_middleware(self):
         self.outputs = [[{"type": "function_call", "call_id": "call_1", "name": "transfer_to_billing", "arguments": "{}"}]]
         hyperspace, agent = self.create("triage", handoffs=[self.create("billing")[1]])

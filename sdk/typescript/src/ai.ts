@@ -117,7 +117,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
 
   #wrapTool(name: string, tool: ToolSet[string]): ToolSet[string] {
     if (!tool.execute) return tool
-    const execute: typeof tool.execute = (input, options) => this.runs.log.observe({ id: options.toolCallId, name, input }, () => tool.execute!(input, options))
+    const execute: typeof tool.execute = (input, options) =>
+      this.runs.log.observe({ id: options.toolCallId, name, input }, () => tool.execute!(input, options), output => isFailedPatch(tool, output))
     // This property is not enumerable.
     const caller = (tool as { experimental_toolCaller?: ToolCaller }).experimental_toolCaller
     const bind = (tools: ToolSet) => {
@@ -226,16 +227,17 @@ function readTurn(model: Model, request: Request): Turn {
   const { user, conversation, lessons } = readRunOptions(hyperspace)
   const findId = (name: string) => Object.values(providers).map(options => options?.[name]).find(id => typeof id === 'string')
   const options = copyOptions({ providerOptions: providers, ...(headers && { headers }) })
+  const last = prompt.map(({ role }) => role === 'assistant' || role === 'tool').lastIndexOf(true)
   return {
     model: model.modelId,
     system: prompt.flatMap(({ role, content }) => (role === 'system' ? content : [])).join('\n\n'),
-    messages: prompt.flatMap(({ role, content }) => (role === 'user' || role === 'assistant' ? { role, text: describeContent(content) } : [])),
+    ...readConversation(prompt, tools),
     tools: [
       ...tools.map(tool => ({ name: tool.name, schema: 'inputSchema' in tool ? tool.inputSchema : undefined })),
       ...tools.flatMap(tool => ('args' in tool ? readHostedTools(tool.args, 'mcp.') : [])),
       ...[providers.anthropic?.mcpServers].flat().flatMap(server => readHostedTools(Object(server).toolConfiguration)),
     ],
-    calls: readCalls(prompt),
+    interrupted: prompt[last]?.role === 'tool' && last < prompt.length - 1 ? readConversation(prompt.slice(0, last + 1), tools) : undefined,
     answerSchema: responseFormat?.type === 'json' ? (responseFormat.schema ?? {}) : undefined,
     user,
     lessons,
@@ -266,7 +268,13 @@ function boundDerivedBudget({ modelId }: Model, request: Request): number {
   return /claude-(3|[a-z]+-4(-[015])?(?!-\d\b))/.test(modelId) && !['none', 'provider-default'].includes(reasoning) ? 64_000 : 0
 }
 
-function readCalls(prompt: Prompt): ToolCall[] {
+// In the result of any other tool, such a status can be data.
+function isFailedPatch(tool: unknown, output: unknown): boolean {
+  return Object(tool).id === 'openai.apply_patch' && Object(output).status === 'failed'
+}
+
+function readConversation(prompt: Prompt, tools: { name: string }[]): Pick<Turn, 'messages' | 'calls'> {
+  const messages = prompt.flatMap(({ role, content }) => (role === 'user' || role === 'assistant' ? { role, text: describeContent(content) } : []))
   const inputs = new Map<string, unknown>()
   const calls: ToolCall[] = []
   for (const { content } of prompt.slice(prompt.map(message => message.role).lastIndexOf('user') + 1)) {
@@ -278,10 +286,11 @@ function readCalls(prompt: Prompt): ToolCall[] {
       const call = { id, name, input: inputs.get(id) }
       if (output.type === 'execution-denied') calls.push({ ...call, output: output.reason, status: 'denied' })
       else if (output.type === 'content') calls.push({ ...call, output: output.value, status: 'ok', remedy: 'Pass tools: hyperspace.wrapTools(tools).' })
+      else if (isFailedPatch(tools.find(tool => tool.name === name), output.value)) calls.push({ ...call, output: output.value, status: 'failed' })
       else calls.push({ ...call, output: output.value, status: output.type.startsWith('error') ? 'failed' : 'ok' })
     }
   }
-  return calls
+  return { messages, calls }
 }
 
 // A message with provider options can be a cached block, which must not change. Otherwise, some chat templates accept only one system message.

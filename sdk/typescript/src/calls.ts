@@ -36,12 +36,11 @@ export class CallLog {
   readonly #entries = new Set<Entry>()
 
   /** Runs a tool, and returns or throws what it does. The result of a tool that streams is its last value. */
-  observe<T>(execution: Execution, execute: () => T): T {
+  observe<T>(execution: Execution, execute: () => T, isFailure?: (output: unknown) => boolean): T {
     const entry: Entry = { ...execution }
-    if (this.#entries.size >= maxEntries) this.#entries.delete(this.#entries.values().next().value!)
-    this.#entries.add(entry)
+    this.#add(entry)
     const succeed = (output: unknown) => {
-      entry.outcome = { output, status: (output as { isError?: unknown } | undefined)?.isError === true ? 'failed' : 'ok' }
+      entry.outcome = { output, status: Object(output).isError === true || isFailure?.(output) ? 'failed' : 'ok' }
       return output
     }
     const fail = (error: unknown): never => {
@@ -67,6 +66,12 @@ export class CallLog {
     }
   }
 
+  /** Marks a call as failed, and drops its result if it has one. */
+  reject(call: RequestedCall, reason: string): void {
+    this.take(call)
+    this.#add({ ...call, outcome: { output: reason, status: 'failed' } })
+  }
+
   isRunning(call: RequestedCall): boolean {
     return [...this.#entries].some(entry => !entry.outcome && matches(entry, call))
   }
@@ -83,6 +88,11 @@ export class CallLog {
     if (!entry) return undefined
     this.#entries.delete(entry)
     return { id: call.id, name: call.name, input: call.input, ...entry.outcome! }
+  }
+
+  #add(entry: Entry): void {
+    if (this.#entries.size >= maxEntries) this.#entries.delete(this.#entries.values().next().value!)
+    this.#entries.add(entry)
   }
 }
 

@@ -74,23 +74,29 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       ...(call.instructions && { systemMessage: request.systemMessage.concat(`${request.systemMessage.text && '\n\n'}${call.instructions}`) }),
     }
     const countsRejected = this.runs.meter.usage && request.responseFormat && 'clientConfig' in model
+    const observer = new ModelObserver()
     let response: Response
     try {
       const fields = countsRejected ? this.#countRejectedAnswers(model, call) : undefined
       if (call.maxOutput || fields) changed.model = copyModel(model, call.maxOutput, false, fields)
-      response = await call.send(() => handler(changed as never))
+      response = await call.send(() => observer.observe(() => handler(changed as never)))
     } catch (error) {
       const rejected = findRejectedAnswer(error)
       if (rejected) call.finish({ ...rejected, requested: [], hasFailed: true })
       else call.fail()
       throw error
     }
+    if (observer.prompt?.every(({ text }) => !text.includes(call.instructions))) {
+      this.runs.warn('A model call lacks the lessons. List HyperspaceMiddleware last, after any middleware that replaces the prompt.')
+    }
     // A structured answer has further messages, and ends the run.
     const structured = response as { structuredResponse?: unknown; messages?: Message[] }
     const message = structured.messages?.[0] ?? (response as Message)
     message.response_metadata.hyperspace = call.info
     const reply = readReply(message)
-    call.finish(structured.messages ? { ...reply, text: JSON.stringify(structured.structuredResponse) ?? '', requested: [] } : reply)
+    // A later middleware can turn the model's error into an answer.
+    if (observer.hasFailed) call.fail()
+    else call.finish(structured.messages ? { ...reply, text: JSON.stringify(structured.structuredResponse) ?? '', requested: [] } : reply)
     return response
   }
 
@@ -129,6 +135,35 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   }
 }
 
+/** A callback handler that sees the last model call below all later middleware. */
+class ModelObserver {
+  readonly name = `hyperspace-${crypto.randomUUID()}`
+  readonly awaitHandlers = true
+  prompt: Message[] | undefined
+  hasFailed = false
+
+  // A middleware does not receive its step's callbacks. All copies of LangChain share them through these symbols.
+  async observe<T>(callModel: () => T | Promise<T>): Promise<T> {
+    const config = Object(globalThis)[Symbol.for('ls:tracing_async_local_storage')]?.getStore()?.extra?.[Symbol.for('lc:child_config')] ?? {}
+    const { callbacks } = config
+    config.callbacks = callbacks?.copy?.([this]) ?? [...(callbacks ?? []), this]
+    try {
+      return await callModel()
+    } finally {
+      config.callbacks = callbacks
+    }
+  }
+
+  handleChatModelStart(_model: unknown, [prompt]: Message[][]): void {
+    this.prompt = prompt
+    this.hasFailed = false
+  }
+
+  handleLLMError(): void {
+    this.hasFailed = true
+  }
+}
+
 function readTurn(model: Model, { systemMessage, messages, tools, modelSettings, runtime: { configurable } }: Request): Turn {
   const options = readRunOptions(configurable?.hyperspace)
   return {
@@ -139,6 +174,7 @@ function readTurn(model: Model, { systemMessage, messages, tools, modelSettings,
     ...options,
     conversation: options.conversation ?? configurable?.thread_id?.toString(),
     previousResponse: modelSettings?.previous_response_id,
+    hidesErrors: true,
     choices: readChoices(model, modelSettings),
     async complete(prompt, maxTokens) {
       // By default, a call inherits the callbacks and the signal of the run in whose context it starts, and its tokens would enter that run's stream.

@@ -49,6 +49,14 @@ export abstract class Middleware<Result> implements AsyncDisposable {
     return this.runs.feedback(typeof run === 'string' ? Promise.resolve(run) : this.getRun(run).then(info => info.runId), feedback)
   }
 
+  /**
+   * Follows one call of an agent, such as `() => runner.run(agent, prompt)`, and returns its result. If it throws, its runs have crashed. A filtered handoff
+   * of OpenAI Agents, or a user message that is inserted into the AI SDK's loop, continues its run.
+   */
+  watch<T>(callAgent: () => T | PromiseLike<T>): Promise<T> {
+    return this.runs.watch(callAgent)
+  }
+
   /** Waits until the ended runs are recorded, and the model has answered the peer's reflection prompts. */
   flush(): Promise<void> {
     return this.runs.flush()

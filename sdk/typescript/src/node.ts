@@ -1,4 +1,5 @@
 // The parts of the SDK that need Node.js. Other runtimes resolve '#node' to web.ts.
+export { AsyncLocalStorage } from 'node:async_hooks'
 export { inspect } from 'node:util'
 export { LocalTransport } from './local.js'
 export { offer } from './offers.js'

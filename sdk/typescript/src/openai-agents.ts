@@ -61,8 +61,15 @@ interface NamedModel {
   name: string
 }
 
+interface Guardrail {
+  name: string
+  run(data: { toolCall: { callId: string; name: string; arguments: string } }): Promise<{ behavior?: { type: string; message?: string } }>
+}
+
 interface ToolOptions {
   name?: string
+  inputGuardrails?: Guardrail[] | undefined
+  outputGuardrails?: Guardrail[] | undefined
   needsApproval?: unknown
   isEnabled?: boolean | ((args: { runContext: { toJSON(): { approvals: Record<string, { messages?: Record<string, string> }> } } }) => unknown)
   execute(input: unknown, context?: unknown, details?: { toolCall?: { callId: string; name: string } }): unknown
@@ -75,6 +82,7 @@ interface Server {
 
 const hiddenError = 'An error occurred while running the tool.'
 const timeoutError = /^Tool '.+' timed out after \d+ms\.$/
+const builtInCall = /^(web_search|file_search|code_interpreter|image_generation)_call$/
 const defaultDenial = 'Tool execution was not approved.'
 const maxDenials = 1000
 const maxStreamedResponses = 10_000
@@ -117,9 +125,11 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   /** Returns the options for `tool`, with an `execute` whose true results the middleware observes. The framework hides a tool's error from everything else. */
   wrapTool<Options extends { execute: (...args: never[]) => unknown }>(options: Options): Options {
     this.runs.log.isUsed = true
-    const { execute, needsApproval, isEnabled = true, name = execute.name } = options as unknown as ToolOptions
+    const { execute, needsApproval, inputGuardrails, outputGuardrails, isEnabled = true, name = execute.name } = options as unknown as ToolOptions
     const wrapped: ToolOptions = {
       name,
+      inputGuardrails: inputGuardrails?.map(guardrail => this.#wrapGuardrail(guardrail)),
+      outputGuardrails: outputGuardrails?.map(guardrail => this.#wrapGuardrail(guardrail)),
       execute: (input, context, details) => this.runs.log.observe({ id: details?.toolCall?.callId, name, input }, () => execute(input, context, details)),
     }
     // This is the only hook of a tool that receives the decisions before the next model call.
@@ -161,6 +171,18 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
 
   protected readRuns(result: AgentResult): unknown[] {
     return result?.rawResponses?.map(response => response.providerData?.hyperspace ?? this.#streamed.get(response.requestId ?? '')) ?? []
+  }
+
+  // A model receives a guardrail's message in place of the result, without a flag.
+  #wrapGuardrail(guardrail: Guardrail): Guardrail {
+    const run: Guardrail['run'] = async data => {
+      const verdict = await guardrail.run(data)
+      const { type = 'allow', message = `The guardrail '${guardrail.name}' blocked the call.` } = verdict.behavior ?? {}
+      const { callId: id, name, arguments: input } = data.toolCall
+      if (type !== 'allow') this.runs.log.reject({ id, name, input: parseInput(input) }, message)
+      return verdict
+    }
+    return { ...guardrail, run }
   }
 
   #addDenial(reason: string): void {
@@ -218,6 +240,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
         ...handoffs.map(({ toolName }) => ({ name: toolName })),
       ],
       calls: this.#readCalls(items),
+      handoffs: handoffs.map(({ toolName }) => toolName),
+      hidesErrors: true,
       answerSchema: typeof outputType === 'string' ? undefined : outputType.schema,
       ...readRunOptions(hyperspace),
       storedIn: request.conversationId,
@@ -292,9 +316,15 @@ function readReply({ id, responseId, output, usage }: Response): Reply {
     id: responseId ?? id,
     text: output.map(item => (item.role === 'assistant' && item.phase !== 'commentary' ? textOf(item.content) : '')).join(''),
     requested: output.flatMap(readRequest),
-    completed: output.flatMap(item => readHostedCall({ ...item.providerData, output: item.output })),
+    completed: output.flatMap(readCompleted),
     usage: { input: usage.inputTokens, output: usage.outputTokens, total: usage.totalTokens },
   }
+}
+
+function readCompleted({ type, name = '', status, output, providerData }: Item): ToolCall[] {
+  if (type !== 'hosted_tool_call' || !builtInCall.test(name)) return readHostedCall({ ...providerData, output })
+  const { id = '', action, queries, code } = Object(providerData)
+  return [{ id, name: name.replace(/_call$/, ''), input: action ?? queries ?? code, output: status, status: status === 'failed' ? 'failed' : 'ok' }]
 }
 
 function readRequest({ type = '', callId, name, providerData: hosted, ...item }: Item): RequestedCall[] {

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from '#node'
 import type { AgentGuidance, AgentStepParams, FeedbackReceipt, LessonExposure, StructuredAnswer, Tool } from './api.js'
 import { CallLog, type RequestedCall, type ToolCall, isUniqueId, toJson } from './calls.js'
 import { type Conversation, Conversations, type Transcript, readTask, remember, shorten } from './conversations.js'
@@ -74,6 +75,12 @@ export interface Turn extends RunOptions, Transcript {
   tools: { name: string; schema?: unknown }[]
   /** The calls since the user's last message. */
   calls: ToolCall[]
+  /** The conversation before its last user messages, if those directly follow the results of tools. */
+  interrupted?: Pick<Turn, 'messages' | 'calls'> | undefined
+  /** The names of the tools that hand the run to another agent. */
+  handoffs?: string[]
+  /** Whether the framework can throw between two model calls, which only `watch` reveals. */
+  hidesErrors?: boolean
   /** Sends a prompt to the model with the agent's retention options and credentials, but without its tools, its IDs or the middleware. */
   complete(prompt: string, maxTokens: number): Promise<Reply>
   /** The reasoning tokens that the provider allows beyond a request's limit. */
@@ -112,6 +119,7 @@ export interface Run {
   awaited: RequestedCall[]
   instructions?: string | undefined
   exposure?: LessonExposure | undefined
+  isWatched?: boolean
   isRecorded?: boolean
   /** Whether the last model call failed. */
   hasFailed?: boolean
@@ -146,6 +154,7 @@ const maxCorrectionLength = 1000
 const maxDepth = 12
 const charactersPerToken = 4
 const callsPerFreeSession = 5000
+const watchRemedy = 'Call the agent in hyperspace.watch(() => ...).'
 
 // The trackers with suspended runs, which are recorded when the program ends.
 const unfinished = new Set<RunTracker>()
@@ -169,6 +178,8 @@ export class RunTracker {
   readonly #background = new Set<Promise<unknown>>()
   readonly #toolIds = new Map<string, string>()
   readonly #warned = new Set<string>()
+  // The runs of the current call of `watch`.
+  #watched: AsyncLocalStorage<Set<Run>> | undefined
   #ownClient: Hyperspace | undefined
   #isPeerDown = false
   #overdueRequests = 0
@@ -197,9 +208,29 @@ export class RunTracker {
     return this.#options.client ?? (this.#ownClient ??= new Hyperspace())
   }
 
+  async watch<T>(callAgent: () => T | PromiseLike<T>): Promise<T> {
+    this.#watched ??= new AsyncLocalStorage()
+    const runs = new Set<Run>()
+    // The answer was not delivered, so a record without it replaces the earlier one.
+    const fail = (error: unknown) => {
+      if (isCrash(error)) for (const run of runs) this.end(Object.assign(run, { hasFailed: true, isRecorded: false }))
+    }
+    try {
+      const result = await this.#watched.run(runs, callAgent)
+      // A stream of OpenAI Agents fails after it is returned.
+      Promise.resolve(Object(result).completed).catch(fail)
+      return result
+    } catch (error) {
+      fail(error)
+      throw error
+    }
+  }
+
   /** Starts or resumes a run, and gets its lessons. */
   async begin(turn: Turn): Promise<Run> {
-    const run = this.#resume(turn) ?? this.#retry(turn) ?? this.#start(turn)
+    const run = this.#resume(turn) ?? this.#resumeInterrupted(turn) ?? this.#retry(turn) ?? this.#start(turn)
+    const watched = this.#watched?.getStore()
+    if (watched && watched.size < maxRuns) watched.add(run)
     const names = ({ tools }: Turn) => tools.map(tool => tool.name).join()
     const hasNewTools = names(run.turn) !== names(turn)
     // Constant instructions keep the provider's prompt cache valid.
@@ -208,7 +239,7 @@ export class RunTracker {
     // Agents that share a middleware also share the run of a handoff.
     const systems = hasNewTools && !system.includes(turn.system) ? `${system}\n\n${turn.system}` : system
     run.turn = { ...turn, calls: [], system: systems, messages, user, lessons }
-    Object.assign(run, { task: readTask(turn.messages), isRecorded: false, hasFailed: false })
+    Object.assign(run, { task: readTask(turn.messages), isWatched: Boolean(watched), isRecorded: false, hasFailed: false })
     if (run.instructions === undefined) {
       const reply = await this.#stepBriefly(this.#describe(run))
       run.instructions = reply?.instructions
@@ -282,8 +313,8 @@ export class RunTracker {
     this.#release(run)
     const structured = run.exposure?.share ? findStructured(run, answer) : undefined
     if (structured?.json.startsWith('```')) this.warn('JSON in a code block counts as a crash. If a middleware extracts it, wrap the model that has it.')
-    if (this.#reportsEnd && run.awaited.length > 0 && !run.hasFailed) {
-      this.warn('A run stopped before its tools returned. The framework does not report why, so if it threw, rate it with reward: false.')
+    if (run.turn.hidesErrors && run.awaited.length > 0 && !run.hasFailed && !run.isWatched) {
+      this.warn(`A run stopped at a tool call, and the framework hides whether it ended, threw or was handed off. ${watchRemedy}`)
     }
     const answered = run.calls.length
     if (run.awaited.length > 0) answer ??= describeCalls(run.requested)
@@ -438,7 +469,9 @@ export class RunTracker {
     const results = new Map(calls.map(call => [call.id, call]))
     const task = readTask(messages)
     const continues = (run: Run) => run.requested.some(({ id }) => results.has(id) && (isUniqueId(id) || run.task === task))
-    const run = [...this.#suspended.keys()].find(continues)
+    // A handoff can filter its own result out of the history.
+    const isHandedOff = ({ awaited, turn }: Run) => awaited.length > 0 && awaited.every(({ name }) => turn.handoffs?.includes(name))
+    const run = [...this.#suspended.keys()].find(continues) ?? [...(this.#watched?.getStore() ?? [])].find(isHandedOff)
     if (!run) return undefined
     this.#release(run)
     this.#collect(run, ({ id, name, input }) => {
@@ -448,6 +481,15 @@ export class RunTracker {
     })
     run.awaited = []
     return run
+  }
+
+  // An inserted message looks like the next question after a run that ended on a tool call. Only `watch` tells them apart.
+  #resumeInterrupted({ interrupted }: Turn): Run | undefined {
+    const run = interrupted && this.#resume(interrupted)
+    if (!run || this.#watched?.getStore()?.has(run)) return run
+    if (!run.isWatched && !run.isRecorded) this.warn(`A user message after a tool's result starts a new run, even if your code inserted it. ${watchRemedy}`)
+    this.end(run, describeCalls(run.requested))
+    return undefined
   }
 
   #collect(run: Run, findResult: (call: RequestedCall) => ToolCall | undefined): void {
@@ -590,6 +632,12 @@ export class RunTracker {
     const tracked = work.catch(error => this.warn(`Learning from a run failed. ${error}`, 'background')).finally(() => this.#background.delete(tracked))
     this.#background.add(tracked)
   }
+}
+
+// A cancellation, a spent budget and a blocked input say nothing about the agent.
+function isCrash(error: unknown): boolean {
+  const { name, constructor, code, cause } = Object(error)
+  return ![code, cause?.code].includes('BUDGET_EXCEEDED') && ![name, constructor?.name].some(type => /Abort|^InputGuardrail/.test(type))
 }
 
 function withTimeout(): { signal: AbortSignal } {

@@ -114,7 +114,7 @@ const adapters = {
     const modelProvider = hyperspace.wrapProvider(new OpenAIProvider({ baseURL: url, apiKey: 'none', useResponses: false }))
     const runner = new Runner({ modelProvider, tracingDisabled: true, modelSettings: { providerData: { user: 'provider-user', hyperspace: runOptions } } })
     async function run(input) {
-      const result = await runner.run(agent, input, { stream: streams })
+      const result = await hyperspace.watch(() => runner.run(agent, input, { stream: streams }))
       await result.completed
       if (result.interruptions.length === 0) return result
       result.state.reject(result.interruptions[0], { message: denial })

@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
 import { ChatOpenAI } from '@langchain/openai'
-import { Agent, OpenAIProvider, Runner, applyPatchTool, hostedMcpTool, shellTool, tool as agentsTool } from '@openai/agents'
+import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
 import { Output, generateText, stepCountIs, tool } from 'ai'
-import { createAgent, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
+import { createAgent, dynamicSystemPromptMiddleware, modelRetryMiddleware, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
 import { z } from 'zod'
 
 const answer = { type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Done.', annotations: [] }] }
@@ -19,7 +19,9 @@ const requests = []
 globalThis.fetch = async (_, { body }) => {
   requests.push(JSON.parse(body))
   const choices = [{ index: 0, message: { role: 'assistant', content: 'Done.' } }]
-  return Response.json({ id: `resp_${crypto.randomUUID()}`, created_at: 0, model: 'm', output: outputs.shift() ?? [answer], choices, usage })
+  const response = { id: `resp_${crypto.randomUUID()}`, created_at: 0, model: 'm', output: outputs.shift() ?? [answer], choices, usage }
+  if (response.output instanceof Response) return response.output
+  return requests.at(-1).stream ? new Response(`data: ${JSON.stringify({ type: 'response.completed', response })}\n\n`) : Response.json(response)
 }
 
 const openai = createOpenAI({ apiKey: 'none' })
@@ -28,7 +30,8 @@ const agentsModel = await new OpenAIProvider({ apiKey: 'none' }).getModel('m')
 const createChat = fields => new ChatOpenAI({ model: 'm', apiKey: 'none', useResponsesApi: true, maxRetries: 0, ...fields })
 const start = {
   ai: (hyperspace, { model = openai('m'), ...agent }) => generateText({ model: hyperspace.wrap(model), prompt: 'Hi.', ...agent }),
-  'openai-agents': (hyperspace, agent) => runner.run(new Agent({ name: 'triage', model: hyperspace.wrap(agentsModel, 'm'), ...agent }), 'Hi.'),
+  'openai-agents': (hyperspace, { options, ...agent }) =>
+    runner.run(new Agent({ name: 'triage', model: hyperspace.wrap(agentsModel, 'm'), ...agent }), 'Hi.', options),
   langchain: (hyperspace, agent) => createAgent({ model: createChat(), middleware: [hyperspace], ...agent }).invoke({ messages: ['Hi.'] }),
 }
 
@@ -134,11 +137,21 @@ const shellCall = builtIn('shell_call', { action: { commands: ['ls'] } })
 const patchCall = builtIn('apply_patch_call', { operation: { type: 'delete_file', path: 'a' } })
 const retrying = useResponsesApi => ({ model: createChat({ useResponsesApi, maxTokens: 10, maxRetries: 1 }), responseFormat: providerStrategy(schema) })
 const route = queue => [callOf('route', { queue })]
+const routeTool = { name: 'route', description: '', parameters: schema, execute: () => 'Routed.' }
+const guardrail = { name: 'check', run: async () => ({ behavior: { type: 'rejectContent', message: 'Not that queue.' } }) }
+const guarded = kind => hyperspace => ({ tools: [agentsTool(hyperspace.wrapTool({ ...routeTool, [kind]: [guardrail] }))] })
+const patching = { apply_patch: openai.tools.applyPatch({ execute: () => ({ status: 'failed', output: 'No such file.' }) }) }
+const forgiving = hyperspace => ({ middleware: [hyperspace, modelRetryMiddleware({ maxRetries: 0 })] })
 
-// Each row has the model's outputs, the agent's options, and the expected record.
+// Each row has the model's outputs, the agent's options or a function of the middleware that returns them, and the expected record.
 for (const [adapter, feature, script, agent, expected] of [
   ...Object.keys(start).map(adapter => [adapter, 'commentary', commentary, {}, { answer: 'Done.' }]),
   ['ai', 'JSON in a code block', [[say('```{}```')]], { output: Output.json() }, { parsed: '```{}```', warnings: 1 }],
+  ['ai', 'a patch', [[patchCall]], { tools: patching, stopWhen: stepCountIs(2) }, { failed: ['apply_patch'] }],
+  ['ai', 'a wrapped patch', [[patchCall]], hyperspace => ({ tools: hyperspace.wrapTools(patching), stopWhen: stepCountIs(2) }), { failed: ['apply_patch'] }],
+  ['openai-agents', "a tool's input guardrail", [route('fraud')], guarded('inputGuardrails'), { failed: ['route'] }],
+  ['openai-agents', "a tool's output guardrail", [route('fraud')], guarded('outputGuardrails'), { failed: ['route'] }],
+  ['openai-agents', 'a web search', [[builtIn('web_search_call', { status: 'failed' }), answer]], { tools: [webSearchTool()] }, { failed: ['web_search'] }],
   ['openai-agents', 'a refusal', [[{ ...answer, content: [{ type: 'refusal', refusal: 'No.' }] }]], {}, { crashed: true }],
   ['openai-agents', 'an unknown tool', [route('fraud')], {}, { crashed: true }],
   ['openai-agents', 'a response without an answer', [[{ type: 'reasoning', id: 'rs_1', summary: [] }]], {}, { answer: 'Done.' }],
@@ -147,6 +160,7 @@ for (const [adapter, feature, script, agent, expected] of [
   ['openai-agents', 'a shell', [[shellCall]], { tools: [shellTool({ shell: { run: fail } })] }, { failed: ['shell'] }],
   ['openai-agents', 'a patch', [[patchCall]], { tools: [applyPatchTool({ editor: { deleteFile: fail } })] }, { failed: ['apply_patch'] }],
   ['openai-agents', "the provider's instructions", [], { modelSettings: { providerData: { instructions: 'Route it.' } } }, {}],
+  ['langchain', 'an error that becomes an answer', [Response.json({}, { status: 500 })], forgiving, { crashed: true }],
   ['langchain', 'a repeated answer', [route(1), route('fraud')], { responseFormat: toolStrategy(schema) }, { failed: ['route'] }],
   ['langchain', 'an answer that is not JSON', [], retrying(true), { crashed: true, warnings: 1, tokens: 2, requests: 1 }],
   ['langchain', 'a completion that is not JSON', [], retrying(false), { crashed: true, warnings: 1, tokens: 2, requests: 1 }],
@@ -158,7 +172,7 @@ for (const [adapter, feature, script, agent, expected] of [
     const { sent, warnings, hyperspace } = await attach(adapter, 'triage', 3000)
     outputs.push(...script)
     requests.length = 0
-    await Promise.allSettled([start[adapter](hyperspace, agent)])
+    await Promise.allSettled([start[adapter](hyperspace, typeof agent === 'function' ? agent(hyperspace) : agent)])
     await hyperspace.close()
     const [{ run, usage }, ...others] = sent.filter(step => step.run)
     const failed = run.calls.filter(call => !call.ok).map(call => call.name)
@@ -166,4 +180,47 @@ for (const [adapter, feature, script, agent, expected] of [
     assert.deepEqual(actual, { ...actual, others: [], failed: [], crashed: false, warnings: 0, ...expected })
     assert.match(JSON.stringify(requests.at(-1)), /A lesson/)
   })
+}
+
+test('langchain warns if a later middleware drops the lessons', async () => {
+  const replacing = { name: 'replacing', wrapModelCall: (request, handler) => handler({ ...request, systemPrompt: 'Replaced.' }) }
+  for (const [later, expected] of [[replacing, /lacks the lessons/], [dynamicSystemPromptMiddleware(() => 'Added.'), /^$/]]) {
+    const { warnings, hyperspace } = await attach('langchain')
+    await createAgent({ model: createChat(), middleware: [hyperspace, later] }).invoke({ messages: ['Hi.'] }, { callbacks: [{}] })
+    assert.match(warnings.join(), expected)
+  }
+})
+
+const limited = stream => () => ({ tools: [agentsTool(routeTool)], options: { maxTurns: 1, stream } })
+const blocked = () => ({ outputGuardrails: [{ name: 'check', execute: async () => ({ tripwireTriggered: true }) }] })
+const inputFilter = () => ({ inputHistory: 'A summary.', preHandoffItems: [], newItems: [] })
+const filtering = hyperspace => ({ handoffs: [handoff(new Agent({ name: 'billing', model: hyperspace.wrap(agentsModel, 'm') }), { inputFilter })] })
+const inserting = hyperspace => ({
+  tools: hyperspace.wrapTools({ route: tool({ inputSchema: schema, execute: fail }) }),
+  stopWhen: stepCountIs(2),
+  prepareStep: ({ stepNumber, messages }) => (stepNumber > 0 ? { messages: [...messages, { role: 'user', content: 'Hurry.' }] } : {}),
+})
+
+// Each row ends with whether its runs have crashed, with and without watch().
+for (const [adapter, feature, output, createOptions, watched, unwatched] of [
+  ['openai-agents', 'the turn limit', route('fraud'), limited(false), [true], [false]],
+  ['openai-agents', "a stream's turn limit", route('fraud'), limited(true), [true], [false]],
+  ['openai-agents', 'an output guardrail', [answer], blocked, [true]],
+  ['openai-agents', 'a filtered handoff', [callOf('transfer_to_billing', {})], filtering, [false], [false, false]],
+  ['ai', 'an inserted user message', route('fraud'), inserting, [false], [false, false]],
+]) {
+  async function run(isWatched) {
+    const { sent, warnings, hyperspace } = await attach(adapter)
+    outputs.push(output)
+    const callAgent = () => start[adapter](hyperspace, createOptions(hyperspace))
+    await Promise.allSettled([(isWatched ? hyperspace.watch(callAgent) : callAgent()).then(result => result.completed)])
+    await hyperspace.close()
+    const records = sent.flatMap(step => step.run ?? [])
+    // The peer ignores a further record with the same answer.
+    assert.equal(new Set(records.map(run => run.answer)).size, records.length)
+    const crashes = new Map(records.map(run => [run.id, run.crashed]))
+    return [[...crashes.values()], warnings.map(warning => warning.includes('hyperspace.watch'))]
+  }
+  test(`${adapter} follows ${feature} in watch()`, async () => assert.deepEqual(await run(true), [watched, []]))
+  if (unwatched) test(`${adapter} warns of ${feature} outside watch()`, async () => assert.deepEqual(await run(false), [unwatched, [true]]))
 }
