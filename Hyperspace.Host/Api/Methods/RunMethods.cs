@@ -157,11 +157,17 @@ internal sealed class RunMethods(
             .Lessons.Where(lesson => lesson.GetAudiences().Exists(to => scope.Includes(to)))
             .ToLookup(lesson => lesson.Stage.Kind == StageKind.Held, lesson => lesson.Id);
         var circles = ApiResults.MapAll(erased.Circles, directory.GetAudienceName);
-        return new(erased.Runs, circles, erased.IsWaiting, [.. isHeld[true]], [.. DescribeLeft(erased, [.. isHeld[false]])]);
+        var mayBeAmbiguous = request.User is not null && scope.TaskTypes is null;
+        return new(erased.Runs, circles, erased.IsWaiting, [.. isHeld[true]], [.. DescribeLeft(erased, [.. isHeld[false]], mayBeAmbiguous)]);
     }
 
-    private static IEnumerable<string> DescribeLeft(RunsErased erased, List<string> keptLessons)
+    private static IEnumerable<string> DescribeLeft(RunsErased erased, List<string> keptLessons, bool mayBeAmbiguous)
     {
+        if (mayBeAmbiguous && erased.Circles.Count > 0)
+        {
+            yield return "Tokens' runs at a member where several tenants have this ID, because it may name several people. Repeat with --task-type TYPE.";
+        }
+
         if (keptLessons.Count > 0)
         {
             yield return $"Lessons that cite these runs, because they are retired, or also rest on other runs or a person: {string.Join(", ", keptLessons)}.";
