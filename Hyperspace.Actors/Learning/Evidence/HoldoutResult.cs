@@ -60,6 +60,9 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     // The result of the other kind of rater, if that has enough ratings.
     private HoldoutResult? Other { get; init; }
 
+    // The shares of conversations without a crash, if they decided the verdict.
+    private SequentialTest? Finished { get; init; }
+
     /// <summary>Evaluates the counts of each member. Reviewers and end users are evaluated separately, and either can show harm.</summary>
     public static HoldoutResult Evaluate(IEnumerable<IEnumerable<HoldoutCount>> members, DateTimeOffset now)
     {
@@ -87,6 +90,12 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     /// <summary>Adds up the counts of one group.</summary>
     public static Sample Sum(IEnumerable<HoldoutCount> counts, bool isHeldOut) =>
         Sample.Sum(counts.Where(count => count.IsHeldOut == isHeldOut).Select(count => new Sample(count.Rated, count.Accepted + count.Fraction)));
+
+    /// <summary>Returns harm if the ratings decide nothing, and clearly fewer conversations finish with the lessons. Crashes need no rater.</summary>
+    public HoldoutResult WithCrashes(IReadOnlyList<HoldoutCount> finished) =>
+        Verdict == HoldoutVerdict.Unknown && Compare(finished) is { } test && test.Difference < -HarmDeviation * Math.Sqrt(test.Variance)
+            ? new(HoldoutVerdict.Harm, Test: null, Counts) { Finished = test }
+            : this;
 
     /// <summary>Returns the share of conversations to hold out, given the configured one.</summary>
     public double GetShare(double configured, DateTimeOffset now)
@@ -201,6 +210,15 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
 
     private string DescribeKind()
     {
+        if (Finished is { } finished)
+        {
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"{100 * (1 - finished.Treated):0} % of conversations crashed with lessons, {100 * (1 - finished.Control):0} % without: "
+                    + $"harm, so the lessons are suspended."
+            );
+        }
+
         if (Test is null && Verdict == HoldoutVerdict.Harm)
         {
             return "An earlier comparison found harm, so the lessons are suspended.";

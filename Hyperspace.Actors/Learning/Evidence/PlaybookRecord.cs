@@ -40,12 +40,14 @@ internal sealed record PlaybookRecord(PlaybookKey Key, string Author, bool IsSha
         && record.Checks.All(check => check is { Runs.Count: <= CheckLimits.RecentRuns, Replaces.Count: <= CheckLimits.RecentRuns });
 
     private static bool IsValid(HoldoutCounts record) =>
-        record.Counts.Count <= MaxHoldoutCounts
-        && record.Counts.All(count =>
-            count is { Share: > 0 and < 1, Day: >= 0, Fraction: >= 0 and < 1 }
-            && count.Day <= DateOnly.MaxValue.DayNumber
-            && count.Accepted + count.Fraction <= count.Rated
-        );
+        record.Counts.Count + record.Finished.Count <= MaxHoldoutCounts
+        && record
+            .Counts.Concat(record.Finished)
+            .All(count =>
+                count is { Share: > 0 and < 1, Day: >= 0, Fraction: >= 0 and < 1 }
+                && count.Day <= DateOnly.MaxValue.DayNumber
+                && count.Accepted + count.Fraction <= count.Rated
+            );
 
     private static bool IsValid(PlaybookControl record) =>
         record.FrozenMs >= 0 && record.FrozenMs <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() && record.Revision < uint.MaxValue;

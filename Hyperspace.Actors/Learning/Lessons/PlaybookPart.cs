@@ -58,8 +58,10 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
         var controls = Get<PlaybookControl>(records.Where(record => record.IsShared || !source.IsCircle)).Append(inherited.Control ?? new());
         var control = controls.OrderBy(known => known.Revision).Last();
         var people = records.ToLookup(record => directory.GetPerson(record.Author, Audience.ForCircle(source.Key.Audience.Owner)));
-        var counts = people.Select(own => Get<HoldoutCounts>(own).Where(known => known.ResumedMs == control.ResumedMs).SelectMany(known => known.Counts));
-        var holdout = HoldoutResult.Evaluate(counts, now);
+        var counts = people.Select(own => Get<HoldoutCounts>(own).Where(known => known.ResumedMs == control.ResumedMs)).ToList();
+        var holdout = HoldoutResult
+            .Evaluate(counts.Select(own => own.SelectMany(known => known.Counts)), now)
+            .WithCrashes([.. counts.SelectMany(own => own).SelectMany(known => known.Finished)]);
         var checks = (
             from person in people
             from record in person

@@ -10,13 +10,15 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
-/// <summary>Stores runs in <c>runs.db</c>. No operation on one run reads other runs, so its cost does not grow with the store.</summary>
+/// <summary>Stores runs in <c>runs.db</c>. No operation on one run reads other conversations, so its cost does not grow with the store.</summary>
 internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunStore
 {
     private const string Columns =
         "number, locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, feedback, rated_ms, is_reflected";
 
     private const string OfPlaybook = "task_type = $0 AND audience = $1";
+    private const int MaxRecountedTurns = 64;
+    private const int RunsComparedForCrashes = 2000;
     private const int DeletionsPerCommit = 1000;
 
     private readonly SqliteDatabase _database = runFile.Database;
@@ -223,6 +225,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             TaskType = playbook.TaskType,
             ResumedMs = resumedMs,
             Counts = { counts },
+            Finished = { _database.Read(file => CountFinished(file, playbook, resumedMs)) },
         };
     }
 
@@ -466,9 +469,45 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         return new(run with { Feedback = [] }, run.Verdict, IsErased: true) { ExampleId = exampleId };
     }
 
+    private static List<HoldoutCount> CountFinished(SqliteStatements file, PlaybookKey playbook, long resumedMs)
+    {
+        const string Latest = "SELECT * FROM runs INDEXED BY compared_runs WHERE task_type = $0 AND share > 0 ORDER BY number DESC LIMIT $3";
+        const string Query = $"SELECT {Columns}, conversation FROM ({Latest}) AS runs WHERE {OfPlaybook} AND resumed_ms = $2";
+        object[] values = [playbook.TaskType, playbook.Audience.Value, resumedMs, RunsComparedForCrashes];
+        var turns = file.Query(Query, row => (Run: ToRun(row), Conversation: row.GetInt64(row.FieldCount - 1)), values);
+        var crashed = turns.Where(turn => turn.Run.HasCrashed).Select(turn => turn.Conversation).ToHashSet();
+        var counts =
+            from turn in turns.DistinctBy(turn => turn.Conversation)
+            group turn.Conversation by (turn.Run.Share, turn.Run.IsHeldOut) into same
+            select new HoldoutCount
+            {
+                Share = same.Key.Share,
+                IsHeldOut = same.Key.IsHeldOut,
+                Rated = (uint)same.Count(),
+                Accepted = (uint)same.Except(crashed).Count(),
+            };
+        return crashed.Count == 0 ? [] : [.. counts];
+    }
+
+    // A crash takes the place of its conversation's rated turn, which returns when the crash no longer counts.
+    private static void Count(SqliteStatements file, LoggedRun run, int times)
+    {
+        const string OtherTurns = """
+            (conversation, resumed_ms) = (SELECT conversation, resumed_ms FROM runs WHERE number = $0) AND number <> $0 AND length(feedback) > 0
+            ORDER BY is_counted DESC, number LIMIT $1
+            """;
+        var others = run.HasCrashed ? Select(file, OtherTurns, run.Number, MaxRecountedTurns) : [];
+        others.ForEach(other => CountTurn(file, other, times: -1));
+        CountTurn(file, run, times);
+        foreach (var other in others.OrderByDescending(other => other.HasCrashed))
+        {
+            CountTurn(file, other, times: 1);
+        }
+    }
+
     // Turns of one conversation are not independent, so only its first rated run counts for each kind of rater. In is_counted, 2 stands for end users, 4 for
     // reviewers, and 1 for a count that can no longer be revised.
-    private static void Count(SqliteStatements file, LoggedRun run, int times)
+    private static void CountTurn(SqliteStatements file, LoggedRun run, int times)
     {
         const string Claim = """
             UPDATE runs SET is_counted = is_counted | $1 WHERE number = $0 AND is_counted <> 1 AND NOT EXISTS (

@@ -88,6 +88,38 @@ public sealed class ProofTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Crash_in_a_later_turn_replaces_the_rating_of_its_conversation_until_the_run_goes_on()
+    {
+        var first = new EndedRun([], "payments", Guid.NewGuid().ToString(), new([], Share: 0.5));
+        var second = first with { Id = Guid.NewGuid().ToString() };
+        var step = new AgentStep(TaskType, Task: "Route the ticket.", Conversation: "chat");
+        await _ada.CallAsync(step with { Run = first });
+        await RateAsync([first], "user", with: 1, without: 1);
+
+        await _ada.CallAsync(step with { Run = second with { Answer = null, Crashed = true } });
+        await Network.PollAsync(() => GetStatusAsync(_ada), status => status.With is { Rated: 1, Accepted: 0 });
+
+        await _ada.CallAsync(step with { Run = second });
+        await RateAsync([second], "user", with: 0, without: 0);
+        await Network.PollAsync(() => GetStatusAsync(_ada), status => status.With is { Rated: 1, Accepted: 1 });
+    }
+
+    [Theory]
+    [InlineData(3, "harm", "100 % of conversations crashed with lessons, 0 % without")]
+    [InlineData(2, "unknown", "The ratings support no figure")]
+    public async Task Crashes_suspend_without_any_rating_unless_controls_crash_as_often(int finishingEvery, string verdict, string summary)
+    {
+        foreach (var i in Enumerable.Range(0, 60))
+        {
+            var run = new EndedRun([], Exposure: new([], HeldOut: i % 3 == 0, Share: 0.33), Crashed: i % finishingEvery != 0);
+            await _ada.CallAsync(new AgentStep(TaskType, Task: $"Ticket {i}", Run: run));
+        }
+
+        var status = await Network.PollAsync(() => GetStatusAsync(_ada), found => found.Summary.StartsWith(summary, StringComparison.Ordinal));
+        Assert.Equal(verdict, status.Verdict);
+    }
+
+    [Fact]
     public async Task Call_that_chooses_its_lessons_is_not_compared()
     {
         var with = await RunAsync(RunLogLimits.TrialConversations + 5, i => new(Task: $"Test {i}", Lessons: true));
