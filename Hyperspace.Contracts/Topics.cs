@@ -41,6 +41,10 @@ public static class Topics
     /// <summary>Returns the trajectory topic of a task type.</summary>
     public static string Trajectories(string taskType) => TrajectoriesPrefix + taskType;
 
+    /// <summary>Returns the task type of a trajectory topic or a task topic, or null for any other topic.</summary>
+    public static string? FindTaskType(string topic) =>
+        Array.Find([TrajectoriesPrefix, TasksPrefix], prefix => topic.StartsWith(prefix, StringComparison.Ordinal)) is { } found ? topic[found.Length..] : null;
+
     /// <summary>Returns the topic for ratings of a peer.</summary>
     public static string ReputationFor(string peerId) => $"{Reputation}/{peerId}";
 

@@ -339,7 +339,11 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         }
 
         var terms = SearchTokenizer.GetQueryTerms(recall.Query);
-        var filter = NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until) with { Scope = recall.Scope };
+        var filter = NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until) with
+        {
+            Scope = recall.Scope,
+            ForTaskType = recall.ForTaskType,
+        };
         var includesMembers = recall.Source is MemoryScopes.Circles or MemoryScopes.Network;
         var vectors = recall.Source == MemoryScopes.Network || _services.Vectors is { Model.IsLocal: true } ? _services.Vectors : null;
         var query = new RecallQuery(recall.Query, terms, filter, Math.Clamp(recall.Limit, 1, MemoryLimits.MaxResults), includesMembers, vectors);
@@ -365,7 +369,8 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)
     {
-        var notes = NoteOrder.PutReplacementsFirst(_reader.LoadRankedNotes(result, query.CandidateCount), id => _reader.ReadMatching(id, query.Filter));
+        var ranked = _reader.LoadRankedNotes(result, query.Filter, query.CandidateCount);
+        var notes = NoteOrder.PutReplacementsFirst(ranked, id => _reader.ReadMatching(id, query.Filter));
         if (query.Vectors is not { } vectors)
         {
             ReplyWithNotes(query, notes);

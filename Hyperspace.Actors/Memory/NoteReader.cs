@@ -55,13 +55,20 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             ? ReadLocal(note.Id)
             : null;
 
-    public List<MemoryNote> LoadRankedNotes(NetworkRecall.Result result, int limit)
+    public List<MemoryNote> LoadRankedNotes(NetworkRecall.Result result, NoteFilter filter, int limit)
     {
         var notes = new List<MemoryNote>();
         foreach (var (candidate, score) in result.Ranked)
         {
+            // Other peers search without the caller's scope.
+            var record = result.Records.GetValueOrDefault(candidate.Id);
+            if (!filter.AdmitsWriter(view.Find(candidate.Id)?.TenantId ?? record?.Item.Open?.TenantId ?? ""))
+            {
+                continue;
+            }
+
             var note = ReadLocal(candidate.Id);
-            if (note is null && result.Records.TryGetValue(candidate.Id, out var record))
+            if (note is null && record is not null)
             {
                 note = ReadShared(record, candidate.ReplacedBy);
             }

@@ -98,6 +98,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>Whether a tenant also reads the team's lessons without a task type. A remote token does not, because it serves customers.</summary>
     public bool ReadsGeneralLessons { get; init; }
 
+    /// <summary>The IDs, names and patterns of the only tools that the request may call, or null for all. A token names them.</summary>
+    public IReadOnlyList<string>? Tools { get; init; }
+
     /// <summary>The IDs of other owners' sessions that a provider may use, because it is working on their tasks.</summary>
     public IReadOnlyList<string> LentSessions { get; init; } = [];
 
@@ -232,6 +235,10 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
 
     /// <summary>Returns whether the scope may find and call a tool or model. Those without an owner, such as built-in tools, always qualify.</summary>
     public bool CanCall(Audience audience) => audience.Owner.Length == 0 || Includes(audience);
+
+    /// <summary>Returns whether lists and searches show a tool, given by its name or ID. <see cref="Tools"/> must name a private one.</summary>
+    public bool CanFind(string tool, Audience audience) =>
+        CanCall(audience) && (Tools is null || !audience.IsPrivate || Tools.Any(granted => granted.Split('/')[^1] == tool.Split('/')[^1]));
 
     /// <summary>Creates the refusal for something that exists only outside the request's scope.</summary>
     public static Refusal Outside(string code, string subject) =>

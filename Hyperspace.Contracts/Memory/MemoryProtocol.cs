@@ -50,7 +50,11 @@ public static class MemoryCommands
         DateTimeOffset? Since = null,
         DateTimeOffset? Until = null,
         int Limit = 10
-    ) : ScopedCommand;
+    ) : ScopedCommand
+    {
+        /// <summary>The task type of the run that receives the notes unasked, or null for a search.</summary>
+        public string? ForTaskType { get; init; }
+    }
 
     /// <summary>Gets a note by ID. Replies with <see cref="MemoryNote"/>.</summary>
     public sealed record Get(string Id) : ScopedCommand;

@@ -22,8 +22,8 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
         }
 
         if (
-            !(scope.Allows(TaskType) || (scope.ReadsGeneralLessons && TaskType == Contracts.Tasks.TaskTypes.Default))
-            || stored.In(scope) is not { } lesson
+            stored.In(scope) is not { } lesson
+            || !(scope.Allows(TaskType) || (scope.ReadsGeneralLessons && IsForEveryAgent(lesson, directory)))
             || !(lesson.IsSubscribed || directory.In(scope).IsTrusted(lesson.Author, lesson.Audience))
         )
         {
@@ -41,6 +41,10 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
         lesson = lesson.Files.Count > 0 ? lesson.InCheckout(scope) : lesson;
         return ReferenceEquals(lesson, stored) ? this : new LessonEntry(TaskType, lesson);
     }
+
+    // Without a circle, every lesson is private, so that audience is no decision against the peer's tokens.
+    private bool IsForEveryAgent(BulletView lesson, IPeerDirectory directory) =>
+        TaskType == Contracts.Tasks.TaskTypes.Default && (!lesson.Audience.IsPrivate || directory.Circles.Count == 0);
 }
 
 /// <summary>A lesson in the <see cref="LessonCatalog"/>.</summary>

@@ -119,7 +119,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// </summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null)
     {
-        var callable = GetCandidates(query, embedded).Where(scores => scope is null || scope.CanCall(index.GetAudience(scores.Capability)));
+        var callable = GetCandidates(query, embedded).Where(scores => scope is null || scope.CanFind(scores.Capability, index.GetAudience(scores.Capability)));
         return ToHits([.. callable], query, types, limit, embedded, scope);
     }
 

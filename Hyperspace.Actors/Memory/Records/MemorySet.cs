@@ -384,6 +384,7 @@ internal sealed record NoteInfo
         && (filter.UntilMs == 0 || WallMs < filter.UntilMs)
         && (ExpiresMs == 0 || nowMs < ExpiresMs)
         && IsReadableIn(filter.Scope)
+        && filter.AdmitsWriter(TenantId)
         && filter.Tags.All(Tags.Contains);
 }
 
@@ -396,6 +397,9 @@ internal sealed record NoteFilter(ulong Session, IReadOnlyList<ulong> Tags, ulon
 {
     /// <summary>The caller's scope. It is not sent to other peers.</summary>
     public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
+
+    /// <inheritdoc cref="Contracts.Memory.MemoryCommands.Recall.ForTaskType"/>
+    public string? ForTaskType { get; init; }
 
     /// <summary>The filter that matches all notes.</summary>
     public static NoteFilter All { get; } = new(0, [], 0, 0);
@@ -411,6 +415,10 @@ internal sealed record NoteFilter(ulong Session, IReadOnlyList<ulong> Tags, ulon
 
     /// <summary>Returns the first 8 bytes (big-endian) of the SHA-256 hash of a lowercased name.</summary>
     public static ulong HashName(string name) => BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(name.ToLowerInvariant())));
+
+    /// <summary>Returns whether a tenant's notes may match. Searches find them, but they enter only that tenant's runs unasked.</summary>
+    public bool AdmitsWriter(string tenantId) =>
+        ForTaskType is null || tenantId.Length == 0 || tenantId == Scope.TenantId || tenantId == Scope.ForTenant(ForTaskType).TenantId;
 
     private static ulong ToUnixMilliseconds(DateTimeOffset? time) => time is { } at ? (ulong)Math.Max(0, at.ToUnixTimeMilliseconds()) : 0;
 }

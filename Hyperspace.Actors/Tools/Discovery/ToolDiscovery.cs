@@ -168,7 +168,7 @@ internal sealed class ToolDiscovery(
     }
 
     private static bool IsOffered(ToolDefinition tool, ToolCommands.Discover command) =>
-        command.Scope.CanCall(tool.Audience) && (!tool.IsUnavailable || tool.Name == command.Query);
+        command.Scope.CanFind(tool.Name, tool.Audience) && (!tool.IsUnavailable || tool.Name == command.Query);
 
     private static Task WaitForNextAsync(Task responses, Task change, Task trusted) =>
         trusted.IsCompleted ? Task.WhenAny(responses, change) : Task.WhenAny(responses, change, trusted);

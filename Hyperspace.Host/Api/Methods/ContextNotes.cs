@@ -37,7 +37,10 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
         }
 
         var scope = Enum.Parse<MemoryScopes>(request.Notes, ignoreCase: true);
-        var recall = new MemoryCommands.Recall(input, scope, Limit: scope == MemoryScopes.Network ? MaxNetworkCandidates : MaxNotes);
+        var recall = new MemoryCommands.Recall(input, scope, Limit: scope == MemoryScopes.Network ? MaxNetworkCandidates : MaxNotes)
+        {
+            ForTaskType = request.TaskType,
+        };
         var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken);
         var notes = new List<Dto.RecalledMemory>();
         var tokens = 0;

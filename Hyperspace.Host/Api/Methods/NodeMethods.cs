@@ -120,7 +120,7 @@ internal sealed class NodeMethods(
             ApiResults.FormatEnum(options.Profile),
             Math.Round((time.GetUtcNow() - _startedAt).TotalSeconds, 3),
             state.Peers,
-            [.. pubSub.Topics.Order(StringComparer.Ordinal)],
+            [.. pubSub.Topics.Where(TenantAccess.SeesTopic).Order(StringComparer.Ordinal)],
             routing.RoutingTableSize,
             new Dto.GossipCounters(counters.Published, counters.Delivered, counters.Duplicates, counters.Rejected, counters.BytesIn, counters.BytesOut),
             Environment.WorkingSet,

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -61,6 +62,11 @@ internal sealed class TaskTypeMethods(
                 .Take(request.Limit),
         ];
     }
+
+    /// <summary>Returns whether a task type has lessons or runs in any circle or project.</summary>
+    public async Task<bool> HasDataAsync(string taskType, CancellationToken cancellationToken) =>
+        (await inventory.GetTaskTypesAsync(ProjectScope.Unrestricted, cancellationToken)).GetValueOrDefault(taskType)
+        || (await runs.ListTaskTypesAsync(new(ProjectScope.Unrestricted, IsReviewer: true))).Contains(taskType);
 
     /// <summary>Lists the subscriptions to publishers, of one task type or of all.</summary>
     public async Task<IReadOnlyList<Dto.LessonSubscription>> ListSubscriptionsAsync(string? taskType) =>

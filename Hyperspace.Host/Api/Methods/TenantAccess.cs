@@ -30,6 +30,9 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
             pattern == name || (pattern.EndsWith('*') && !tool.Definition.Audience.IsPrivate && name.StartsWith(pattern[..^1], StringComparison.Ordinal));
     }
 
+    /// <summary>Returns whether the caller may learn that the peer subscribes to a topic. A token sees only the topics of its task types.</summary>
+    public static bool SeesTopic(string topic) => RequestScope.Caller.Grant?.TaskTypes.Contains(Topics.FindTaskType(topic)) ?? true;
+
     /// <summary>Returns the request to handle. Other callers' requests are unchanged.</summary>
     /// <exception cref="JsonRpcException">The request names a task type, a tool or a session that its token may not use.</exception>
     public async Task<Dto.IRequest> ConfineAsync(Dto.IRequest request, CancellationToken cancellationToken)
@@ -37,6 +40,11 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
         if (RequestScope.Caller.Grant is not { } grant)
         {
             return request;
+        }
+
+        if (request is Dto.GossipSubscribe subscribe && Topics.FindTaskType(subscribe.Topic) is { } followed && !grant.TaskTypes.Contains(followed))
+        {
+            throw DeniedTaskType(grant, followed);
         }
 
         if (RequestScope.Caller.Tools is { } tools)
@@ -75,6 +83,7 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
         {
             Dto.AgentTools tools => tools.Include ?? [],
             Dto.ToolInvoke { Fallback: not null } => throw Denied("The token is limited to its tools, and 'fallback' selects others. Omit it."),
+            Dto.MicropaymentsChannelOpen or Dto.MicropaymentsChannelPay => throw Denied("The token pays only for its tools. Call tool.invoke."),
             Dto.ToolInvoke invoke => [invoke.ToolId],
             Dto.ToolStream stream => [stream.ToolId],
             _ => [],
@@ -103,10 +112,11 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
             return taskType;
         }
 
-        return taskType == TaskTypes.Default
-            ? grant.TaskTypes[0]
-            : throw Denied($"The token does not allow the task type '{Shorten(taskType)}'. Use one of: {string.Join(", ", grant.TaskTypes)}.");
+        return taskType == TaskTypes.Default ? grant.TaskTypes[0] : throw DeniedTaskType(grant, taskType);
     }
+
+    private static JsonRpcException DeniedTaskType(TokenGrant grant, string taskType) =>
+        Denied($"The token does not allow the task type '{Shorten(taskType)}'. Use one of: {string.Join(", ", grant.TaskTypes)}.");
 
     private static string Shorten(string text) => Truncation.ToLength(text, MaxEchoedLength);
 

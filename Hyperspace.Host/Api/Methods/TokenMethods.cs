@@ -16,14 +16,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>token.*</c> and <c>dashboard.link</c> API methods.</summary>
-internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory, IServer server, PeerOptions options)
+internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory, IServer server, PeerOptions options, TaskTypeMethods learning)
 {
     private const decimal DefaultLimitUsdc = 1;
     private const int LinkSuffixLength = 8;
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.TokenCreate r, CancellationToken _) => CreateAsync(r)),
+            ApiMethod.Create((Dto.TokenCreate r, CancellationToken ct) => CreateAsync(r, ct)),
             ApiMethod.Create(async (Dto.TokenList _, CancellationToken _) => ApiResults.MapAll(await tokens.ListAsync(), token => ToApi(token))),
             ApiMethod.Create((Dto.TokenUpdate r, CancellationToken _) => UpdateAsync(r)),
             ApiMethod.Create(async (Dto.TokenRevoke r, CancellationToken _) => ToApi(await tokens.RevokeAsync(r.Name))),
@@ -76,7 +76,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         return await WarnAsync(ToApi(await tokens.UpdateAsync(request.Name, request.Limit?.ToAmount(Currency.Usdc), lifetime)));
     }
 
-    private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request)
+    private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request, CancellationToken cancellationToken)
     {
         var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
         if (request.Limit is not null && scope is TokenScope.Metrics or TokenScope.Search)
@@ -109,17 +109,26 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             throw JsonRpcException.BadParams("A provider's private offers would receive the tasks of every circle. Pass a circle's name.");
         }
 
-        var name = TaskTypes.Normalize(request.Name);
-        if (grant is null && await FindSharingAsync(request.Name, [name]) is [var other, ..] && scope is not (TokenScope.Metrics or TokenScope.Search))
+        if (grant is null && scope is not (TokenScope.Metrics or TokenScope.Search))
         {
-            throw JsonRpcException.BadParams(
-                $"The token '{other}' has the task type '{name}', which this token would get by its name. Choose another name, or pass --task-type."
-            );
+            await RequireUnusedAsync(request.Name, cancellationToken);
         }
 
         var limit = (request.Limit ?? DefaultLimitUsdc).ToAmount(Currency.Usdc);
         var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience, grant);
         return new(await WarnAsync(ToApi(token)), secret);
+    }
+
+    // A name alone must not grant existing data.
+    private async Task RequireUnusedAsync(string name, CancellationToken cancellationToken)
+    {
+        var taskType = TaskTypes.Normalize(name);
+        if (taskType == TaskTypes.Default || await FindSharingAsync(name, [taskType]) is not [] || await learning.HasDataAsync(taskType, cancellationToken))
+        {
+            throw JsonRpcException.BadParams(
+                $"The task type '{taskType}' is in use, and the token would get it by its name. Choose another name, or grant it with --task-type {taskType}."
+            );
+        }
     }
 
     private async Task<List<string>> FindSharingAsync(string name, IEnumerable<string> taskTypes) =>

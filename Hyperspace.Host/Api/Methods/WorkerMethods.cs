@@ -50,6 +50,12 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
 
     private async Task<Dto.ServedTaskType> ServeTasksAsync(Dto.RecursiveServe request, INotificationSink? client, CancellationToken cancellationToken)
     {
+        if (!actors.Scope.Allows(request.TaskType))
+        {
+            const string Message = "A token serves only its own task types. Create a token that names this one with --task-type.";
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, Message));
+        }
+
         var isShared = request.Audience == PeerDirectoryExtensions.PublicName && directory.Circles.Count > 0;
         var concurrency = request.AtOnce ?? (isShared ? DefaultSharedConcurrency : DefaultConcurrency);
         var serve = new WorkerCommands.Serve(request.TaskType, request.Description, (request.Price ?? 0).ToAmount(request.Currency), concurrency)

@@ -139,8 +139,8 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     public async Task Provider_has_the_session_of_a_task_only_while_it_works_and_receives_no_lesson_of_another_tenant()
     {
         await _peer.CallAsync(new LessonsAdd(Secret, "globex"));
-        var work = await ServeAsync(new RecursiveServe("pack"));
-        await _peer.CallAsync(new RecursiveRun(ToJson(Topic), "pack", Budget: 1m, Wait: false));
+        var work = await ServeAsync(new RecursiveServe(Acme));
+        await _peer.CallAsync(new RecursiveRun(ToJson(Topic), Acme, Budget: 1m, Wait: false));
         var task = (AssignedTask)await ReadAsync(work);
 
         Assert.DoesNotContain(Marker, JsonSerializer.Serialize(task), StringComparison.Ordinal);
@@ -161,6 +161,86 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         )
         {
             Assert.StartsWith(ErrorCodes.OperationDenied, await SendAsync(token, call), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task Token_that_names_tools_finds_no_other_private_tool_and_pays_nobody()
+    {
+        await ServeAsync(new ToolServe("payroll", Secret, ToJson(new { type = "object" }), Audience: "private"), _peer.Api);
+        var narrow = await ConnectAsync(new("narrow", "provider", TaskTypes: ["narrow"], Tools: ["pay*"]));
+        var granted = await ConnectAsync(new("granted", "provider", TaskTypes: ["granted"], Tools: ["payroll"]));
+        foreach (var read in (IRequest[])[new ToolDiscover(Topic), new MatrixSearch(Topic), new ToolList(IncludeCircles: true)])
+        {
+            await AssertOnlyFirstReadsAsync(granted, narrow, read);
+        }
+
+        var channel = await _peer.CallAsync(new MicropaymentsChannelOpen(_mate.Id, 0.1m));
+        var pay = new MicropaymentsChannelPay(channel.ChannelId!, Trading.Price, SessionId: (await CallAsync(narrow, new StateBegin(1m))).Id);
+        Assert.StartsWith(ErrorCodes.OperationDenied, await SendAsync(narrow, pay), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Lesson_of_a_token_reaches_no_hook_or_feed_of_the_team()
+    {
+        await CallAsync(_acme, new LessonsAdd(Secret, Before: [new(Command: "git push")]));
+        foreach (var member in (TestPeer[])[_peer, _mate])
+        {
+            await Network.PollAsync(() => member.CallAsync(new LessonsPoll(TaskType: Acme)), lessons => lessons.Count == 1);
+            await AssertOnlyFirstReadsAsync(_acme, member.Api, new LessonsPoll());
+            await AssertOnlyFirstReadsAsync(_acme, member.Api, new LearningRecall(Topic, Mode: RecallModes.Prompt));
+        }
+    }
+
+    [Theory]
+    [InlineData("public", "circles")]
+    [InlineData("public", "network")]
+    [InlineData(TestNetwork.CircleName, "circles")]
+    public async Task Note_of_a_token_enters_only_the_contexts_of_its_task_type(string audience, string source)
+    {
+        await CallAsync(_acme, new MemoryStore(ToJson(Secret), Audience: audience));
+        await Network.PollAsync(() => _mate.CallAsync(new MemoryRecall(Topic, "network")), notes => notes.Count == 1);
+        var context = new LearningContext(Input: ToJson(Topic), Notes: source);
+
+        Assert.Single((await _peer.CallAsync(context with { TaskType = Acme })).Notes);
+        foreach (var other in (ApiClient[])[_peer.Api, _mate.Api, await ConnectAsync(new("rival"))])
+        {
+            await AssertOnlyFirstReadsAsync(_acme, other, context);
+        }
+    }
+
+    [Fact]
+    public async Task Token_reads_no_lesson_that_the_owner_keeps_from_the_circle()
+    {
+        await _peer.CallAsync(new LessonsAdd(Secret, Audience: "private"));
+        foreach (var read in (IRequest[])[new LessonsList(), new LessonsPoll(), new LearningRecall(Topic)])
+        {
+            await AssertOnlyFirstReadsAsync(_peer.Api, _acme, read);
+        }
+    }
+
+    [Theory]
+    [InlineData(Marker)]
+    [InlineData("general")]
+    public async Task Token_neither_serves_nor_follows_another_task_type(string taskType)
+    {
+        await _peer.CallAsync(new LearningFollow(Marker));
+        await AssertOnlyFirstReadsAsync(_peer.Api, _acme, new NodeInfo());
+        foreach (var request in (IRequest[])[new RecursiveServe(taskType), new GossipSubscribe(Contracts.Topics.Trajectories(taskType))])
+        {
+            Assert.StartsWith(ErrorCodes.OperationDenied, await SendAsync(_acme, request), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task Name_of_a_token_grants_no_task_type_that_is_in_use()
+    {
+        await _peer.CallAsync(new LessonsAdd(Secret, "legal"));
+        await _peer.CallAsync(Converse() with { TaskType = "billing" });
+        foreach (var name in (string[])["legal", "billing", "general"])
+        {
+            Assert.Contains($"--task-type {name}", await SendAsync(_peer.Api, new TokenCreate(name)), StringComparison.Ordinal);
+            await ConnectAsync(new(name, TaskTypes: [name]));
         }
     }
 
@@ -232,7 +312,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
 
         // A member that names no tenant erases only the run that no token recorded.
         await _peer.CallAsync(Converse() with { TaskType = "own" });
-        await _mate.CallAsync(new RunsErase("42"));
+        Assert.Contains((await _mate.CallAsync(new RunsErase("42"))).Left, left => left.Contains("--task-type", StringComparison.Ordinal));
         await Network.PollAsync(() => _peer.CallAsync(new RunsList()), runs => runs is [{ TaskType: Acme }]);
         Assert.Equal(1, (await _peer.CallAsync(new RunsErase("42", TaskType: Acme))).Runs);
     }
@@ -318,7 +398,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             new RecursiveResume(ids.Task, Wait: false),
             new RecursiveRun(ToJson(Order), Plan: Approval, SessionId: ids.Session, IdempotencyKey: Key),
             new RecursiveRun(ToJson(Order), Acme, new([new("a", Tool: ids.Tool, Input: ToJson(new { }))]), Budget: 0.1m, Reward: 1),
-            new RecursiveServe("pack", Order),
+            new RecursiveServe(Acme, Order),
             new RunsErase("42", TaskType: Acme),
             new RunsErase(Id: RunId),
             new RunsList(Id: RunId),
@@ -328,7 +408,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             new ToolCancel(ids.Session, Key),
             new ToolInvoke(ids.Tool, ids.Session),
             new ToolList(),
-            new ToolPrice("task.pack", 1),
+            new ToolPrice("task.acme", 1),
             new ToolRecover(ids.Session, Key),
             new ToolRespond(ids.Work, ToJson(Order)),
             new ToolServe("quote", Order, ToJson(new { type = "object" })),
@@ -376,7 +456,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         var example = new SelfImprovingRecordTrajectory(Acme, [new(tool)], 1, ToJson(Secret));
         await CallAsync(_acme, example with { Reward = 0 });
         await ServeAsync(new ToolServe("quote", "Quotes a price.", ToJson(new { type = "object" })));
-        var work = await ServeAsync(new RecursiveServe("pack"));
+        var work = await ServeAsync(new RecursiveServe(Acme));
         return new(
             tool,
             session,
@@ -386,7 +466,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             (await CallAsync(_acme, new LessonsAdd(Secret, Tools: ["refund"]))).Id,
             (await CallAsync(_acme, new MemoryStore(ToJson(Secret), session))).Id,
             (await CallAsync(_acme, new MemoryStore(ToJson(Secret), session, Shared: true))).Id,
-            (await CallAsync(_acme, new RecursiveRun(ToJson(Secret), "pack", Wait: false, IdempotencyKey: Key))).TaskId,
+            (await CallAsync(_acme, new RecursiveRun(ToJson(Secret), Acme, Wait: false, IdempotencyKey: Key))).TaskId,
             ((AssignedTask)await ReadAsync(work)).TaskId
         );
     }
@@ -411,15 +491,21 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         return string.Join('\n', state);
     }
 
+    private async Task AssertOnlyFirstReadsAsync(ApiClient first, ApiClient second, IRequest read)
+    {
+        await Network.PollAsync(() => SendAsync(first, read), reply => reply.Contains(Marker, StringComparison.Ordinal));
+        Assert.DoesNotContain(Marker, await SendAsync(second, read), StringComparison.Ordinal);
+    }
+
     private async Task<ApiClient> ConnectAsync(TokenCreate token)
     {
         _clients.Add(new(_peer.CreateHttpClient(), _peer.Api.Address.Url, (await _peer.CallAsPersonAsync(token)).Secret));
         return _clients[^1];
     }
 
-    private async Task<IAsyncEnumerator<object>> ServeAsync<T>(IRequest<T> offer)
+    private async Task<IAsyncEnumerator<object>> ServeAsync<T>(IRequest<T> offer, ApiClient? provider = null)
     {
-        _offers.Add(_acme.SubscribeAsync(offer, [typeof(AssignedTask)], default).GetAsyncEnumerator());
+        _offers.Add((provider ?? _acme).SubscribeAsync(offer, [typeof(AssignedTask)], default).GetAsyncEnumerator());
         await ReadAsync(_offers[^1]);
         return _offers[^1];
     }

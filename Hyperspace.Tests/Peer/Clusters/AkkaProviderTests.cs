@@ -163,7 +163,8 @@ public sealed class AkkaProviderTests : RealTimeTest
 
     private static async Task<string?> FailAsync(Task task) => (await Assert.ThrowsAsync<HyperspaceException>(() => task.WaitAsync(HangGuard.Timeout))).Code;
 
-    private Task<AkkaApplication> ConnectAsync(string name) => AkkaApplication.StartAsync(_seller, new(name, "provider", Audience: TestNetwork.CircleName));
+    private Task<AkkaApplication> ConnectAsync(string name) =>
+        AkkaApplication.StartAsync(_seller, new(name, "provider", Audience: TestNetwork.CircleName, TaskTypes: [name, "pack"]));
 
     private async Task<ActorOffer> OfferAsync()
     {
