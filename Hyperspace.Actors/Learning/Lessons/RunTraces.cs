@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <inheritdoc/>
 internal sealed class RunTraces(IRunStore store, LessonView view, IReadOnlyActorRegistry registry) : IRunTraces
 {
-    private const string Incomplete = "The runs were erased, but their lessons or their calls' results may remain.";
+    private const string Incomplete = "The runs were erased, but their lessons or their calls' results may remain. This is retried every hour.";
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
@@ -34,8 +34,12 @@ internal sealed class RunTraces(IRunStore store, LessonView view, IReadOnlyActor
         foreach (var runs in changes.GroupBy(change => change.TaskType))
         {
             // The reflector withholds the lessons from feedback, and may still be saving a lesson about these runs.
-            await AskAsync<LearningKeys.Reflectors>(new ConfirmChanges(runs.Key)).ConfigureAwait(false);
-            await view.WaitAsync().ConfigureAwait(false);
+            await AskAsync<LearningKeys.Reflectors>(new ConfirmChanges(runs.Key, runs.Where(change => change.IsErased).ToList())).ConfigureAwait(false);
+            if (!await view.WaitAsync().ConfigureAwait(false))
+            {
+                throw new IOException(Incomplete);
+            }
+
             var citations = runs.SelectMany(change => new[] { change.Run.Locator, change.ExampleId }).ToHashSet();
             var citing = view.List(runs.Key, ProjectScope.Unrestricted).Where(lesson => lesson.Sources.Any(citations.Contains)).ToList();
             if (citing.Where(lesson => !lesson.Sources.Any(IsStored)).Select(lesson => lesson.Id).ToList() is { Count: > 0 } ids)

@@ -171,6 +171,9 @@ public sealed class FeedbackExchange : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _feed.Dispose();
 
+    /// <summary>Completes the erasures that a crash or a failure interrupted. A failure is thrown.</summary>
+    internal Task ResumeErasuresAsync() => _store.ListPendingErasures() is { Count: > 0 } pending ? CompleteErasureAsync(pending) : Task.CompletedTask;
+
     /// <summary>Applies the sealed feedback on a run, if this peer has the run. Call it after recording a run, because feedback can come first.</summary>
     internal async Task CollectAsync(string locator)
     {
@@ -412,6 +415,7 @@ public sealed class FeedbackExchange : IDisposable
         await PublishAsync([.. requests]).ConfigureAwait(false);
         await _traces.EraseResultsAsync(changes.SelectMany(change => change.ResultTags)).ConfigureAwait(false);
         var lessons = await _traces.WithholdLessonsAsync(changes).ConfigureAwait(false);
+        await _store.MarkCompletedAsync(changes).ConfigureAwait(false);
         var hadCalls = changes.Exists(change => change.ResultTags.Count > 0);
         return refusal is null ? new RunsErased(changes.Count(change => change.IsErased), Circles: [], IsWaiting: false, lessons, hadCalls) : refusal;
     }

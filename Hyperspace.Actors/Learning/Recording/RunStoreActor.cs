@@ -30,6 +30,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
         RunRecorder recorder,
         RunPublisher publisher,
         RunEffects effects,
+        FeedbackExchange feedback,
         PeerOptions options,
         TimeProvider time
     )
@@ -52,7 +53,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
                 _sweep.PipeTo(Self);
             }
         });
-        Receive<Status.Failure>(failed => _log.Warning("Failed to expire runs. {0}", RunFile.ToRefusal(failed.Cause).Message));
+        Receive<Status.Failure>(failed => _log.Warning("Failed to expire or erase runs. {0}", RunFile.ToRefusal(failed.Cause).Message));
 
         async Task SweepAsync()
         {
@@ -79,6 +80,8 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
                     await effects.CreditAsync(run, content, isFirst: true).ConfigureAwait(false);
                 }
             }
+
+            await feedback.ResumeErasuresAsync().ConfigureAwait(false);
         }
     }
 

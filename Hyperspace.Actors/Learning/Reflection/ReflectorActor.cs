@@ -80,7 +80,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         Receive<SalesDue>(_ => RunTask(ReviewSalesAsync));
         Receive<ReflectionCommands.Begin>(begin => Respond(() => LendAsync(begin)));
         Receive<ReflectionCommands.End>(end => Respond(() => EndAsync(end)));
-        Receive<ConfirmChanges>(_ => Sender.Tell(Akka.Done.Instance));
+        Receive<ConfirmChanges>(confirm => Respond(() => ConfirmAsync(confirm)));
         Receive<ReflectionDue>(_ => RunTask(AskModelAsync));
         Receive<ModelAnswered>(answered => RunTask(() => OnAnswerAsync(answered.End)));
         Receive<ReceiveTimeout>(_ =>
@@ -166,6 +166,17 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
 
         bool IsOutdated(OpenRequest open) => (rated.IsErased || open.Proposer == _feedback) && open.Request.Runs.Any(run => run.Number == rated.Run.Number);
+    }
+
+    // The first withdrawal may have failed, and a repetition changes nothing.
+    private async Task<Reply<Akka.Done>> ConfirmAsync(ConfirmChanges confirm)
+    {
+        foreach (var change in confirm.Erased)
+        {
+            await _feedback.WithdrawAsync(change).ConfigureAwait(false);
+        }
+
+        return Akka.Done.Instance;
     }
 
     private async Task<Reply<ReflectionBegun>> LendAsync(ReflectionCommands.Begin begin)

@@ -58,6 +58,12 @@ internal interface IRunStore
     /// <param name="isIncluded">Selects the runs to which the erasure applies.</param>
     Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<LoggedRun, bool> isIncluded);
 
+    /// <summary>Returns the changes of erasures that may not have reached their lessons, sealed feedback and stored results.</summary>
+    List<RunRated> ListPendingErasures();
+
+    /// <summary>Records that the changes of erasures are no longer pending.</summary>
+    Task MarkCompletedAsync(List<RunRated> changes);
+
     /// <summary>Returns the runs that an end user caused or rated, by the hash of the user's ID.</summary>
     List<LoggedRun> ListOfUser(byte[] user);
 

@@ -42,6 +42,7 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
         CREATE INDEX IF NOT EXISTS examples_by_task_type ON examples (task_type);
         CREATE INDEX IF NOT EXISTS examples_by_goal ON examples (task_type, goal);
         CREATE TABLE IF NOT EXISTS retractions (id TEXT PRIMARY KEY) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS pending_erasures (id TEXT PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS agents (hash TEXT PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS run_agents (number INTEGER PRIMARY KEY, hash TEXT NOT NULL);
         CREATE INDEX IF NOT EXISTS runs_by_agent ON run_agents (hash);
@@ -76,7 +77,20 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
         new(
             FileName,
             path => SqliteFile.Open(path, Runs),
-            ["runs", "contents", "holdout", "playbooks", "erasures", "failures", "examples", "retractions", "agents", "run_agents", "reflections"]
+            [
+                "runs",
+                "contents",
+                "holdout",
+                "playbooks",
+                "erasures",
+                "failures",
+                "examples",
+                "retractions",
+                "agents",
+                "run_agents",
+                "reflections",
+                "pending_erasures",
+            ]
         );
 
     /// <summary>The connections to the file.</summary>
@@ -121,6 +135,7 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
                 ("contents", [_, byte[] bytes]) => RunContent.Parser.ParseFrom(bytes) is { Id.Length: >= 32 and <= 64, Run: not null },
                 ("failures", [.., byte[] bytes]) => FailureEvidence.Parser.ParseFrom(bytes) is not null,
                 ("agents", [_, byte[] bytes]) => AgentVersion.Parser.ParseFrom(bytes) is not null,
+                ("pending_erasures", [_, byte[] bytes]) => TrajectoryRules.IsTrajectoryId(PendingErasure.Parser.ParseFrom(bytes).Locator),
                 _ => true,
             };
         }

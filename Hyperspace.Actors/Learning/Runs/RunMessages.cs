@@ -12,6 +12,9 @@ internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = 
     /// <summary>The <see cref="Guard.ResultTags"/> of an erased run's calls to the network's tools.</summary>
     public IReadOnlyList<ByteString> ResultTags { get; init; } = [];
 
+    /// <summary>The ID under which the store lists an erasure's change as pending, or null for any other change.</summary>
+    public string? PendingId { get; init; }
+
     /// <summary>The run's ID, or null if the run is a conversation.</summary>
     public string? ExampleId { get; init; }
 
@@ -19,8 +22,8 @@ internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = 
     public bool IsWithdrawn { get; init; } = IsErased;
 }
 
-/// <summary>Asks a reflector to reply with <see cref="Akka.Done"/> once it has handled all earlier changes.</summary>
-internal sealed record ConfirmChanges(string TaskType) : ITaskTypeMessage;
+/// <summary>Asks a reflector to reply with <see cref="Akka.Done"/> once it has handled all earlier changes, and no saved count has these runs.</summary>
+internal sealed record ConfirmChanges(string TaskType, IReadOnlyList<RunRated> Erased) : ITaskTypeMessage;
 
 /// <summary>Reports a new run with a failed call.</summary>
 internal sealed record CallFailed(string TaskType, long RunNumber) : ITaskTypeMessage;

@@ -265,10 +265,20 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
                 _database.Erase();
             }
 
-            return changes;
+            return changes.ConvertAll(change => AddPending(file, change));
         });
 
-    public Task<List<RunRated>> EraseAsync(string locator) => ChangeAsync(file => Find(file, locator) is { } run ? [Erase(file, run)] : []);
+    public Task<List<RunRated>> EraseAsync(string locator) => ChangeAsync(file => Find(file, locator) is { } run ? [AddPending(file, Erase(file, run))] : []);
+
+    public List<RunRated> ListPendingErasures()
+    {
+        const string Query = "SELECT id, bytes FROM pending_erasures";
+        var pending = _database.Read(file => file.Query(Query, row => (Id: row.GetString(0), Bytes: (byte[])row[1])));
+        return pending.ConvertAll(row => ToChange(row.Id, PendingErasure.Parser.ParseFrom(row.Bytes)));
+    }
+
+    public Task MarkCompletedAsync(List<RunRated> changes) =>
+        _database.WriteAsync(file => changes.ForEach(change => file.Execute("DELETE FROM pending_erasures WHERE id = $0", change.PendingId!)));
 
     public async Task<bool> ExpireAsync()
     {
@@ -454,6 +464,26 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         file.Execute("UPDATE examples SET has_copy = 0 WHERE number = $0", number);
     }
 
+    // The remaining work is listed in the erasing transaction, because nothing else can trace a deleted run.
+    private static RunRated AddPending(SqliteStatements file, RunRated change)
+    {
+        var id = Guid.NewGuid().ToString();
+        var pending = new PendingErasure
+        {
+            Number = change.Run.Number,
+            Locator = change.Run.Locator,
+            TaskType = change.TaskType,
+            Audience = change.Run.Playbook.Audience.Value,
+            Share = change.Run.Share,
+            ExampleId = change.ExampleId ?? "",
+            IsErased = change.IsErased,
+            IsWithdrawn = change.IsWithdrawn,
+            ResultTags = { change.ResultTags },
+        };
+        file.Execute("INSERT INTO pending_erasures VALUES ($0, $1)", id, pending.ToByteArray());
+        return change with { PendingId = id };
+    }
+
     private static RunRated Delete(SqliteStatements file, LoggedRun run)
     {
         Retract(file, run.Number);
@@ -577,6 +607,19 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
             RatedMs = row.GetInt64(12),
             Reading = (Reading)row.GetInt32(13),
         };
+
+    private RunRated ToChange(string id, PendingErasure pending)
+    {
+        var playbook = new PlaybookKey(pending.TaskType, new Audience(pending.Audience));
+        var run = Find(pending.Locator) ?? new(pending.Locator, playbook, time.GetUtcNow()) { Number = pending.Number, Share = pending.Share };
+        return new(run, run.Verdict, pending.IsErased)
+        {
+            PendingId = id,
+            ExampleId = pending.ExampleId.Length > 0 ? pending.ExampleId : null,
+            IsWithdrawn = pending.IsWithdrawn,
+            ResultTags = [.. pending.ResultTags],
+        };
+    }
 
     private async Task<List<RunRated>> ChangeAsync(Func<SqliteStatements, List<RunRated>> write)
     {

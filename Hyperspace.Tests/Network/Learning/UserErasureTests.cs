@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
@@ -128,6 +129,27 @@ public sealed class UserErasureTests : VirtualTimeTest
         await AssertNoMarkerAsync();
     }
 
+    [Fact]
+    public async Task Erasure_that_stops_after_deleting_the_runs_reaches_their_lessons_and_results_after_a_restart()
+    {
+        var desk = new TriageDesk();
+        await desk.WorkAsync(_ada, 1, topic: "fees", user: "jane");
+        await desk.LearnAsync(_ada);
+        await FailAsync("jane", "The hotel is closed");
+        await FailAsync("ben", "The hotel is closed");
+        await BuyAsync(await OfferAsync(_bob, "paid", 0.001m), "jane", "zebra1x");
+        await _ada.CallAsync(new RunsErase("ben"));
+        Assert.Equal(2, (await _ada.CallAsync(new LessonsList(TaskType, Status: "active"))).Lessons.Count);
+
+        await _ada.Get<IRunStore>().EraseAsync("interrupted", RunKeys.HashUser("jane"), _ => true);
+        await RestartAsync();
+
+        Assert.Equal("", await ReadAsync());
+        Assert.Equal(2, (await _ada.CallAsync(new LessonsPending())).Records.Count);
+        Assert.Empty(_ada.Get<IRunStore>().ListPendingErasures());
+        await AssertNoMarkerAsync();
+    }
+
     [ThoroughFact]
     public async Task Retention_deletes_runs_their_copies_and_paid_results_but_no_lesson()
     {
@@ -150,6 +172,14 @@ public sealed class UserErasureTests : VirtualTimeTest
         _ada.CallAsync(
             new AgentStep(TaskType, Task: $"Room {Guid.NewGuid()}", User: user, Conversation: conversation, Run: new([new("book", "{}", error, false)]))
         );
+
+    private async Task<ToolInvoke> BuyAsync(string tool, string user, string text)
+    {
+        var invocation = Invoke(tool, (await _ada.CallAsync(new AgentStep(Usage: new("meter", Budget: 1)))).SessionId!, text);
+        await _ada.CallAsync(invocation);
+        await _ada.CallAsync(new AgentStep(TaskType, User: user, Run: new([new(tool, $"{invocation.Params}")])));
+        return invocation;
+    }
 
     private async Task<string> ReadAsync()
     {
