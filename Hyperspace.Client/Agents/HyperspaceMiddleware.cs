@@ -62,7 +62,7 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
             _runs.AddTool(tool);
         }
 
-        return [.. tools.Select(tool => new NetworkFunction(tool, _api, _peer))];
+        return [.. tools.Select(tool => new NetworkFunction(tool, _api, _peer, _runs.Keys))];
     }
 
     /// <summary>Rates the run that produced a response.</summary>

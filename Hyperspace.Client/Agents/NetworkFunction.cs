@@ -5,7 +5,7 @@ using Microsoft.Extensions.AI;
 namespace Hyperspace.Client.Agents;
 
 /// <summary>A tool of the network as a function for a model. It never pays more than the listed price.</summary>
-internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporter peer) : AIFunction
+internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporter peer, CallKeys keys) : AIFunction
 {
     private const int CallsPerFreeSession = 5000;
 
@@ -46,7 +46,8 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
         var guidance = await peer.CallAsync(new AgentStep(Usage: usage)).ConfigureAwait(false);
         var session = guidance.SessionId ?? throw new HyperspaceException(string.Join(' ', guidance.Warnings), "SESSION_NOT_FOUND");
         var parameters = JsonSerializer.SerializeToElement(arguments, AIJsonUtilities.DefaultOptions);
-        return await api.CallAsync(new ToolInvoke(tool.Id, session, parameters, tool.Price), cancellationToken).ConfigureAwait(false);
+        var key = keys.Create(Name, ChatTranscript.ToText(arguments));
+        return await api.CallAsync(new ToolInvoke(tool.Id, session, parameters, tool.Price, key), cancellationToken).ConfigureAwait(false);
     }
 
     private object ToContent(ToolResult result)

@@ -48,6 +48,8 @@ internal sealed class TrackedRun(Turn first, TrackedConversation conversation)
 
     public List<ObservedCall> Calls { get; } = [];
 
+    public List<KeyedCall> Keyed { get; set; } = [];
+
     /// <summary>The last calls that the model requested, whose results resume the run.</summary>
     public List<ObservedCall> Requested { get; set; } = [.. first.Calls.TakeLast(1)];
 
@@ -92,6 +94,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     public string TaskType => options.TaskType;
 
     public ObservedCallLog Log { get; } = new();
+
+    public CallKeys Keys { get; } = new();
 
     public void AddTool(Tool tool) => _toolIds[tool.Name] = tool.Id;
 
@@ -329,7 +333,9 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             }
 
             run.IsRecorded = true;
-            var step = Describe(run) with { Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured } };
+            run.Keyed = Keys.Claim(run.Calls.Concat(run.Awaited), run.Keyed);
+            var keys = run.Keyed.TakeLast(MaxCalls).Select(call => call.Key).ToList();
+            var step = Describe(run) with { Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured, CallKeys = keys } };
             var denied = run.Calls.FindAll(call => call.Status == CallStatus.Denied);
             if (_unconfirmed.Count >= MaxRuns)
             {

@@ -50,6 +50,7 @@ public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyLis
 /// <param name="Turns">The conversation's last turns, which end with the user's last message. Omit them if that message is the only turn.</param>
 /// <param name="Crashed">Whether an error ended the run. Until it is rated, it counts as a failure in the holdout.</param>
 /// <param name="Structured">The answer that the application parses. If it violates its schema, the run counts as crashed.</param>
+/// <param name="CallKeys">The random idempotency keys of the run's tool.invoke calls. Erasing the run deletes their stored results.</param>
 public sealed record EndedRun(
     [MaxLength(RunStep.MaxCount)] IReadOnlyList<AgentCall> Calls,
     [MaxLength(RunStep.MaxTextLength)] string? Answer = null,
@@ -57,7 +58,8 @@ public sealed record EndedRun(
     LessonExposure? Exposure = null,
     [MaxLength(AgentTurn.MaxCount)] IReadOnlyList<AgentTurn>? Turns = null,
     bool Crashed = false,
-    StructuredAnswer? Structured = null
+    StructuredAnswer? Structured = null,
+    [MaxLength(RunStep.MaxCount)] IReadOnlyList<string>? CallKeys = null
 );
 
 /// <summary>An answer that must match a schema.</summary>

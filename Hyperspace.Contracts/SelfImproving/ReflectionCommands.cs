@@ -28,6 +28,9 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
 
     /// <summary>The recent turns of both sides, oldest first. Each starts with "user: " or "assistant: ".</summary>
     public IReadOnlyList<string> Turns { get; init; } = [];
+
+    /// <summary>The idempotency keys of the run's calls to the network's tools.</summary>
+    public IReadOnlyList<string> CallKeys { get; init; } = [];
 }
 
 /// <summary>A message for the actor that draws lessons from this peer's runs.</summary>

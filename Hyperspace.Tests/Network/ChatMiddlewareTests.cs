@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Agents;
 using Hyperspace.Client.Api;
@@ -31,6 +32,23 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
         Assert.Equal([true, true, false], steps.Select(step => step.Conversation == steps[0].Conversation));
         Assert.Matches(@"^Ticket\s+\[truncated: \d+ more characters]\s+2$", steps[2].SystemPrompt!.Replace("sk-secret1 ", ""));
         Assert.Equal(["Hi.", "Done.", "[image]"], _api.Runs.SelectMany(run => run.Turns ?? []).Select(turn => turn.Text));
+    }
+
+    [Fact]
+    public async Task Run_lists_the_keys_of_only_its_own_calls()
+    {
+        var call = new ChatMessage(ChatRole.Assistant, [new FunctionCallContent("call_0", "find", new Dictionary<string, object?> { ["room"] = 12 })]);
+        _serve = (text, _) => Task.FromResult(text.Length > 0 ? new ChatResponse(call) : Answer());
+        var find = (AIFunction)Assert.Single(await Middleware.GetToolsAsync());
+        foreach (var task in (string[])["One.", "Two."])
+        {
+            await Model.GetResponseAsync(task);
+            var result = new FunctionResultContent("call_0", await find.InvokeAsync(new() { ["room"] = 12 }));
+            await Model.GetResponseAsync([new(ChatRole.User, task), call, new(ChatRole.Tool, [result])]);
+            await Middleware.FlushAsync();
+        }
+
+        Assert.Equal(_api.Requests.OfType<ToolInvoke>().Select(invoke => invoke.IdempotencyKey), _api.Runs.Select(run => Assert.Single(run.CallKeys!)));
     }
 
     [Fact]
@@ -218,7 +236,9 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
             Requests.Enqueue(request);
             object? reply = (object)request switch
             {
-                AgentStep step => new AgentGuidance("A lesson.", true, [], RunId: step.Run?.Id, Exposure: new([], Share: 0.1)),
+                AgentStep step => new AgentGuidance("A lesson.", true, [], SessionId: "session", RunId: step.Run?.Id, Exposure: new([], Share: 0.1)),
+                AgentTools => JsonSerializer.Deserialize<TResult>("""[{ "Id": "peer/find", "Name": "find" }]"""),
+                ToolInvoke => JsonSerializer.Deserialize<TResult>("""{ "Ok": true, "Content": "Found.", "Blocks": [] }"""),
                 LearningBeginReflection => new ReflectionRequest("id", Prompts-- > 0 ? Prompt : null, 100, null),
                 _ => null,
             };

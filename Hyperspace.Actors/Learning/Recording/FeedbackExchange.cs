@@ -19,8 +19,7 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// <param name="Circles">The circles whose members delete theirs.</param>
 /// <param name="IsWaiting">Whether a circle has no other member that confirmed the request.</param>
 /// <param name="Lessons">The lessons that came from this peer's erased runs, in their new stages.</param>
-/// <param name="HadCalls">Whether a run called a tool of the network.</param>
-public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<BulletView> Lessons, bool HadCalls);
+public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<BulletView> Lessons);
 
 /// <summary>
 /// Brings feedback and erasures to the peer that has the run. Feedback on another member's run is a sealed circle record, which waits for that member
@@ -374,7 +373,7 @@ public sealed class FeedbackExchange : IDisposable
             await CompleteErasureAsync(erased).ConfigureAwait(false);
         }
 
-        // The feed repeats every record after a start, when a new call may have the same tag.
+        // The feed repeats every record after a start, and each deletion rebuilds a file.
         if (erasure.ResultTags.Count > 0 && record.Author.ToString() != _self && !_store.IsErased(record.Id))
         {
             await _traces.EraseResultsAsync(erasure.ResultTags.Take(MaxLocatorsPerRecord)).ConfigureAwait(false);
@@ -416,8 +415,7 @@ public sealed class FeedbackExchange : IDisposable
         await _traces.EraseResultsAsync(changes.SelectMany(change => change.ResultTags)).ConfigureAwait(false);
         var lessons = await _traces.WithholdLessonsAsync(changes).ConfigureAwait(false);
         await _store.MarkCompletedAsync(changes).ConfigureAwait(false);
-        var hadCalls = changes.Exists(change => change.ResultTags.Count > 0);
-        return refusal is null ? new RunsErased(changes.Count(change => change.IsErased), Circles: [], IsWaiting: false, lessons, hadCalls) : refusal;
+        return refusal is null ? new RunsErased(changes.Count(change => change.IsErased), Circles: [], IsWaiting: false, lessons) : refusal;
     }
 
     // Only its signer can replace a sealed record, and only this peer knows whose run it rates.

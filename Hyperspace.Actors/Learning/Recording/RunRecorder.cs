@@ -157,6 +157,7 @@ internal sealed class RunRecorder(
             Run = redacted,
             Project = LearningAccess.GetProject(command.Scope, playbook.Audience) ?? "",
             PublishesCounts = Access.PublishesCounts(command),
+            ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(services.Self, command.Scope, key)) },
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",
         };

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
-using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Search;
@@ -668,8 +667,7 @@ internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunS
         _database.Erase();
         TryMarkErased(file, run.Locator);
         var content = RunContent.Parser.ParseFrom(file.Scalar("SELECT bytes FROM contents WHERE number = $0", run.Number) as byte[] ?? []);
-        var calls = (content.Run?.Steps ?? []).Where(step => StoredTrajectory.FindProvider(step.Name) is not null);
-        return Delete(file, run) with { ResultTags = [.. calls.Select(call => ResultTags.Compute(call.Name, call.Input))] };
+        return Delete(file, run) with { ResultTags = [.. content.ResultTags] };
     }
 
     // A playbook keeps its latest version. A comparison keeps the days before its latest count.

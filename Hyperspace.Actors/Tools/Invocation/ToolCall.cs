@@ -83,7 +83,8 @@ internal abstract class ToolCall : IDisposable
     protected CallKey LocalKey => new(Services.Catalog.Self.ToString(), Reservation.Id);
 
     /// <summary>The call's tag from <see cref="ResultTags"/>, or empty unless it serves an end user.</summary>
-    protected ByteString ResultTag => Reservation.ServesEndUsers ? field ??= ResultTags.Compute(Command.ToolId.Value, Command.Params) : ByteString.Empty;
+    protected ByteString ResultTag =>
+        Reservation.ServesEndUsers ? field ??= ResultTags.Compute(LocalKey.Caller, Command.Scope, Command.IdempotencyKey ?? Reservation.Id) : ByteString.Empty;
 
     private TimeSpan Elapsed => Services.Peer.Time.GetElapsedTime(_started);
 

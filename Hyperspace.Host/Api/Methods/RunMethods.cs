@@ -178,12 +178,8 @@ internal sealed class RunMethods(
             yield return "Lessons from other members' runs, which only those members can trace. They withhold theirs: see 'hyperspace lessons pending'.";
         }
 
-        if (erased.HadCalls)
-        {
-            yield return "Amounts and receipts of tool calls, and the hashed word counts that rank tools, because they hold no text.";
-            yield return "A paid result whose arguments were shortened or changed in the run, because they identify it. The seller's retention deletes it.";
-        }
-
+        yield return "Amounts and receipts of tool calls, and the hashed word counts that rank tools, because they hold no text.";
+        yield return "Runs that have not ended, and paid results that no stored run lists, because neither is linked to a user. Retention deletes them.";
         yield return "Lessons whose runs have expired, notes, tasks, and calls that were made without the middleware, because they name no user.";
         yield return "Earlier backups, and the copies of model providers, tools' backends and peers outside the circle, because this peer cannot reach them.";
     }

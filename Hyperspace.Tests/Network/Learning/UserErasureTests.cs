@@ -48,7 +48,11 @@ public sealed class UserErasureTests : VirtualTimeTest
             calls.Add(new(invocation.ToolId, $$"""{ "text": "{{invocation.Params!.Value.GetProperty("text")}}" }""", result.Error + result.Content, result.Ok));
         }
 
-        var run = new EndedRun(calls, "Booked zebra7x", Guid.NewGuid().ToString()) { Turns = [new("user", "I am zebra8x")] };
+        var run = new EndedRun(calls, "Booked zebra7x", Guid.NewGuid().ToString())
+        {
+            Turns = [new("user", "I am zebra8x")],
+            CallKeys = invocations.ConvertAll(call => call.IdempotencyKey!),
+        };
         await _ada.CallAsync(step with { Run = run });
         await _bob.CallAsync(step with { Usage = null, Run = run with { Id = null } });
         await _ada.CallAsync(new LearningFeedback(run.Id!, ToJson(false), "Call me zebra9x", Rater: step.User));
@@ -72,6 +76,20 @@ public sealed class UserErasureTests : VirtualTimeTest
         Assert.Equal(5, (await _bob.CallAsync(new ToolCalls())).Count);
         Assert.Contains(erased.Left, left => left.Contains("receipts"));
         await AssertNoMarkerAsync();
+    }
+
+    [Fact]
+    public async Task Erasure_deletes_the_result_of_a_shortened_call_but_not_of_another_users_identical_call()
+    {
+        var tool = await OfferAsync(_bob, "paid", 0.001m);
+        var janes = await BuyAsync(tool, "jane", "Room 12");
+        var bens = await BuyAsync(tool, "ben", "Room 12");
+
+        Assert.Contains((await _bob.CallAsync(new RunsErase("jane"))).Left, left => left.Contains("receipts"));
+        await RestartAsync();
+
+        await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(janes));
+        Assert.Equal("Room 12", (await _ada.CallAsync(bens)).Content);
     }
 
     [ThoroughFact]
@@ -177,7 +195,7 @@ public sealed class UserErasureTests : VirtualTimeTest
     {
         var invocation = Invoke(tool, (await _ada.CallAsync(new AgentStep(Usage: new("meter", Budget: 1)))).SessionId!, text);
         await _ada.CallAsync(invocation);
-        await _ada.CallAsync(new AgentStep(TaskType, User: user, Run: new([new(tool, $"{invocation.Params}")])));
+        await _ada.CallAsync(new AgentStep(TaskType, User: user, Run: new([new(tool, "[truncated]")], CallKeys: [invocation.IdempotencyKey!])));
         return invocation;
     }
 

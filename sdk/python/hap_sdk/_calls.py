@@ -6,10 +6,14 @@ import json
 import re
 import threading
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, replace
-from typing import Any, Generator, Iterable, List, Literal, Mapping, Optional
+from typing import Any, Dict, Generator, Iterable, List, Literal, Mapping, Optional
+
+from ._rpc import new_key
 
 _MAX_ENTRIES = 1000
+_MAX_UNCLAIMED = 10_000
 _MIN_UNIQUE_ID_LENGTH = 16
 
 
@@ -32,6 +36,10 @@ class ToolCall:
         return len(self.id or "") >= _MIN_UNIQUE_ID_LENGTH
 
 
+# A tool's function does not receive its call's ID.
+_running: ContextVar[Optional[ToolCall]] = ContextVar("running", default=None)
+
+
 class CallLog:
     """Holds the true results of wrapped tools until their runs read them. This class is thread-safe."""
 
@@ -44,12 +52,14 @@ class CallLog:
         """Log a call while it runs. The block sets its output and status, and an exception is its error. A call that stays pending is dropped."""
         with self._lock:
             self._entries = [*self._entries[1 - _MAX_ENTRIES :], call]
+        token = _running.set(call)
         try:
             yield call
         except Exception as error:
             call.output, call.status = str(error), "failed"
             raise
         finally:
+            _running.reset(token)
             with self._lock:
                 if call.status == "pending" and call in self._entries:
                     self._entries.remove(call)
@@ -66,6 +76,33 @@ class CallLog:
                 return None
             self._entries.remove(entry)
         return replace(call, output=entry.output, status=entry.status, remedy=None)
+
+
+class CallKeys:
+    """Links the idempotency keys of calls to their runs, so that an erasure finds the stored results. This class is thread-safe."""
+
+    def __init__(self) -> None:
+        self._unclaimed: Dict[str, ToolCall] = {}
+        self._lock = threading.Lock()
+
+    def create(self, name: str, params: Mapping[str, Any]) -> str:
+        key = new_key("tool.invoke")
+        with self._lock:
+            if len(self._unclaimed) >= _MAX_UNCLAIMED:
+                del self._unclaimed[next(iter(self._unclaimed))]
+            self._unclaimed[key] = _running.get() or ToolCall(None, name, params)
+        return key
+
+    def claim(self, calls: Iterable[ToolCall], claimed: Dict[str, ToolCall]) -> None:
+        """Add the keys of a run's calls to those that it has claimed before."""
+        with self._lock:
+            candidates = {**claimed, **self._unclaimed}
+            for call in calls:
+                found = [key for key, entry in candidates.items() if _matches(entry, call)]
+                # A random ID also identifies the call's retries.
+                for key in found if call.has_unique_id else found[:1]:
+                    claimed[key] = candidates.pop(key)
+                    self._unclaimed.pop(key, None)
 
 
 def parse_input(text: Optional[str]) -> Any:

@@ -85,6 +85,8 @@ class EndedRun(_EndedRunRequired, total=False):
     """Whether an error ended the run. Until it is rated, it counts as a failure in the holdout."""
     structured: Union[StructuredAnswer, Record]
     """The answer that the application parses. If it violates its schema, the run counts as crashed."""
+    callKeys: Sequence[str]
+    """The random idempotency keys of the run's tool.invoke calls. Erasing the run deletes their stored results."""
 
 
 class _JudgedResultRequired(TypedDict):

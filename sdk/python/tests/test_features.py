@@ -45,8 +45,10 @@ class FeatureTest(unittest.IsolatedAsyncioTestCase):
         self.calls.append(params)
         if method == "learning.beginReflection" and self.prompts:
             return Record({"id": "reflection", "prompt": self.prompts.pop(), "maxTokens": 100})
+        if method == "agent.tools":
+            return [Record({"id": "peer/find", "name": "find", "description": "Find.", "price": 0, "trust": "member", "inputSchema": {}})]
         exposure = {"lessons": [], "share": 0.1}
-        return Record({"instructions": "A lesson.", "warnings": [], "runId": params.get("run", {}).get("id"), "exposure": exposure})
+        return Record({"instructions": "A lesson.", "warnings": [], "runId": params.get("run", {}).get("id"), "exposure": exposure, "sessionId": "session"})
 
     def serve(self, request):
         self.requests.append(json.loads(request.content))
@@ -74,6 +76,7 @@ class LangChainTests(FeatureTest):
         self.hyperspace = HyperspaceMiddleware(client=self.client, task_type="triage", max_wait=30, max_tokens=9000)
         self.addCleanup(self.hyperspace.close)
         model = ChatOpenAI(model="m", api_key="none", use_responses_api=True, http_client=httpx.Client(transport=self.transport), **fields)
+        tools = tools() if callable(tools) else tools
         agent = create_agent(model, list(tools), system_prompt="Route it.", middleware=[self.hyperspace, *later], response_format=response_format)
         return lambda *messages: agent.invoke({"messages": list(messages)})["messages"]
 
@@ -85,6 +88,16 @@ class LangChainTests(FeatureTest):
         self.assertEqual(self.requests[1]["instructions"], "A lesson.")
         self.assertEqual([turn["text"] for run in self.sent("run") for turn in run["turns"] or []], ["Hi.", "Done.", "[image]"])
         self.assertEqual((set(self.sent("systemPrompt")), len(set(self.sent("conversation")))), ({"Route it."}, 1))
+
+    def test_run_lists_the_keys_of_only_its_own_calls(self):
+        run = self.create(lambda: self.hyperspace.get_tools())
+        self.outputs = [[call_of("find", "{}")], "Failed.", [call_of("find", "{}")]]
+        with patch.object(self.client.tool, "invoke", return_value=Record({"ok": True, "content": "Found.", "blocks": []})) as invoke:
+            self.assertRaisesRegex(Exception, "Failed", run, "Hi.")
+            run("Hello.")
+        self.hyperspace.flush()
+        first, second = (call.kwargs["idempotency_key"] for call in invoke.call_args_list)
+        self.assertEqual({run["crashed"]: run["callKeys"] for run in self.sent("run")}, {True: [first], False: [second]})
 
     def test_budget_lowers_the_providers_own_limit(self):
         self.create(max_tokens=10, extra_body={"max_output_tokens": 50_000})("Hi.")

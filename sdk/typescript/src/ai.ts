@@ -70,8 +70,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
       tools[tool.name] = dynamicTool({
         description: tool.description,
         inputSchema: jsonSchema(tool.inputSchema as object),
-        execute: async (input, { abortSignal }) => {
-          const output = await this.runs.callTool(tool, input as Record<string, unknown>, abortSignal)
+        execute: async (input, { toolCallId, abortSignal }) => {
+          const output = await this.runs.callTool(tool, { id: toolCallId, name: tool.name, input }, abortSignal)
           return output.files.length > 0 ? output : output.text
         },
         toModelOutput: ({ output }) => toModelOutput(output as string | ToolOutput, this.#hasFileParts),

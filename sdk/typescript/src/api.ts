@@ -2123,6 +2123,8 @@ export interface EndedRun {
   crashed?: boolean | null | undefined
   /** The answer that the application parses. If it violates its schema, the run counts as crashed. */
   structured?: StructuredAnswer | null | undefined
+  /** The random idempotency keys of the run's tool.invoke calls. Erasing the run deletes their stored results. */
+  callKeys?: string[] | null | undefined
 }
 
 /** The search result that a vote applies to. */

@@ -1,3 +1,5 @@
+import { newCallKey } from './connection.js'
+
 /** A tool call that a model requested. */
 export interface RequestedCall {
   id: string
@@ -22,11 +24,17 @@ export interface Execution {
   input: unknown
 }
 
+/** A call to a tool of the network, with its idempotency key. */
+export interface KeyedCall extends Execution {
+  key: string
+}
+
 interface Entry extends Execution {
   outcome?: Pick<ToolCall, 'output' | 'status'>
 }
 
 const maxEntries = 1000
+const maxUnclaimed = 10_000
 const minUniqueIdLength = 16
 
 /** Holds the true results of wrapped tools until their runs read them. */
@@ -93,6 +101,34 @@ export class CallLog {
   #add(entry: Entry): void {
     if (this.#entries.size >= maxEntries) this.#entries.delete(this.#entries.values().next().value!)
     this.#entries.add(entry)
+  }
+}
+
+/** Links the idempotency keys of calls to their runs, so that an erasure finds the stored results. */
+export class CallKeys {
+  readonly #unclaimed = new Set<KeyedCall>()
+
+  create(call: Execution): string {
+    if (this.#unclaimed.size >= maxUnclaimed) this.#unclaimed.delete(this.#unclaimed.values().next().value!)
+    const key = newCallKey()
+    this.#unclaimed.add({ ...call, key })
+    return key
+  }
+
+  /** Takes the keys of a run's calls. A run that went on after a flush keeps its earlier keys. */
+  claim(calls: RequestedCall[], earlier: KeyedCall[] = []): KeyedCall[] {
+    const candidates = new Set([...earlier, ...this.#unclaimed])
+    const claimed = new Set(earlier)
+    for (const call of calls) {
+      const found = [...candidates].filter(entry => matches(entry, call) || entry.id?.startsWith(`${call.id}:`))
+      // A random ID also identifies the call's retries, and the calls that its code made.
+      for (const entry of isUniqueId(call.id) ? found : found.slice(0, 1)) {
+        candidates.delete(entry)
+        this.#unclaimed.delete(entry)
+        claimed.add(entry)
+      }
+    }
+    return [...claimed]
   }
 }
 

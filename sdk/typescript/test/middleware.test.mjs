@@ -9,9 +9,11 @@ const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
 /** Returns an agent whose model calls the tool `find` a number of times, and then answers. */
 function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', serve, ...options } = {}) {
-  const peer = { isUp: true, steps: [], runs: [], feedback: [], polls: [], prompts: [], reflections: [], warnings: [] }
+  const peer = { isUp: true, steps: [], runs: [], feedback: [], polls: [], prompts: [], reflections: [], keys: [], warnings: [] }
   const client = {
+    tool: { invoke: async ({ idempotencyKey }) => ({ ok: true, content: `Result ${peer.keys.push(idempotencyKey)}` }) },
     agent: {
+      tools: async () => [{ id: 'peer/find', name: 'find', price: 0, inputSchema: {} }],
       async step(step) {
         if (!peer.isUp) throw new Error('The peer is down.')
         peer[step.run ? 'runs' : 'steps'].push(step)
@@ -59,6 +61,15 @@ test('a numeric user is recorded, and misspelled options are rejected', async ()
   await assert.rejects(hyperspace.feedback(result, { reward: false, corection: 'Use billing.' }), /'corection' is unknown/)
   await hyperspace.flush()
   assert.deepEqual([peer.runs.map(({ user }) => user), peer.feedback], [['4711'], []])
+})
+
+test('a run lists the keys of only its own calls, even if no model reads their results', async () => {
+  const { peer, hyperspace, run } = createAgent(2, { sessionId: 'session' })
+  const tools = await hyperspace.tools()
+  await run({ tools, stopWhen: stepCountIs(1) })
+  await run({ tools })
+  await hyperspace.flush()
+  assert.deepEqual(peer.runs.map(({ run }) => run.callKeys), [[peer.keys[1]], [peer.keys[0]]])
 })
 
 test('a limit covers the thinking budget that a provider derives from the reasoning option', async () => {
