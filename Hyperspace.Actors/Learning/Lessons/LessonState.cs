@@ -485,7 +485,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             IsGenerated = PlaybookSections.IsDerived(section),
             Location = content.Location,
             Source = content.Source,
-            TenantId = reports.TrueForAll(report => report.Lesson!.TenantId == content.TenantId) ? content.TenantId : "",
+            TenantId = reports.TrueForAll(report => report.Lesson!.TenantId.Length > 0) ? content.TenantId : "",
             Origin = writer,
             IsSubscribed = !IsTrusted(first),
             Before = IsTrusted(first) ? GetTriggers(reports, writer) : [],
