@@ -193,7 +193,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
 
         using (var payments = SqliteFile.Open(Path.Combine(options.DataDirectory, "payments.db")))
         {
-            payments.Execute("INSERT INTO outcomes VALUES (7, 0, 1, 'payer', 'request', x'01')");
+            payments.Execute("INSERT INTO outcomes VALUES (7, 1000 * unixepoch(), 1, 'payer', 'request', x'01')");
         }
 
         var url = await server.CreateAsync();
