@@ -23,21 +23,22 @@ internal sealed record FeedbackPlanner(double SpentShare, int Fruitless, bool Is
         var queued = unread.OrderBy(run => (run.Reading, run.RatedMs)).ToList();
         var faulted = queued.FindAll(run => run.Reading != Reading.Acceptance);
         var isBusy = SpentShare >= BusyShare;
+        if (faulted is [{ Reading: Reading.Correction }, ..])
+        {
+            var minCorrections = isBusy ? FeedbackLimits.BusyBatchRuns : 1;
+            return IsDue(faulted, minCorrections, backoff: 1) ? faulted : [];
+        }
 
         // Noise must not spend the tokens that a correction or another agent needs.
         var backoff = 1 << Math.Min(Fruitless, MaxDoublings);
-        var isDue = faulted is [{ Reading: Reading.Correction }, ..]
-            ? IsDue(faulted, isBusy ? FeedbackLimits.BusyBatchRuns : 1, backoff: 1)
-            : !(isBusy && Fruitless > 1) && IsDue(faulted, isBusy ? FeedbackLimits.BusyBatchRuns : MinFailures, backoff);
-        if (isDue)
+        var isNoise = isBusy && Fruitless > 1;
+        if (!isNoise && IsDue(faulted, isBusy ? FeedbackLimits.BusyBatchRuns : MinFailures, backoff))
         {
             return faulted;
         }
 
         var accepted = queued[faulted.Count..];
-        return HasSpareTokens && faulted is not [{ Reading: Reading.Correction }, ..] && IsDue(accepted, MinAcceptances, backoff)
-            ? [.. Enumerable.Reverse(accepted)]
-            : [];
+        return HasSpareTokens && IsDue(accepted, MinAcceptances, backoff) ? [.. Enumerable.Reverse(accepted)] : [];
     }
 
     private bool IsDue(List<LoggedRun> runs, int minRuns, int backoff)

@@ -85,7 +85,8 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
     public async Task<ReflectionEnded?> CompleteAsync(ModelRequest request, ModelReply reply)
     {
         var open = (Request)request;
-        var (key, result) = (open.Result.Batch.First.Playbook, open.Result);
+        var result = open.Result;
+        var key = result.Batch.First.Playbook;
         var before = store.GetReflection(key);
         var progress = new ReflectionProgress(before) { TimeMs = NowMs, Tokens = before.Tokens + reply.Tokens };
         var fault = reply.Fault ?? (open.Read(reply.Answer!) ? null : ModelFault.Unreadable);
@@ -135,7 +136,8 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
 
     private async Task BackOffAsync(Request request, ModelFault fault, ReflectionProgress progress)
     {
-        (progress.Result, progress.Remedy) = (fault.Result, fault.Remedy);
+        progress.Result = fault.Result;
+        progress.Remedy = fault.Remedy;
         var size = Math.Min(TokenCounter.Count(request.Prompt), GetMaxTokens(progress));
 
         // Some servers count the limit of output tokens against the context.

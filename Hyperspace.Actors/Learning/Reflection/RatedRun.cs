@@ -46,7 +46,8 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
     /// <summary>Returns the run as one line of a prompt. Tool results are shortened first, and the rest only to fit a number of tokens.</summary>
     public JsonObject ToJson(string[] commonPrompt, int maxTokens)
     {
-        var (resultLength, textLength) = (MaxResultLength, MaxTextLength);
+        var resultLength = MaxResultLength;
+        var textLength = MaxTextLength;
         while (true)
         {
             var line = ToJson(GetOwnPrompt(commonPrompt), Math.Min(resultLength, textLength), textLength);
@@ -83,7 +84,8 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
         }
 
         // A long draft and its edit are shown from just before their first difference.
-        var (answer, correction) = (content.Run.Output, string.Join(" | ", logged.Corrections));
+        var answer = content.Run.Output;
+        var correction = string.Join(" | ", logged.Corrections);
         var start = answer.Length > textLength ? answer.AsSpan().CommonPrefixLength(correction) - (textLength / 8) : 0;
         Add("answer", start > 0 ? VisibleText.Sanitize($"… {answer[start..]}") : answer);
         Add("correction", start > 0 ? VisibleText.Sanitize($"… {correction[start..]}") : correction);
