@@ -24,6 +24,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private const int FrameOverhead = 48;
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReservationTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan QueueDelay = TimeSpan.FromMilliseconds(250);
 
     // Guards all mutable state. The auto-properties may be read without it, because each is a single flag or reference.
@@ -42,6 +43,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private int _arrivedBytes;
     private int _bytesToAcknowledge;
     private long _reservedBytes;
+    private long _reservedAt;
     private long _usedAllowance;
     private bool _hasNewFrames;
     private bool _isClosed;
@@ -76,7 +78,10 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     public bool LacksRoom { get; private set; }
 
     // Data in flight would be sent again after the move, and charged twice.
-    private bool WantsToMove => LacksRoom && _unacknowledgedBytes < SegmentBytes;
+    private bool WantsToMove => LacksRoom && _unacknowledgedBytes < SegmentBytes && !ExpectsMessage;
+
+    // A message that has its room is about to be in flight, unless its stream was reset.
+    private bool ExpectsMessage => _reservedBytes >= SegmentBytes && time.GetElapsedTime(_reservedAt) < ReservationTimeout;
 
     /// <summary>Returns whether a circuit has room for its handshake and several segments.</summary>
     public static bool CanUse(RelayLimit limit) => limit.Bytes is 0 or >= 4 * SegmentBytes;
@@ -141,6 +146,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
             }
 
             _reservedBytes += bytes;
+            _reservedAt = bytes >= SegmentBytes ? time.GetTimestamp() : _reservedAt;
             return null;
         }
     }

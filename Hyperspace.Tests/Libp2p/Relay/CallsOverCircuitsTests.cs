@@ -118,6 +118,30 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Circuit_without_room_is_kept_for_a_reserved_message_until_that_is_overdue()
+    {
+        await StartAsync(limit: default(RelayLimit));
+        var time = new Microsoft.Extensions.Time.Testing.FakeTimeProvider();
+        using var chain = new CircuitChain(1, time);
+        var circuit = await DialAsStrangerAsync(new ChainFrame { Kind = ChainFrameKind.Open });
+        chain.Add(
+            circuit with
+            {
+                Inbound = true,
+                Limit = new() { Allowance = new(450_000, 0) },
+            },
+            ChainFrameKind.Open
+        );
+
+        Assert.Null(chain.Reserve(250_000));
+        Assert.NotNull(chain.Reserve(250_000));
+
+        Assert.False(chain.WaitForDemandAsync(default).IsCompleted);
+        time.Advance(TimeSpan.FromMinutes(1));
+        Assert.True(chain.WaitForDemandAsync(default).IsCompleted);
+    }
+
+    [Fact]
     public async Task Peer_that_sends_more_than_the_window_after_a_gap_is_disconnected()
     {
         await StartAsync(limit: default(RelayLimit));
