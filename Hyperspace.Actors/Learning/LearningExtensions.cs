@@ -164,7 +164,7 @@ public static class LearningExtensions
     private static void AddRuns(IServiceCollection services)
     {
         services.AddSingleton(CreateRunFile);
-        services.AddSingleton<IRunStore>(s => new SqliteRunStore(s.GetRequiredService<RunFile>(), s.GetRequiredService<TimeProvider>())
+        services.AddSingleton<IRunStore>(s => new SqlRunStore(s.GetRequiredService<RunFile>(), s.GetRequiredService<TimeProvider>())
         {
             Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
         });

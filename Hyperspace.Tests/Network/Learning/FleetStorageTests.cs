@@ -70,7 +70,7 @@ public sealed class FleetStorageTests : VirtualTimeTest
             await peer.CallAsync(new AgentStep("flood", Task: "Hello.", Run: new([], string.Concat(Enumerable.Repeat("Hello. ", 1000)))));
         }
 
-        var log = new SqliteRunStore(peer.Get<RunFile>(), peer.Clock) { MaxBytes = 400_000 };
+        var log = new SqlRunStore(peer.Get<RunFile>(), peer.Clock) { MaxBytes = 400_000 };
 
         Assert.True(await log.ExpireAsync());
         Assert.Single(await peer.CallAsync(new RunsList("quiet")));

@@ -10,7 +10,7 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>Stores runs in <c>runs.db</c>. No operation on one run reads other conversations, so its cost does not grow with the store.</summary>
-internal sealed class SqliteRunStore(RunFile runFile, TimeProvider time) : IRunStore
+internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStore
 {
     private const string Columns =
         "number, locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, feedback, rated_ms, is_reflected";
