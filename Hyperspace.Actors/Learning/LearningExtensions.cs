@@ -22,7 +22,6 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
-using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts.Circles;
@@ -164,7 +163,8 @@ public static class LearningExtensions
     private static void AddRuns(IServiceCollection services)
     {
         services.AddSingleton(CreateRunFile);
-        services.AddSingleton<IRunStore>(s => new SqlRunStore(s.GetRequiredService<RunFile>(), s.GetRequiredService<TimeProvider>())
+        services.AddSingleton<IRunDatabase>(s => s.GetRequiredService<PeerOptions>().Database is { } database ? new PostgresRunDatabase(database.Url) : s.GetRequiredService<RunFile>());
+services.AddSingleton<IRunStore>(s => new SqlRunStore(s.GetRequiredService<IRunDatabase>(), s.GetRequiredService<RunFile>().Changes, s.GetRequiredService<TimeProvider>())
         {
             Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
         });
@@ -214,16 +214,10 @@ public static class LearningExtensions
     private static RunFile CreateRunFile(IServiceProvider services)
     {
         var options = services.GetRequiredService<PeerOptions>();
-        var logger = services.GetRequiredService<ILogger<RunFile>>();
 
         // This cache of commit 06e0617d holds other peers' runs, which no retraction would reach any more.
         Array.ForEach(Directory.GetFiles(options.DataDirectory, "learning.db*"), File.Delete);
-        return new RunFile(
-            options.DataDirectory,
-            options.Database is { } database
-                ? () => StoreOutboxWriter.Start(database, RunFile.Shared, options.DataDirectory, text => logger.LogWarning("{Warning}", text))
-                : null
-        );
+        return new RunFile(options.DataDirectory);
     }
 
     /// <summary>Registers the catalog and its readers. Their constructors are internal, like the catalog, so the container needs factories.</summary>

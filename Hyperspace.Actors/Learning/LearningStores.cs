@@ -13,7 +13,7 @@ public static class LearningStores
             new DataFile(RunFile.FileName, DataFileUses.Backup, DataFileKind.Database)
             {
                 Owner = Component.Learning,
-                SharedTables = () => RunFile.Shared,
+                PrepareDatabase = PostgresRunSchema.Prepare,
                 Salvage = RunFile.Salvage,
             }
         )

@@ -60,6 +60,10 @@ internal sealed class PeerDatabase : IAsyncDisposable
         {
             replicas.Detach();
         }
+        else
+        {
+            PrepareStores(isLeader: false);
+        }
 
         database = database with
         {
@@ -75,12 +79,21 @@ internal sealed class PeerDatabase : IAsyncDisposable
         {
             database = database with { Term = lease.Term, SignedUntilMs = lease.SignedUntilMs };
             await Task.Run(() => replicas.PrepareForLeadership(database, cancellationToken), cancellationToken);
-            return new PeerDatabase(lease, database);
+            await Task.Run(() => PrepareStores(isLeader: true), cancellationToken);
+return new PeerDatabase(lease, database);
         }
         catch
         {
             await lease.DisposeAsync();
             throw;
+        }
+
+        void PrepareStores(bool isLeader)
+        {
+            foreach (var file in stores.Files)
+            {
+                file.PrepareDatabase?.Invoke(database.Url, Path.Combine(options.DataDirectory, file.Name), isLeader, warn);
+            }
         }
     }
 

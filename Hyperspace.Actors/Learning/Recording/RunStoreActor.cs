@@ -63,7 +63,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
             {
                 DataNotices.AddOnce(
                     options.DataDirectory,
-                    $"Agents' runs exceed {RunLogLimits.MaxBytes >> 20} MiB, so the oldest are deleted before they expire. "
+                    $"Agents' runs exceed {RunLogLimits.MaxBytes >> 20} MiB, so some are deleted before they expire, unrated ones first. "
                         + "Feedback on those is lost. Rate runs sooner, or use more peers."
                 );
             }

@@ -21,7 +21,7 @@ internal static class ExampleSelection
     public static string GetQuery(string candidates, ExampleLimits limits) =>
         $"""
             WITH sized AS (
-                    SELECT *, size > {TrajectoryRules.MaxSharedEnvelopeBytes} AS large FROM ({candidates})),
+                    SELECT *, size > {TrajectoryRules.MaxSharedEnvelopeBytes} AS large FROM ({candidates}) AS candidates),
                 shapes AS (
                     SELECT *, row_number() OVER (PARTITION BY pool, large, author, goal, shape ORDER BY {BestFirst}) AS shape_turn FROM sized),
                 goals AS (
@@ -33,7 +33,7 @@ internal static class ExampleSelection
                     SELECT *, row_number() OVER (PARTITION BY standing, pool, large ORDER BY author_turn, goal_turn, shape_turn, {BestFirst}) AS turn
                     FROM authors)
             SELECT id FROM pools
-            WHERE turn <= iif(large, {limits.MaxLargeRuns},
-                CASE pool WHEN 0 THEN {limits.MaxRuns} WHEN 1 THEN {limits.MaxFailures} ELSE {limits.MaxRepairs} END)
+            WHERE turn <= CASE WHEN large THEN {limits.MaxLargeRuns}
+                WHEN pool = 0 THEN {limits.MaxRuns} WHEN pool = 1 THEN {limits.MaxFailures} ELSE {limits.MaxRepairs} END
             """;
 }

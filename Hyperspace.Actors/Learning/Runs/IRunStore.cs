@@ -67,7 +67,7 @@ internal interface IRunStore
     /// <summary>Returns the runs that an end user caused or rated, by the hash of the user's ID.</summary>
     List<LoggedRun> ListOfUser(byte[] user);
 
-    /// <summary>Deletes expired runs, and then the largest task type's oldest while the store is too large. Returns whether it was too large.</summary>
+    /// <summary>Deletes expired runs, and then those beyond the <see cref="RunQuota"/> if the store is too large. Returns whether it was too large.</summary>
     Task<bool> ExpireAsync();
 
     /// <summary>Returns a run, or null.</summary>

@@ -112,7 +112,7 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>The verdict, or null for an unrated run.</summary>
     public Verdict? Verdict => Runs.Verdict.From(Feedback);
 
-    /// <summary>The time of the verdict, in Unix milliseconds. It is unique and increases with every verdict. 0 if the verdict teaches nothing.</summary>
+    /// <summary>The time of the verdict, in Unix milliseconds. It increases with every verdict. 0 if the verdict teaches nothing.</summary>
     public long RatedMs { get; init; }
 
     /// <summary>The reason that a rated run awaits a reflection, or <see cref="Reading.Done"/>.</summary>

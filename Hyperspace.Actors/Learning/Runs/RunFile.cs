@@ -1,46 +1,50 @@
+using System.Data.Common;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Runtime.Persistence.SharedTables;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
-/// <summary>The file <c>runs.db</c>, which holds every run of this peer, and indexes the copies of other peers' runs.</summary>
-internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createMirror = null) : IDisposable
+/// <summary>The file <c>runs.db</c>, which indexes the copies of other peers' runs. Without PostgreSQL, it also holds this peer's runs.</summary>
+internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
 {
     /// <summary>The file name in the data directory.</summary>
     public const string FileName = "runs.db";
 
-    // The text has its own table, so that feedback rewrites a small row. Every run that is not a conversation has a row in examples.
-    // holdout.accepted is a sum of rewards, which SQLite stores with its fraction.
-    private const string Runs = """
+    /// <summary>
+    /// The tables of this peer's runs. The text has its own table, so that feedback rewrites a small row. Every run that is not a conversation has a row in
+    /// <c>examples</c>. <c>holdout.accepted</c> is a sum of rewards.
+    /// </summary>
+    public const string Tables = """
         CREATE TABLE IF NOT EXISTS runs (
             number INTEGER PRIMARY KEY AUTOINCREMENT, locator BLOB NOT NULL UNIQUE, task_type TEXT NOT NULL, audience TEXT NOT NULL,
             recorded_ms INTEGER NOT NULL, model TEXT, token TEXT, source INTEGER NOT NULL, has_outside_text INTEGER NOT NULL, share REAL NOT NULL,
-            is_held_out INTEGER NOT NULL, user BLOB, conversation INTEGER NOT NULL, resumed_ms INTEGER NOT NULL,
+            is_held_out INTEGER NOT NULL, "user" BLOB, conversation INTEGER NOT NULL, resumed_ms INTEGER NOT NULL,
             feedback BLOB, rated_ms INTEGER NOT NULL DEFAULT 0, is_reflected INTEGER NOT NULL DEFAULT 0, is_counted INTEGER NOT NULL DEFAULT 0);
         CREATE INDEX IF NOT EXISTS rated_runs ON runs (task_type, audience, rated_ms) WHERE rated_ms > 0;
-        CREATE INDEX IF NOT EXISTS counted_runs ON runs (conversation) WHERE is_counted;
-        CREATE INDEX IF NOT EXISTS runs_by_conversation ON runs (conversation, share);
-        CREATE INDEX IF NOT EXISTS compared_runs ON runs (task_type) WHERE share > 0;
+        DROP INDEX IF EXISTS counted_runs;
+        CREATE INDEX IF NOT EXISTS counted_turns ON runs (conversation) WHERE is_counted > 0;
+        CREATE INDEX IF NOT EXISTS runs_by_conversation ON runs (conversation, share, number);
+        CREATE INDEX IF NOT EXISTS compared_runs ON runs (task_type, number) WHERE share > 0;
         CREATE TABLE IF NOT EXISTS contents (number INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS holdout (
             task_type TEXT, audience TEXT, resumed_ms INTEGER, day INTEGER, share REAL, is_held_out INTEGER, is_reviewer INTEGER,
-            rated INTEGER NOT NULL, accepted INTEGER NOT NULL,
+            rated INTEGER NOT NULL, accepted REAL NOT NULL,
             PRIMARY KEY (task_type, audience, resumed_ms, day, share, is_held_out, is_reviewer)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS playbooks (
             task_type TEXT, audience TEXT, time_ms INTEGER, lessons TEXT NOT NULL, PRIMARY KEY (task_type, audience, time_ms)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS erasures (id TEXT PRIMARY KEY, time_ms INTEGER NOT NULL) WITHOUT ROWID;
-        CREATE INDEX IF NOT EXISTS run_kinds ON runs (task_type, audience, model);
+        CREATE INDEX IF NOT EXISTS run_kinds ON runs (task_type, audience, model, number);
         CREATE TABLE IF NOT EXISTS failures (number INTEGER PRIMARY KEY, task_type TEXT NOT NULL, bytes BLOB NOT NULL);
-        CREATE INDEX IF NOT EXISTS failures_by_task_type ON failures (task_type);
+        CREATE INDEX IF NOT EXISTS failures_by_task_type ON failures (task_type, number);
         CREATE TABLE IF NOT EXISTS examples (
             number INTEGER PRIMARY KEY, id TEXT NOT NULL, task_type TEXT NOT NULL, goal TEXT NOT NULL, shape TEXT NOT NULL, reward REAL NOT NULL,
             pool INTEGER NOT NULL, size INTEGER NOT NULL, has_copy INTEGER NOT NULL, teaches INTEGER NOT NULL, is_credited INTEGER NOT NULL);
-        CREATE INDEX IF NOT EXISTS examples_by_task_type ON examples (task_type);
-        CREATE INDEX IF NOT EXISTS examples_by_goal ON examples (task_type, goal);
+        CREATE INDEX IF NOT EXISTS examples_by_task_type ON examples (task_type, number);
+        CREATE INDEX IF NOT EXISTS examples_by_goal ON examples (task_type, goal, number);
         CREATE TABLE IF NOT EXISTS retractions (id TEXT PRIMARY KEY) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS pending_erasures (id TEXT PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS agents (hash TEXT PRIMARY KEY, bytes BLOB NOT NULL);
@@ -72,41 +76,20 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
     /// <summary>The disk space of a copy's rows, in SQL. An envelope counts twice, because a row can leave half of a page empty.</summary>
     public const string CopyBytes = "iif(place IS NULL, 0, 2 * size) + 640";
 
-    /// <summary>The tables that a peer with several processes also stores in PostgreSQL.</summary>
-    public static SharedStore Shared { get; } =
-        new(
-            FileName,
-            path => SqliteFile.Open(path, Runs),
-            [
-                "runs",
-                "contents",
-                "holdout",
-                "playbooks",
-                "erasures",
-                "failures",
-                "examples",
-                "retractions",
-                "agents",
-                "run_agents",
-                "reflections",
-                "pending_erasures",
-            ]
-        );
-
     /// <summary>The connections to the file.</summary>
-    public SqliteDatabase Database { get; } = new(Path.Combine(directory, FileName), Runs + Caches) { CreateMirror = createMirror };
+    public SqliteDatabase Database { get; } = new(Path.Combine(directory, FileName), Tables + Caches);
 
     /// <summary>The changed examples, for the indexes in memory.</summary>
     public ExampleChanges Changes { get; } = new();
 
-    /// <summary>Returns the refusal for a failure of the file.</summary>
-    public static Refusal ToRefusal(Exception e) => new(ErrorCodes.JournalFailed, $"Failed to access {FileName}: {e.Message} Check the disk, then retry.");
+    /// <summary>Returns the refusal for a failure of the store. A tenant must not learn the database's address.</summary>
+    public static Refusal ToRefusal(Exception e) => new(ErrorCodes.JournalFailed, e is DatabaseException ? "Failed to access the runs. Check the database, then retry." : $"Failed to access {FileName}: {e.Message} Check the disk, then retry.");
 
     /// <summary>Copies the complete runs of a damaged file to a new file, and returns their number.</summary>
     public static int Salvage(string damaged, string path)
     {
         const string Parts = "SELECT t.name FROM sqlite_schema AS t, pragma_table_info(t.name) AS c WHERE t.type = 'table' AND c.name = 'number'";
-        using var file = new SqliteStatements(SqliteFile.Open(path, $"PRAGMA secure_delete = ON; {Runs}"));
+        using var file = new SqliteStatements(SqliteFile.Open(path, $"PRAGMA secure_delete = ON; {Tables}"));
         using var transaction = file.BeginTransaction();
         SqliteSalvage.Copy(damaged, file, IsIntact);
 
@@ -120,6 +103,23 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
         transaction.Commit();
         file.Connection.Execute("VACUUM");
         return (int)(long)file.Scalar("SELECT count(*) FROM runs")!;
+    }
+
+    /// <inheritdoc/>
+    public T Read<T>(Func<ISqlSession, T> queries) => Database.Read(file => queries(new Session(file, Database)));
+
+    /// <inheritdoc/>
+    public Task<T> WriteAsync<T>(Func<ISqlSession, T> statements) => Database.WriteAsync(file => statements(new Session(file, Database)));
+
+    /// <inheritdoc/>
+    public long? MeasureBytes()
+    {
+        // Other peers' copies have their own quota.
+        const string Query = $"""
+            SELECT (page_count - freelist_count) * page_size - (SELECT coalesce(sum({CopyBytes}), 0) FROM copies)
+            FROM pragma_page_count, pragma_freelist_count, pragma_page_size
+            """;
+        return (long?)Database.Read(file => file.Scalar(Query));
     }
 
     /// <inheritdoc/>
@@ -143,5 +143,17 @@ internal sealed class RunFile(string directory, Func<StoreOutboxWriter>? createM
         {
             return false;
         }
+    }
+
+    private sealed class Session(SqliteStatements file, SqliteDatabase database) : ISqlSession
+    {
+        public void Execute(string sql, params ReadOnlySpan<object?> values) => file.Execute(sql, values);
+
+        public List<T> Query<T>(string sql, Func<DbDataReader, T> map, params ReadOnlySpan<object?> values) => file.Query(sql, map, values);
+
+        // A transaction locks the whole file.
+        public void Lock(params IEnumerable<string> locators) { }
+
+        public void EraseTraces() => database.Erase();
     }
 }

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Journal;
@@ -5,12 +6,11 @@ using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
-using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
-/// <summary>Stores runs in <c>runs.db</c>. No operation on one run reads other conversations, so its cost does not grow with the store.</summary>
-internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStore
+/// <summary>Stores runs in SQL tables. No operation on one run reads other conversations, so its cost does not grow with the store.</summary>
+internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples, TimeProvider time) : IRunStore
 {
     private const string Columns =
         "number, locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, feedback, rated_ms, is_reflected";
@@ -18,9 +18,16 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
     private const string OfPlaybook = "task_type = $0 AND audience = $1";
     private const int MaxRecountedTurns = 64;
     private const int RunsComparedForCrashes = 2000;
-    private const int DeletionsPerCommit = 1000;
+    private const int DeletionsPerQuery = 10_000;
 
-    private readonly SqliteDatabase _database = runFile.Database;
+    // Other writes wait for one such commit.
+    private const int DeletionsPerCommit = 32;
+
+    // The size of a run's rows and index entries without its text.
+    private const int RowBytes = 800;
+
+
+    private readonly SemaphoreSlim _deleting = new(1);
 
     /// <inheritdoc cref="RunLogLimits.MaxBytes"/>
     public long MaxBytes { get; init; } = RunLogLimits.MaxBytes;
@@ -33,8 +40,16 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
     {
         var changes = await ChangeAsync(file =>
             {
-                var feedback = DeleteUnfinished(file, added) ?? added.Run.Feedback;
-                var number = Insert(file, added);
+                file.Lock(added.Run.Locator);
+var feedback = added.Run.Feedback;
+var number = Insert(file, added);
+if (number is null && DeleteUnfinished(file, added) is { } earlier)
+{
+feedback = earlier;
+number = Insert(file, added);
+}
+
+
                 if (number is null && Find(file, added.Run.Locator) is { IsConversation: false } known && TryInsertExample(file, known.Number, added))
                 {
                     // Commit 06e0617d stored such a run here and as a signed record, and their verdicts may differ.
@@ -48,6 +63,12 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
 
                 var run = added.Run with { Number = number.Value, Feedback = [] };
                 TryInsertExample(file, run.Number, added);
+if (feedback.Count > 0 || added.HasCrashed)
+{
+file.Lock(run.Locator);
+}
+
+
                 run = feedback.Count == 0 ? run : SetFeedback(file, run, feedback);
                 run = added.HasCrashed && run is { Share: > 0, Feedback: [] } ? CountCrash(file, run) : run;
                 return [new RunRated(run, null) { ExampleId = run.IsConversation ? null : added.Content.Id }];
@@ -61,7 +82,8 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         var isStored = false;
         var changes = await ChangeAsync(file =>
             {
-                if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
+                file.Lock(locator);
+if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
                 {
                     return [];
                 }
@@ -73,18 +95,18 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         return isStored ? changes : null;
     }
 
-    public bool IsErased(string id) => _database.Read(file => file.Scalar("SELECT 1 FROM erasures WHERE id = $0", id)) is not null;
+    public bool IsErased(string id) => database.Read(file => file.Scalar("SELECT 1 FROM erasures WHERE id = $0", id)) is not null;
 
-    public Task MarkErasedAsync(string id) => _database.WriteAsync(file => TryMarkErased(file, id));
+    public Task MarkErasedAsync(string id) => database.WriteAsync(file => MarkErased(file, id));
 
-    public LoggedRun? Find(string locator) => _database.Read(file => Find(file, locator));
+    public LoggedRun? Find(string locator) => database.Read(file => Find(file, locator));
 
     public RunContent? FindContent(long number)
     {
         const string Query = "SELECT contents.bytes, agents.bytes FROM contents LEFT JOIN run_agents USING (number) LEFT JOIN agents USING (hash)";
-        return _database.Read(file => file.Query($"{Query} WHERE number = $0", ToContent, number)).FirstOrDefault();
+        return database.Read(file => file.Query($"{Query} WHERE number = $0", ToContent, number)).FirstOrDefault();
 
-        static RunContent ToContent(SqliteDataReader row)
+        static RunContent ToContent(DbDataReader row)
         {
             var content = RunContent.Parser.ParseFrom((byte[])row[0]);
             content.Agent = AgentVersion.Parser.ParseFrom(row[1] as byte[] ?? []);
@@ -93,43 +115,44 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
     }
 
     public List<LoggedRun> ListBefore(long number, string? taskType, int limit) =>
-        _database.Read(file => Select(file, "number < $0 AND ($1 IS NULL OR task_type = $1) ORDER BY number DESC LIMIT $2", number, taskType, limit));
+        database.Read(file => Select(file, "number < $0 AND (task_type = $1 OR $1 IS NULL) ORDER BY number DESC LIMIT $2", number, taskType, limit));
 
     public List<LoggedRun> ListRated(PlaybookKey playbook, string? model, Reading reading, int limit)
     {
-        const string Rated = $"{OfPlaybook} AND rated_ms > 0 AND ($2 IS NULL OR model = $2) AND is_reflected = $3 ORDER BY rated_ms DESC LIMIT $4";
-        return _database.Read(file => Select(file, Rated, playbook.TaskType, playbook.Audience.Value, model, (int)reading, limit));
+        const string Rated = $"{OfPlaybook} AND rated_ms > 0 AND (model = $2 OR $2 IS NULL) AND is_reflected = $3 ORDER BY rated_ms DESC LIMIT $4";
+        return database.Read(file => Select(file, Rated, playbook.TaskType, playbook.Audience.Value, model, (int)reading, limit));
     }
 
     public List<LoggedRun> ListPreceding(LoggedRun run, int limit)
     {
-        const string Preceding = $"{OfPlaybook} AND model IS $2 AND number < $3 ORDER BY number DESC LIMIT $4";
-        return _database.Read(file => Select(file, Preceding, run.Playbook.TaskType, run.Playbook.Audience.Value, run.Model, run.Number, limit));
+        var ofModel = run.Model is null ? "model IS NULL AND CAST($2 AS TEXT) IS NULL" : "model = $2";
+var preceding = $"{OfPlaybook} AND {ofModel} AND number < $3 ORDER BY number DESC LIMIT $4";
+        return database.Read(file => Select(file, preceding, run.Playbook.TaskType, run.Playbook.Audience.Value, run.Model, run.Number, limit));
     }
 
     public List<PlaybookKey> ListPlaybooks(string? taskType = null)
     {
-        var condition = taskType is null ? "$0 IS NULL" : "task_type = $0";
+        var condition = taskType is null ? "CAST($0 AS TEXT) IS NULL" : "task_type = $0";
         var query = $"SELECT DISTINCT task_type, audience FROM runs INDEXED BY rated_runs WHERE rated_ms > 0 AND {condition}";
-        return _database.Read(file => file.Query(query, ToPlaybook, [taskType]));
+        return database.Read(file => file.Query(query, ToPlaybook, [taskType]));
     }
 
     public List<PlaybookKey> ListTaskTypes(bool includesConversations)
     {
         const string Query = "SELECT DISTINCT task_type, audience, model FROM runs INDEXED BY run_kinds";
-        var kinds = _database.Read(file => file.Query(Query, row => (Playbook: ToPlaybook(row), IsConversation: !row.IsDBNull(2))));
+        var kinds = database.Read(file => file.Query(Query, row => (Playbook: ToPlaybook(row), IsConversation: !row.IsDBNull(2))));
         return [.. kinds.Where(kind => includesConversations || !kind.IsConversation).Select(kind => kind.Playbook)];
     }
 
     public List<(LoggedRun Run, FailureEvidence Evidence)> ListFailures(string taskType, long maxNumber, int limit)
     {
         const string Latest = "SELECT number, bytes FROM failures WHERE task_type = $0 AND number <= $1 ORDER BY number DESC LIMIT $2";
-        const string Query = $"SELECT {Columns}, bytes FROM ({Latest}) JOIN runs USING (number) ORDER BY number DESC";
-        return _database.Read(file => file.Query(Query, row => (ToRun(row), FailureEvidence.Parser.ParseFrom((byte[])row[14])), taskType, maxNumber, limit));
+        const string Query = $"SELECT {Columns}, bytes FROM ({Latest}) AS latest JOIN runs USING (number) ORDER BY number DESC";
+        return database.Read(file => file.Query(Query, row => (ToRun(row), FailureEvidence.Parser.ParseFrom((byte[])row[14])), taskType, maxNumber, limit));
     }
 
     public Task UpdateFailuresAsync(long number, FailureEvidence evidence) =>
-        _database.WriteAsync(file => file.Execute("UPDATE failures SET bytes = $1 WHERE number = $0", number, evidence.ToByteArray()));
+        database.WriteAsync(file => file.Execute("UPDATE failures SET bytes = $1 WHERE number = $0", number, evidence.ToByteArray()));
 
     public List<string> SelectExamples(string taskType, ExampleLimits limits)
     {
@@ -137,33 +160,34 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
             SELECT *, '' AS author, 0 AS standing, number AS wall_ms, 0 AS counter
             FROM examples WHERE task_type = $0 ORDER BY number DESC LIMIT {RunLogLimits.MaxRankedRuns}
             """;
-        return _database.Read(file => file.Query(ExampleSelection.GetQuery(latest, limits), row => row.GetString(0), taskType));
+        return database.Read(file => file.Query(ExampleSelection.GetQuery(latest, limits), row => row.GetString(0), taskType));
     }
 
     public (uint Tries, uint Successes) CountAttempts(string taskType, string input)
     {
         const string Latest = "SELECT reward FROM examples WHERE task_type = $0 AND goal = $1 AND pool <> $2 ORDER BY number DESC LIMIT $3";
         object[] values = [taskType, Wording.GetKey(input), (int)RunPool.Repairs, RunLogLimits.MaxCountedAttempts];
-        var rewards = _database.Read(file => file.Query(Latest, row => row.GetDouble(0), values));
+        var rewards = database.Read(file => file.Query(Latest, row => row.GetDouble(0), values));
         return ((uint)rewards.Count, (uint)rewards.Count(reward => Verdict.Accepts(reward) is true));
     }
 
-    public bool HasCopy(long number) => _database.Read(file => file.Scalar("SELECT has_copy FROM examples WHERE number = $0", number)) is 1L;
+    public bool HasCopy(long number) => database.Read(file => file.Scalar("SELECT has_copy FROM examples WHERE number = $0", number)) is 1L;
 
-    public List<string> ListRetractions() => _database.Read(file => file.Query("SELECT id FROM retractions", row => row.GetString(0)));
+    public List<string> ListRetractions() => database.Read(file => file.Query("SELECT id FROM retractions", row => row.GetString(0)));
 
     public Task MarkRetractedAsync(IReadOnlyList<string> ids) =>
-        _database.WriteAsync(file => ids.ToList().ForEach(id => file.Execute("DELETE FROM retractions WHERE id = $0", id)));
+        database.WriteAsync(file => ids.ToList().ForEach(id => file.Execute("DELETE FROM retractions WHERE id = $0", id)));
 
-    public List<LoggedRun> ListUncredited() => _database.Read(file => Select(file, "number IN (SELECT number FROM examples WHERE NOT is_credited)"));
+    public List<LoggedRun> ListUncredited() => database.Read(file => Select(file, "number IN (SELECT number FROM examples WHERE is_credited = 0)"));
 
     public Task MarkCreditedAsync(string locator) =>
-        _database.WriteAsync(file => file.Execute("UPDATE examples SET is_credited = 1 WHERE number = $0", Find(file, locator)?.Number ?? 0));
+        database.WriteAsync(file => file.Execute("UPDATE examples SET is_credited = 1 WHERE number = $0", Find(file, locator)?.Number ?? 0));
 
     public Task MarkReadAsync(IReadOnlyList<LoggedRun> runs, bool isSkipped = false) =>
-        _database.WriteAsync(file =>
+        database.WriteAsync(file =>
         {
-            CountSkipped(file, isSkipped ? runs : []);
+            file.Lock(runs.Select(run => run.Locator));
+CountSkipped(file, isSkipped ? runs : []);
             foreach (var run in runs)
             {
                 file.Execute("UPDATE runs SET is_reflected = $2 WHERE number = $0 AND rated_ms = $1", run.Number, run.RatedMs, (int)Reading.Done);
@@ -175,15 +199,15 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         const string Query = $"""
             SELECT {Columns}, conversation FROM runs WHERE conversation BETWEEN $0 AND $1 ORDER BY conversation DESC, share DESC, number DESC LIMIT 1
             """;
-        return _database.Read(file => file.Query(Query, row => ((long)row["conversation"], ToRun(row)), first, last)) is [var found] ? found : null;
+        return database.Read(file => file.Query(Query, row => ((long)row["conversation"], ToRun(row)), first, last)) is [var found] ? found : null;
     }
 
     public bool HasComparedRuns(string taskType) =>
-        _database.Read(file => file.Scalar("SELECT 1 FROM runs INDEXED BY compared_runs WHERE task_type = $0 AND share > 0 LIMIT 1", taskType)) is not null;
+        database.Read(file => file.Scalar("SELECT 1 FROM runs INDEXED BY compared_runs WHERE task_type = $0 AND share > 0 LIMIT 1", taskType)) is not null;
 
     public ReflectionProgress GetReflection(PlaybookKey playbook)
     {
-        var bytes = _database.Read(file => file.Scalar($"SELECT bytes FROM reflections WHERE {OfPlaybook}", playbook.TaskType, playbook.Audience.Value));
+        var bytes = database.Read(file => file.Scalar($"SELECT bytes FROM reflections WHERE {OfPlaybook}", playbook.TaskType, playbook.Audience.Value));
         var progress = ReflectionProgress.Parser.ParseFrom(bytes as byte[] ?? []);
         var isToday = progress.TimeMs / TimeSpan.MillisecondsPerDay == NowMs / TimeSpan.MillisecondsPerDay;
         return isToday
@@ -198,8 +222,8 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
 
     public Task SetReflectionAsync(PlaybookKey playbook, ReflectionProgress progress)
     {
-        const string Upsert = "INSERT INTO reflections VALUES ($0, $1, 0, $2) ON CONFLICT DO UPDATE SET bytes = $2";
-        return _database.WriteAsync(file => file.Execute(Upsert, playbook.TaskType, playbook.Audience.Value, progress.ToByteArray()));
+        const string Upsert = "INSERT INTO reflections VALUES ($0, $1, 0, $2) ON CONFLICT (task_type, audience) DO UPDATE SET bytes = $2";
+        return database.WriteAsync(file => file.Execute(Upsert, playbook.TaskType, playbook.Audience.Value, progress.ToByteArray()));
     }
 
     public LearningProgress GetProgress(PlaybookKey playbook)
@@ -210,26 +234,26 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
             """;
         var last = GetReflection(playbook);
         object[] values = [playbook.TaskType, playbook.Audience.Value, (int)Reading.Done, (int)Reading.Acceptance];
-        return _database.Read(file => file.Query(Query, ToProgress, values))[0];
+        return database.Read(file => file.Query(Query, ToProgress, values))[0];
 
-        LearningProgress ToProgress(SqliteDataReader row) => new(row.GetInt64(0), row.GetInt64(1), row.GetInt64(2), last.Tokens, last.Result, last.Remedy);
+        LearningProgress ToProgress(DbDataReader row) => new(row.GetInt64(0), row.GetInt64(1), row.GetInt64(2), last.Tokens, last.Result, last.Remedy);
     }
 
     public HoldoutCounts GetHoldoutCounts(PlaybookKey playbook, long resumedMs)
     {
         const string Query = $"SELECT day, share, is_held_out, is_reviewer, rated, accepted FROM holdout WHERE {OfPlaybook} AND resumed_ms = $2 AND rated > 0";
-        var counts = _database.Read(file => file.Query(Query, ToCount, playbook.TaskType, playbook.Audience.Value, resumedMs));
+        var counts = database.Read(file => file.Query(Query, ToCount, playbook.TaskType, playbook.Audience.Value, resumedMs));
         return new HoldoutCounts
         {
             TaskType = playbook.TaskType,
             ResumedMs = resumedMs,
             Counts = { counts },
-            Finished = { _database.Read(file => CountFinished(file, playbook, resumedMs)) },
+            Finished = { database.Read(file => CountFinished(file, playbook, resumedMs)) },
         };
     }
 
     public List<(DateTimeOffset At, string[] Lessons)> GetVersions(PlaybookKey playbook) =>
-        _database.Read(file =>
+        database.Read(file =>
             file.Query(
                 $"SELECT time_ms, lessons FROM playbooks WHERE {OfPlaybook} ORDER BY time_ms",
                 row => (DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(0)), row.GetString(1).Split(' ', StringSplitOptions.RemoveEmptyEntries)),
@@ -242,106 +266,95 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
     {
         object[] values = [playbook.TaskType, playbook.Audience.Value, NowMs, string.Join(' ', lessons.Order(StringComparer.Ordinal))];
         const string Latest = $"SELECT lessons FROM playbooks WHERE {OfPlaybook} ORDER BY time_ms DESC LIMIT 1";
-        return _database.WriteAsync(file =>
-            file.Execute($"INSERT OR REPLACE INTO playbooks SELECT $0, $1, $2, $3 WHERE $3 <> coalesce(({Latest}), '')", values)
-        );
+        const string Upsert = $"""
+            INSERT INTO playbooks SELECT $0, $1, $2, $3 WHERE $3 <> coalesce(({Latest}), '')
+            ON CONFLICT (task_type, audience, time_ms) DO UPDATE SET lessons = $3
+            """;
+return database.WriteAsync(file => file.Execute(Upsert, values));
     }
 
-    public List<LoggedRun> ListOfUser(byte[] user) => _database.Read(file => Select(file, "user = $0 OR instr(feedback, $0) > 0", user));
+    public List<LoggedRun> ListOfUser(byte[] user) => database.Read(file => Select(file, "runs.user = $0 OR instr(feedback, $0) > 0", user));
 
-    public Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<LoggedRun, bool> isIncluded) =>
-        ChangeAsync(file =>
+    public async Task<List<RunRated>> EraseAsync(string id, byte[] user, Func<LoggedRun, bool> isIncluded)
+    {
+        if (IsErased(id))
         {
-            if (!TryMarkErased(file, id))
-            {
-                return [];
-            }
+            return [];
+        }
 
-            var changes = Select(file, "user = $0", user).Where(isIncluded).Select(run => Erase(file, run)).ToList();
-            foreach (var run in Select(file, "instr(feedback, $0) > 0", user).Where(isIncluded))
-            {
-                changes.Add(Rate(file, run, [.. run.Feedback.Where(item => !item.Rater.Span.SequenceEqual(user))]));
-                _database.Erase();
-            }
+        var changes = await DeleteInBatchesAsync(ListOfUser(user).Where(isIncluded), (file, run) => AddPending(file, EraseUser(file, run))).ConfigureAwait(false);
+        await MarkErasedAsync(id).ConfigureAwait(false);
+        return changes;
 
-            return changes.ConvertAll(change => AddPending(file, change));
-        });
+        RunRated EraseUser(ISqlSession file, LoggedRun run)
+        {
+            file.EraseTraces();
+            var isRater = file.Scalar("SELECT 1 FROM runs WHERE number = $0 AND runs.user = $1", run.Number, user) is null;
+            return isRater ? Rate(file, run, [.. run.Feedback.Where(item => !item.Rater.Span.SequenceEqual(user))]) : Erase(file, run);
+        }
+    }
 
-    public Task<List<RunRated>> EraseAsync(string locator) => ChangeAsync(file => Find(file, locator) is { } run ? [AddPending(file, Erase(file, run))] : []);
+    public Task<List<RunRated>> EraseAsync(string locator) => DeleteInBatchesAsync(Find(locator) is { } found ? [found] : [], (file, run) => AddPending(file, Erase(file, run)));
 
     public List<RunRated> ListPendingErasures()
     {
         const string Query = "SELECT id, bytes FROM pending_erasures";
-        var pending = _database.Read(file => file.Query(Query, row => (Id: row.GetString(0), Bytes: (byte[])row[1])));
+        var pending = database.Read(file => file.Query(Query, row => (Id: row.GetString(0), Bytes: (byte[])row[1])));
         return pending.ConvertAll(row => ToChange(row.Id, PendingErasure.Parser.ParseFrom(row.Bytes)));
     }
 
     public Task MarkCompletedAsync(List<RunRated> changes) =>
-        _database.WriteAsync(file => changes.ForEach(change => file.Execute("DELETE FROM pending_erasures WHERE id = $0", change.PendingId!)));
+        database.WriteAsync(file => changes.ForEach(change => file.Execute("DELETE FROM pending_erasures WHERE id = $0", change.PendingId!)));
 
     public async Task<bool> ExpireAsync()
     {
-        const string UsedBytes = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
-        const string Expired = "SELECT number FROM (SELECT number, recorded_ms FROM runs ORDER BY number LIMIT $0) WHERE recorded_ms < $1";
-
-        // One tenant's flood must not delete another's runs.
-        const string Excess = """
-            SELECT number FROM runs WHERE task_type =
-                (SELECT task_type FROM (
-                    SELECT task_type, length(bytes) + coalesce(length(feedback), 0) AS size FROM runs JOIN contents USING (number) UNION ALL
-                    SELECT task_type, length(bytes) FROM (SELECT DISTINCT task_type, hash FROM runs JOIN run_agents USING (number)) JOIN agents USING (hash))
-                GROUP BY task_type ORDER BY sum(size) DESC LIMIT 1)
-            ORDER BY number LIMIT $0
-            """;
+        const string Expired = "number IN (SELECT number FROM runs ORDER BY number LIMIT $0) AND recorded_ms < $1";
         var cutoff = NowMs - (long)Lifetime.TotalMilliseconds;
-
-        // Other peers' copies have their own quota.
-        var maxBytes = MaxBytes + (long)_database.Read(file => file.Scalar($"SELECT coalesce(sum({RunFile.CopyBytes}), 0) FROM copies"))!;
-        var wasFull = false;
-        List<RunRated> deleted;
-        do
+        while (database.Read(file => Select(file, Expired, DeletionsPerQuery, cutoff)) is { Count: > 0 } expired)
         {
-            deleted = await ChangeAsync(file =>
-                {
-                    var doomed = Select(file, $"number IN ({Expired})", DeletionsPerCommit, cutoff);
+            await DeleteInBatchesAsync(expired, Expire).ConfigureAwait(false);
 
-                    // Deleted rows are overwritten anyway. Rebuilding a large file for their residue would delay every shutdown.
-                    if (doomed.Count > 0 && (long)file.Scalar(UsedBytes)! < SqliteEraser.MaxRebuiltBytes)
-                    {
-                        _database.Erase();
-                    }
+            // Deleted rows are overwritten anyway. Rebuilding a large file for their residue would delay every shutdown.
+            if (database.MeasureBytes() < SqliteEraser.MaxRebuiltBytes)
+            {
+                await database.WriteAsync(file => file.EraseTraces()).ConfigureAwait(false);
+            }
+        }
 
-                    if (doomed.Count == 0 && (long)file.Scalar(UsedBytes)! > maxBytes)
-                    {
-                        doomed = Select(file, $"number IN ({Excess})", DeletionsPerCommit);
-                        wasFull |= doomed.Count > 0;
-                    }
+        var wasFull = false;
+        while (ListExcess() is { Count: > 0 } excess)
+        {
+            var listed = excess.ToDictionary(run => run.Locator, run => run.RatedMs);
+            await DeleteInBatchesAsync(excess, (file, run) => run.RatedMs == listed[run.Locator] ? Expire(file, run) : null).ConfigureAwait(false);
+            wasFull = true;
+        }
 
-                    CountSkipped(file, doomed);
-                    return doomed.ConvertAll(run => Delete(file, run));
-                })
-                .ConfigureAwait(false);
-        } while (deleted.Count > 0);
-
-        await _database.WriteAsync(ExpireHistory).ConfigureAwait(false);
+        await database.WriteAsync(ExpireHistory).ConfigureAwait(false);
         return wasFull;
     }
 
-    private static LoggedRun? Find(SqliteStatements file, string locator) => Select(file, "locator = $0", Convert.FromHexString(locator)).FirstOrDefault();
+    private static RunRated Expire(ISqlSession file, LoggedRun run)
+    {
+        CountSkipped(file, [run]);
+        return Delete(file, run);
+    }
 
-    private static List<LoggedRun> Select(SqliteStatements file, string condition, params ReadOnlySpan<object?> values) =>
+    private static LoggedRun? Find(ISqlSession file, string locator) => Select(file, "locator = $0", Convert.FromHexString(locator)).FirstOrDefault();
+
+    private static List<LoggedRun> Select(ISqlSession file, string condition, params ReadOnlySpan<object?> values) =>
         file.Query($"SELECT {Columns} FROM runs WHERE {condition}", ToRun, values);
 
     /// <summary>Returns the run's number, or null if the run is known or erased, or was deleted and still has a copy.</summary>
-    private static long? Insert(SqliteStatements file, NewRun added)
+    private static long? Insert(ISqlSession file, NewRun added)
     {
         var run = added.Run;
         var number = file.Scalar(
             """
-            INSERT INTO runs (locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, user,
+            INSERT INTO runs (locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, "user",
                 conversation, resumed_ms)
             SELECT $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12
-            WHERE $13 NOT IN retractions AND lower(hex($0)) NOT IN (SELECT id FROM erasures) ON CONFLICT DO NOTHING RETURNING number
+            WHERE NOT EXISTS (SELECT 1 FROM retractions WHERE id = $13 UNION ALL SELECT 1 FROM erasures WHERE id = $14)
+            ON CONFLICT DO NOTHING RETURNING number
             """,
             Convert.FromHexString(run.Locator),
             run.Playbook.TaskType,
@@ -355,32 +368,31 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
             run.IsHeldOut ? 1 : 0,
             added.User,
             added.Conversation,
-            added.ResumedMs,
-            added.Content.Id
+            added.ResumedMs, added.Content.Id, run.Locator
         );
         if (number is null)
         {
             return null;
         }
 
-        file.Execute("INSERT OR REPLACE INTO contents VALUES ($0, $1)", number, new RunContent(added.Content) { Agent = null }.ToByteArray());
+        file.Execute("INSERT INTO contents VALUES ($0, $1)", number, new RunContent(added.Content) { Agent = null }.ToByteArray());
         if (added.Content.Agent?.ToByteArray() is { Length: > 0 } agent)
         {
             var hash = Convert.ToHexString(SHA256.HashData(agent));
-            file.Execute("INSERT OR IGNORE INTO agents VALUES ($0, $1)", hash, agent);
-            file.Execute("INSERT OR REPLACE INTO run_agents VALUES ($0, $1)", number, hash);
+            file.Execute("INSERT INTO agents VALUES ($0, $1) ON CONFLICT DO NOTHING", hash, agent);
+            file.Execute("INSERT INTO run_agents VALUES ($0, $1)", number, hash);
         }
 
         if (added.Failures is { } failures)
         {
-            file.Execute("INSERT OR REPLACE INTO failures VALUES ($0, $1, $2)", number, run.Playbook.TaskType, failures.ToByteArray());
+            file.Execute("INSERT INTO failures VALUES ($0, $1, $2)", number, run.Playbook.TaskType, failures.ToByteArray());
         }
 
         return (long)number;
     }
 
     /// <summary>Deletes the record that a flush made before the run went on, and returns its feedback. Returns null if there is no such record.</summary>
-    private static IReadOnlyList<Feedback>? DeleteUnfinished(SqliteStatements file, NewRun added)
+    private static IReadOnlyList<Feedback>? DeleteUnfinished(ISqlSession file, NewRun added)
     {
         var run = added.Run;
         if (
@@ -407,16 +419,16 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
     }
 
     // Nobody rates a run that crashed, so it counts as a failure for each kind of rater that the playbook has.
-    private static LoggedRun CountCrash(SqliteStatements file, LoggedRun run)
+    private static LoggedRun CountCrash(ISqlSession file, LoggedRun run)
     {
         const string Raters = $"SELECT DISTINCT is_reviewer FROM holdout WHERE {OfPlaybook} AND accepted > 0";
-        var failures = file.Query(Raters, row => new Feedback { IsReviewer = row.GetBoolean(0) }, run.Playbook.TaskType, run.Playbook.Audience.Value);
+        var failures = file.Query(Raters, row => new Feedback { IsReviewer = row.GetInt64(0) != 0 }, run.Playbook.TaskType, run.Playbook.Audience.Value);
         return Recount(file, run, failures.Count > 0 ? failures : [new() { IsReviewer = true }, new()]);
     }
 
-    private static LoggedRun? ForgetCrash(SqliteStatements file, LoggedRun? run) => run is { HasCrashed: true } ? Recount(file, run, []) : run;
+    private static LoggedRun? ForgetCrash(ISqlSession file, LoggedRun? run) => run is { HasCrashed: true } ? Recount(file, run, []) : run;
 
-    private static LoggedRun Recount(SqliteStatements file, LoggedRun before, List<Feedback> feedback)
+    private static LoggedRun Recount(ISqlSession file, LoggedRun before, List<Feedback> feedback)
     {
         var run = before with { Feedback = feedback };
         file.Execute("UPDATE runs SET feedback = $1 WHERE number = $0", run.Number, new FeedbackList { Items = { feedback } }.ToByteArray());
@@ -425,7 +437,7 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         return run;
     }
 
-    private static bool TryInsertExample(SqliteStatements file, long number, NewRun added)
+    private static bool TryInsertExample(ISqlSession file, long number, NewRun added)
     {
         if (added.Run.IsConversation)
         {
@@ -435,11 +447,11 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         var run = added.Content.Run;
         object[] rank = [Wording.GetKey(run.Input), TrajectoryShape.Compute(run), run.Reward, (int)StoredTrajectory.GetPool(run), run.CalculateSize()];
         object[] row = [number, added.Content.Id, run.TaskType, .. rank, added.HasCopy ? 1 : 0, added.Teaches ? 1 : 0, added.IsCredited ? 1 : 0];
-        return file.Execute("INSERT OR IGNORE INTO examples VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10)", row) > 0;
+        return file.Scalar("INSERT INTO examples VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING RETURNING 1", row) is not null;
     }
 
     /// <summary>Ranks a run by its new feedback. A signed copy cannot change, so it is retracted if its verdict no longer holds.</summary>
-    private static RunRated Judge(SqliteStatements file, LoggedRun run, Verdict? before)
+    private static RunRated Judge(ISqlSession file, LoggedRun run, Verdict? before)
     {
         if (run.IsConversation)
         {
@@ -451,20 +463,20 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
             Retract(file, run.Number);
         }
 
-        const string Rank = "UPDATE examples SET reward = $1, pool = iif(pool = $2, pool, $3) WHERE number = $0 RETURNING id";
+        const string Rank = "UPDATE examples SET reward = $1, pool = CASE WHEN pool = $2 THEN pool ELSE $3 END WHERE number = $0 RETURNING id";
         var pool = run.Verdict is { IsAccepted: false } ? RunPool.Failures : RunPool.Runs;
         return new(run, before) { ExampleId = file.Scalar(Rank, run.Number, run.Reward ?? Verdict.NeutralReward, (int)RunPool.Repairs, (int)pool) as string };
     }
 
     // The retraction is listed in the transaction that causes it, so that no crash leaves the copy behind.
-    private static void Retract(SqliteStatements file, long number)
+    private static void Retract(ISqlSession file, long number)
     {
-        file.Execute("INSERT OR IGNORE INTO retractions SELECT id FROM examples WHERE number = $0 AND has_copy", number);
+        file.Execute("INSERT INTO retractions SELECT id FROM examples WHERE number = $0 AND has_copy = 1 ON CONFLICT DO NOTHING", number);
         file.Execute("UPDATE examples SET has_copy = 0 WHERE number = $0", number);
     }
 
     // The remaining work is listed in the erasing transaction, because nothing else can trace a deleted run.
-    private static RunRated AddPending(SqliteStatements file, RunRated change)
+    private static RunRated AddPending(ISqlSession file, RunRated change)
     {
         var id = Guid.NewGuid().ToString();
         var pending = new PendingErasure
@@ -483,7 +495,7 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         return change with { PendingId = id };
     }
 
-    private static RunRated Delete(SqliteStatements file, LoggedRun run)
+    private static RunRated Delete(ISqlSession file, LoggedRun run)
     {
         Retract(file, run.Number);
         file.Execute("DELETE FROM runs WHERE number = $0", run.Number);
@@ -498,7 +510,7 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         return new(run with { Feedback = [] }, run.Verdict, IsErased: true) { ExampleId = exampleId };
     }
 
-    private static List<HoldoutCount> CountFinished(SqliteStatements file, PlaybookKey playbook, long resumedMs)
+    private static List<HoldoutCount> CountFinished(ISqlSession file, PlaybookKey playbook, long resumedMs)
     {
         const string Latest = "SELECT * FROM runs INDEXED BY compared_runs WHERE task_type = $0 AND share > 0 ORDER BY number DESC LIMIT $3";
         const string Query = $"SELECT {Columns}, conversation FROM ({Latest}) AS runs WHERE {OfPlaybook} AND resumed_ms = $2";
@@ -519,7 +531,7 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
     }
 
     // A crash takes the place of its conversation's rated turn, which returns when the crash no longer counts.
-    private static void Count(SqliteStatements file, LoggedRun run, int times)
+    private static void Count(ISqlSession file, LoggedRun run, int times)
     {
         const string OtherTurns = """
             (conversation, resumed_ms) = (SELECT conversation, resumed_ms FROM runs WHERE number = $0) AND number <> $0 AND length(feedback) > 0
@@ -536,31 +548,37 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
 
     // Turns of one conversation are not independent, so only its first rated run counts for each kind of rater. In is_counted, 2 stands for end users, 4 for
     // reviewers, and 1 for a count that can no longer be revised.
-    private static void CountTurn(SqliteStatements file, LoggedRun run, int times)
+    private static void CountTurn(ISqlSession file, LoggedRun run, int times)
     {
         const string Claim = """
             UPDATE runs SET is_counted = is_counted | $1 WHERE number = $0 AND is_counted <> 1 AND NOT EXISTS (
-                SELECT 1 FROM runs AS other INDEXED BY counted_runs
-                WHERE other.conversation = runs.conversation AND other.is_counted AND other.is_counted & $1 AND other.resumed_ms = runs.resumed_ms)
+                SELECT 1 FROM runs AS other INDEXED BY counted_turns
+                WHERE other.conversation = runs.conversation AND other.is_counted > 0 AND (other.is_counted & $1) > 0 AND other.resumed_ms = runs.resumed_ms)
+            RETURNING 1
             """;
-        const string Release = "UPDATE runs SET is_counted = is_counted - $1 WHERE number = $0 AND is_counted & $1";
-        const string Add = """
-            INSERT INTO holdout SELECT task_type, audience, resumed_ms, $1, share, is_held_out, $2, max($3, 0), max($4, 0) FROM runs WHERE number = $0
-            ON CONFLICT DO UPDATE SET rated = max(rated + $3, 0), accepted = max(min(round(accepted + $4, 6), rated + $3), 0)
+        const string Release = "UPDATE runs SET is_counted = is_counted - $1 WHERE number = $0 AND (is_counted & $1) > 0 RETURNING 1";
+        const string Key = "task_type, audience, resumed_ms, day, share, is_held_out, is_reviewer";
+        const string Add = $"""
+            INSERT INTO holdout SELECT task_type, audience, resumed_ms, $1, share, is_held_out, $2, 1, $3 FROM runs WHERE number = $0
+            ON CONFLICT ({Key}) DO UPDATE SET rated = holdout.rated + 1, accepted = holdout.accepted + $3
+            """;
+        const string Subtract = $"""
+            UPDATE holdout SET rated = rated - 1, accepted = CASE WHEN accepted > $3 AND rated > 1 THEN accepted - $3 ELSE 0 END
+            WHERE ({Key}) = (SELECT task_type, audience, resumed_ms, $1, share, is_held_out, $2 FROM runs WHERE number = $0) AND rated > 0
             """;
         var day = DateOnly.FromDateTime(run.RecordedAt.UtcDateTime).DayNumber;
-        foreach (var kind in run.Feedback.GroupBy(item => item.IsReviewer))
+        foreach (var kind in run.Feedback.Where(_ => run.Share > 0).GroupBy(item => item.IsReviewer))
         {
-            if (run.Share > 0 && Verdict.GetReward([.. kind]) is { } reward && file.Execute(times > 0 ? Claim : Release, run.Number, kind.Key ? 4 : 2) > 0)
+            if (Verdict.GetReward([.. kind]) is { } reward && file.Scalar(times > 0 ? Claim : Release, run.Number, kind.Key ? 4 : 2) is not null)
             {
-                file.Execute(Add, run.Number, day, kind.Key ? 1 : 0, times, times * reward);
+                file.Execute(times > 0 ? Add : Subtract, run.Number, day, kind.Key ? 1 : 0, reward);
             }
         }
     }
 
-    private static void CountSkipped(SqliteStatements file, IEnumerable<LoggedRun> runs)
+    private static void CountSkipped(ISqlSession file, IEnumerable<LoggedRun> runs)
     {
-        const string Add = "INSERT INTO reflections VALUES ($0, $1, 1, NULL) ON CONFLICT DO UPDATE SET skipped = skipped + 1";
+        const string Add = "INSERT INTO reflections VALUES ($0, $1, 1, NULL) ON CONFLICT (task_type, audience) DO UPDATE SET skipped = reflections.skipped + 1";
         foreach (var run in runs.Where(run => run is { RatedMs: > 0, Reading: not Reading.Done } && run.Corrections.Any()))
         {
             file.Execute(Add, run.Playbook.TaskType, run.Playbook.Audience.Value);
@@ -574,21 +592,23 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
             _ => run.IsFaulted ? Reading.Failure : Reading.Acceptance,
         };
 
-    private static PlaybookKey ToPlaybook(SqliteDataReader row) => new(row.GetString(0), new Audience(row.GetString(1)));
+    private static PlaybookKey ToPlaybook(DbDataReader row) => new(row.GetString(0), new Audience(row.GetString(1)));
 
-    private static HoldoutCount ToCount(SqliteDataReader row) =>
+    private static HoldoutCount ToCount(DbDataReader row) =>
         new()
         {
-            Day = row.GetInt32(0),
+            Day = (int)row.GetInt64(0),
             Share = row.GetDouble(1),
-            IsHeldOut = row.GetBoolean(2),
-            IsReviewer = row.GetBoolean(3),
+            IsHeldOut = row.GetInt64(2) != 0,
+            IsReviewer = row.GetInt64(3) != 0,
             Rated = (uint)row.GetInt64(4),
-            Accepted = (uint)row.GetDouble(5),
-            Fraction = row.GetDouble(5) % 1,
+            Accepted = (uint)GetAccepted(row),
+            Fraction = GetAccepted(row) % 1,
         };
 
-    private static LoggedRun ToRun(SqliteDataReader row) =>
+    private static double GetAccepted(DbDataReader row) => Math.Min(Math.Round(row.GetDouble(5), 6), row.GetInt64(4));
+
+    private static LoggedRun ToRun(DbDataReader row) =>
         new(
             Convert.ToHexStringLower(row.GetFieldValue<byte[]>(1)),
             new PlaybookKey(row.GetString(2), new Audience(row.GetString(3))),
@@ -599,12 +619,12 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
             Model = row[5] as string,
             TokenId = row[6] as string,
             Source = row.GetInt64(7),
-            HasOutsideText = row.GetBoolean(8),
+            HasOutsideText = row.GetInt64(8) != 0,
             Share = row.GetDouble(9),
-            IsHeldOut = row.GetBoolean(10),
+            IsHeldOut = row.GetInt64(10) != 0,
             Feedback = row[11] is byte[] feedback ? FeedbackList.Parser.ParseFrom(feedback).Items : [],
             RatedMs = row.GetInt64(12),
-            Reading = (Reading)row.GetInt32(13),
+            Reading = (Reading)row.GetInt64(13),
         };
 
     private RunRated ToChange(string id, PendingErasure pending)
@@ -620,18 +640,75 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         };
     }
 
-    private async Task<List<RunRated>> ChangeAsync(Func<SqliteStatements, List<RunRated>> write)
+    private async Task<List<RunRated>> ChangeAsync(Func<ISqlSession, List<RunRated>> write)
     {
-        var changes = await _database.WriteAsync(write).ConfigureAwait(false);
+        var changes = await database.WriteAsync(write).ConfigureAwait(false);
         foreach (var change in changes.Where(change => change.ExampleId is not null))
         {
-            runFile.Changes.Add(change.TaskType, change.ExampleId!, isTrusted: true);
+            examples.Add(change.TaskType, change.ExampleId!, isTrusted: true);
         }
 
         return changes;
     }
 
-    private RunRated Rate(SqliteStatements file, LoggedRun before, IReadOnlyList<Feedback> feedback)
+    /// <summary>Returns the next runs to delete if the store is too large: unrated ones first, and unread corrections last.</summary>
+    private List<LoggedRun> ListExcess()
+    {
+        const string Sizes = """
+            SELECT task_type, CAST(sum(size) AS BIGINT), sum(is_run) FROM (
+                SELECT task_type, length(bytes) + coalesce(length(feedback), 0) + $0 AS size, 1 AS is_run FROM runs JOIN contents USING (number)
+                UNION ALL SELECT task_type, length(bytes), 0 FROM failures
+                UNION ALL SELECT task_type, length(bytes), 0
+                    FROM (SELECT DISTINCT task_type, hash FROM runs JOIN run_agents USING (number)) AS used JOIN agents USING (hash)) AS parts
+            GROUP BY task_type
+            """;
+        const string LeastUseful = """
+            number IN (SELECT number FROM runs WHERE task_type = $0 ORDER BY number LIMIT $1)
+            ORDER BY CASE WHEN rated_ms = 0 THEN 0 WHEN is_reflected IN ($2, $3) THEN 2 ELSE 1 END, number LIMIT $4
+            """;
+        var usedBytes = database.MeasureBytes();
+        if (usedBytes <= MaxBytes)
+        {
+            return [];
+        }
+
+        var sizes = database.Read(file => file.Query(Sizes, row => new TaskTypeSize(row.GetString(0), row.GetInt64(1), row.GetInt64(2)), RowBytes));
+        return
+        [
+            .. from excess in RunQuota.FindExcess(sizes, usedBytes, MaxBytes)
+            let values = new object[] { excess.TaskType, excess.Candidates, (int)Reading.Correction, (int)Reading.UserCorrection, excess.Runs }
+            from run in database.Read(file => Select(file, LeastUseful, values))
+            select run,
+        ];
+    }
+
+    // One batch at a time, because two could each leave a system prompt for the other to delete.
+    private async Task<List<RunRated>> DeleteInBatchesAsync(IEnumerable<LoggedRun> runs, Func<ISqlSession, LoggedRun, RunRated?> delete)
+    {
+        List<RunRated> changes = [];
+        foreach (var locators in runs.Select(run => run.Locator).Chunk(DeletionsPerCommit))
+        {
+            await _deleting.WaitAsync().ConfigureAwait(false);
+            try
+            {
+                changes.AddRange(await ChangeAsync(file => DeleteBatch(file, locators)).ConfigureAwait(false));
+            }
+            finally
+            {
+                _deleting.Release();
+            }
+        }
+
+        return changes;
+
+        List<RunRated> DeleteBatch(ISqlSession file, string[] locators)
+        {
+            file.Lock(locators);
+            return [.. locators.Select(locator => Find(file, locator) is { } run ? delete(file, run) : null).OfType<RunRated>()];
+        }
+    }
+
+    private RunRated Rate(ISqlSession file, LoggedRun before, IReadOnlyList<Feedback> feedback)
     {
         var run = SetFeedback(file, before, feedback);
         var mayBeCounted = before.RatedMs > 0 || before.Reading == Reading.Done;
@@ -639,7 +716,7 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         return Judge(file, run, before.Verdict) with { IsWithdrawn = mayBeCounted && isOverturned };
     }
 
-    private LoggedRun SetFeedback(SqliteStatements file, LoggedRun before, IReadOnlyList<Feedback> feedback)
+    private LoggedRun SetFeedback(ISqlSession file, LoggedRun before, IReadOnlyList<Feedback> feedback)
     {
         var run = before with { Feedback = feedback };
         var teaches = run.IsConversation || file.Scalar("SELECT teaches FROM examples WHERE number = $0", run.Number) is not 0L;
@@ -659,19 +736,19 @@ internal sealed class SqlRunStore(RunFile runFile, TimeProvider time) : IRunStor
         return run;
     }
 
-    private bool TryMarkErased(SqliteStatements file, string id) => file.Execute("INSERT OR IGNORE INTO erasures VALUES ($0, $1)", id, NowMs) > 0;
+    private void MarkErased(ISqlSession file, string id) => file.Execute("INSERT INTO erasures VALUES ($0, $1) ON CONFLICT DO NOTHING", id, NowMs);
 
-    private RunRated Erase(SqliteStatements file, LoggedRun run)
+    private RunRated Erase(ISqlSession file, LoggedRun run)
     {
         Count(file, run, times: -1);
-        _database.Erase();
-        TryMarkErased(file, run.Locator);
+        file.EraseTraces();
+        MarkErased(file, run.Locator);
         var content = RunContent.Parser.ParseFrom(file.Scalar("SELECT bytes FROM contents WHERE number = $0", run.Number) as byte[] ?? []);
         return Delete(file, run) with { ResultTags = [.. content.ResultTags] };
     }
 
     // A playbook keeps its latest version. A comparison keeps the days before its latest count.
-    private void ExpireHistory(SqliteStatements file)
+    private void ExpireHistory(ISqlSession file)
     {
         const string Same = "later.task_type = old.task_type AND later.audience = old.audience";
         var cutoff = NowMs - (RunLogLimits.HistoryDays * TimeSpan.MillisecondsPerDay);

@@ -86,6 +86,12 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// </summary>
     internal Func<SharedStore>? SharedTables { get; init; }
 
+    /// <summary>
+    /// Prepares a store whose tables PostgreSQL holds instead of the file. It receives the database, the file's path, whether this process is the leader, and
+    /// the receiver of warnings. It blocks, and runs before the store opens.
+    /// </summary>
+    public Action<DatabaseUrl, string, bool, Action<string>>? PrepareDatabase { get; init; }
+
     /// <summary>Copies a database, which may be in use, to a single file in a folder, and returns that file's path.</summary>
     public static string SnapshotDatabase(string database, string folder)
     {

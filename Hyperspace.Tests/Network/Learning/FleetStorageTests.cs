@@ -70,11 +70,11 @@ public sealed class FleetStorageTests : VirtualTimeTest
             await peer.CallAsync(new AgentStep("flood", Task: "Hello.", Run: new([], string.Concat(Enumerable.Repeat("Hello. ", 1000)))));
         }
 
-        var log = new SqlRunStore(peer.Get<RunFile>(), peer.Clock) { MaxBytes = 400_000 };
+        var log = new SqlRunStore(peer.Get<RunFile>(), new(), peer.Clock) { MaxBytes = 400_000 };
 
         Assert.True(await log.ExpireAsync());
         Assert.Single(await peer.CallAsync(new RunsList("quiet")));
-        Assert.Empty(await peer.CallAsync(new RunsList("flood")));
+        Assert.InRange(log.ListBefore(long.MaxValue, "flood", 100).Count, 1, 50);
     }
 
     [Theory]

@@ -22,7 +22,7 @@ public class TrustedRunsTests
             Enumerable.Range(0, new ExampleLimits().MaxLargeRuns).Select(_ => store.KeepAsync(Runs.SealedBy(KeyPair.Generate(), 1.0, "best", text)))
         );
 
-        var own = new SqlRunStore(files.File, TimeProvider.System);
+        var own = new SqlRunStore(files.File, files.File.Changes, TimeProvider.System);
         using var index = new ExampleIndex(Runs.TaskType, own, store, new(RunFiles.Self, own, store, files.Store, directory), files.File.Changes, directory);
         await index.UpdateAsync();
         Assert.DoesNotContain(index.BestFirst, run => run.Id == proven.Id);

@@ -39,7 +39,7 @@ internal sealed class StoreMirror : IDisposable
 
     private StoreMirror(SqliteConnection file, SharedStore store)
     {
-        file.Execute(Schema + Triggers);
+        file.Execute($"PRAGMA secure_delete = ON; {Schema}{Triggers}");
         _connection = file;
         _file = new SqliteStatements(file);
         _tables = store.Tables.ToDictionary(table => table, table => SqliteTableSchema.Load(file, table), StringComparer.Ordinal);
@@ -55,10 +55,7 @@ internal sealed class StoreMirror : IDisposable
     /// The latest PostgreSQL commit that this local copy of the store includes. The value is null if the file has not been synchronized with PostgreSQL yet. It
     /// is also null if the file was written by a Hyperspace build whose tables have different columns.
     /// </summary>
-    public StorePosition? Position => ReadPosition("columns = $0");
-
-    /// <summary>The same as <see cref="Position"/>, but also for a file that only lacks tables which were added later.</summary>
-    public StorePosition? PositionOfKnownTables => ReadPosition("instr($0, columns) = 1");
+    public StorePosition? Position => ReadPosition();
 
     /// <summary>The number of the last entry in the outbox, which is the table that lists local changes. The value is 0 if the outbox is empty.</summary>
     public long LastOutboxEntry => _file.Scalar("SELECT max(number) FROM outbox") as long? ?? 0;
@@ -222,9 +219,9 @@ internal sealed class StoreMirror : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private StorePosition? ReadPosition(string condition)
+    private StorePosition? ReadPosition()
     {
-        using var row = _file.Read($"SELECT writer, change FROM replica WHERE {condition}", _columns);
+        using var row = _file.Read("SELECT writer, change FROM replica WHERE columns = $0", _columns);
         return row.Read() ? new StorePosition(Guid.Parse(row.GetString(0)), row.GetInt64(1)) : null;
     }
 

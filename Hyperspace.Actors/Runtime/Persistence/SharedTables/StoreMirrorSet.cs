@@ -52,7 +52,7 @@ public sealed class StoreMirrorSet
                 if (lastError != e.Message)
                 {
                     lastError = e.Message;
-                    _log($"Failed to synchronize the peer's notes and runs from the database; retrying: {e.Message}");
+                    _log($"Failed to synchronize the peer's notes and records from the database; retrying: {e.Message}");
                 }
             }
 
@@ -161,8 +161,7 @@ public sealed class StoreMirrorSet
                 return "is corrupt";
             }
 
-            // An upgrade must not set a file aside, because no erasure would reach its text there.
-            if (!(mirror.PositionOfKnownTables is { } at && table.IsInHistory(at)) && mirror.ReadAllRows().Any())
+            if (!(mirror.Position is { } at && table.IsInHistory(at)) && mirror.ReadAllRows().Any())
             {
                 return "does not match the database's history";
             }
