@@ -157,11 +157,11 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
             return;
         }
 
-        using var lease = _limiter.Value.Admit(token.Id, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>());
+        using var lease = await _limiter.Value.AdmitAsync(token.Id, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>());
         if (!lease.IsAcquired)
         {
             context.Response.Headers.RetryAfter = "1";
-            var limits = $"{RemoteLimits.RequestsPerSecond} requests per second or {RemoteLimits.MaxConcurrentRequests} in flight";
+            var limits = $"{RemoteLimits.RequestsPerSecond} requests per second on a busy peer, or {RemoteLimits.MaxConcurrentRequests} in flight";
             await RejectAsync(context, HttpStatusCode.TooManyRequests, $"The token exceeds {limits}. Retry in one second, or use more tokens.");
             return;
         }

@@ -137,9 +137,8 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     internal static async Task<Refusal?> ReserveAsync(IReadOnlyActorRegistry actors, ScopedTokenCommand.Reserve reserve) =>
         (await AskAsync<LimitReserved>(actors, reserve).ConfigureAwait(false)).Refusal;
 
-    internal void Publish(TokensState state)
+    internal void Publish(TokensState state, bool mayEnd)
     {
-        var mayEnd = _state.Tokens.Any(old => !state.Tokens.TryGetValue(old.Key, out var token) || token.ExpiresAt != old.Value.ExpiresAt);
         _state = state;
         _recovered.TrySetResult();
         if (mayEnd)

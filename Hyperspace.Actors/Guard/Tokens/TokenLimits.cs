@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Guard.Tokens;
 internal static class TokenLimits
 {
     /// <summary>The maximum number of tokens, including dashboard sessions and links. Revoked and expired tokens do not count.</summary>
-    public const int MaxTokens = 100;
+    public const int MaxTokens = 20_000;
 
     /// <summary>The maximum length of a token's name.</summary>
     public const int MaxNameLength = 64;

@@ -21,16 +21,16 @@ internal sealed class TokensActor : JournaledActor
 
     private static readonly Amount WholeReservation = Amount.MicroUsdc(Amount.MaxMicroUnits);
 
-    private readonly Action<TokensState> _publish;
+    private readonly Action<TokensState, bool> _publish;
     private readonly Predicate<string> _mayClaim;
     private readonly ulong _dailyLimitMicro;
     private TokensState _state = TokensState.Empty;
 
     /// <summary>Creates the actor.</summary>
-    /// <param name="publish">Receives the state after recovery and after each change, before the reply is sent.</param>
+    /// <param name="publish">Receives the state after recovery and after each change, before the reply is sent, and whether a lifetime changed.</param>
     /// <param name="mayClaim">Returns whether a payee might claim a voucher, on a chain or as a debt, after it has rejected or refunded that voucher.</param>
     /// <param name="dailyLimitMicro">The peer's daily limit, which the tenants share.</param>
-    public TokensActor(Action<TokensState> publish, Predicate<string> mayClaim, ulong dailyLimitMicro)
+    public TokensActor(Action<TokensState, bool> publish, Predicate<string> mayClaim, ulong dailyLimitMicro)
         : base(Id, Journals.Default)
     {
         _publish = publish;
@@ -38,7 +38,7 @@ internal sealed class TokensActor : JournaledActor
         _dailyLimitMicro = dailyLimitMicro;
         Recover<SnapshotOffer>(offer => _state = (TokensState)offer.Snapshot);
         Recover<ScopedToken>(token => _state = _state.Apply(token));
-        Recover<RecoveryCompleted>(_ => publish(_state));
+        Recover<RecoveryCompleted>(_ => publish(_state, true));
         Command<ScopedTokenCommand>(Handle);
     }
 
@@ -85,7 +85,7 @@ internal sealed class TokensActor : JournaledActor
     private void Apply(ScopedTokenCommand command, ScopedToken token, IActorRef replyTo)
     {
         _state = _state.Apply(token);
-        _publish(_state);
+        _publish(_state, command is ScopedTokenCommand.Revoke or ScopedTokenCommand.Update);
         replyTo.Tell(command is ScopedTokenCommand.Reserve reserve ? new LimitReserved(reserve.RequestId) : token);
     }
 }

@@ -48,9 +48,12 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         return token.IsPersistent && (token.IsRevoked || isChanged);
     }
 
-    /// <summary>Returns the state after an event.</summary>
-    public TokensState Apply(ScopedToken token) =>
-        new(token.IsRevoked ? Tokens.Remove(token.Id) : WithoutExpired(token.CreatedAt).Tokens.SetItem(token.Id, token));
+    /// <summary>Returns the state after an event. A new token removes the expired ones.</summary>
+    public TokensState Apply(ScopedToken token)
+    {
+        var others = Tokens.ContainsKey(token.Id) ? Tokens : WithoutExpired(token.CreatedAt).Tokens;
+        return new(token.IsRevoked ? Tokens.Remove(token.Id) : others.SetItem(token.Id, token));
+    }
 
     private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
 

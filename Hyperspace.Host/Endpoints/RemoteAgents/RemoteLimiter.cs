@@ -1,4 +1,5 @@
 using System.Threading.RateLimiting;
+using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Connections;
 
 namespace Hyperspace.Host.Endpoints.RemoteAgents;
@@ -11,7 +12,10 @@ internal sealed class RemoteLimiter : IAsyncDisposable
 {
     private const string NoToken = "";
 
+    private static readonly TimeSpan MaxSpareWait = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
+    private readonly ConcurrencyLimiter _spare = new(new() { PermitLimit = RemoteLimits.MaxSpareRequests, QueueLimit = RemoteLimits.MaxSpareRequests });
     private readonly Dictionary<string, LinkedList<ConnectionContext>> _connections = [];
     private readonly FixedWindowRateLimiter _failures = new(new() { PermitLimit = RemoteLimits.FailedAttemptsPerMinute, Window = TimeSpan.FromMinutes(1) });
 
@@ -32,11 +36,25 @@ internal sealed class RemoteLimiter : IAsyncDisposable
     public bool AdmitFailure() => _failures.AttemptAcquire().IsAcquired;
 
     /// <summary>Tries to admit a token's request, which counts as in flight until the lease is disposed.</summary>
-    public RateLimitLease Admit(string tokenId, TrackedConnection connection)
+    public async ValueTask<Admission> AdmitAsync(string tokenId, TrackedConnection connection)
     {
         Move(connection, tokenId);
-        var rate = _rates.AttemptAcquire(tokenId);
-        return rate.IsAcquired ? _inFlight.AttemptAcquire(tokenId) : rate;
+        var own = _inFlight.AttemptAcquire(tokenId);
+        if (!own.IsAcquired || _rates.AttemptAcquire(tokenId).IsAcquired)
+        {
+            return new(own, Spare: null);
+        }
+
+        // However many tokens flood, a request within its rate competes with only this many of their requests.
+        using var timeout = new CancellationTokenSource(MaxSpareWait, RealTime.Clock);
+        try
+        {
+            return new(own, await _spare.AcquireAsync(1, timeout.Token));
+        }
+        catch (OperationCanceledException)
+        {
+            return new(own, _spare.AttemptAcquire());
+        }
     }
 
     /// <summary>Serves a connection, and adds its <see cref="TrackedConnection"/> to its features.</summary>
@@ -62,6 +80,7 @@ internal sealed class RemoteLimiter : IAsyncDisposable
     {
         await _failures.DisposeAsync();
         await _rates.DisposeAsync();
+await _spare.DisposeAsync();
         await _inFlight.DisposeAsync();
     }
 
@@ -97,6 +116,18 @@ internal sealed class RemoteLimiter : IAsyncDisposable
         if (group.Count == 0)
         {
             _connections.Remove(connection.TokenId);
+        }
+    }
+
+    /// <summary>A request's place among its token's requests, and in the spare capacity if it needs one.</summary>
+    public sealed record Admission(RateLimitLease Own, RateLimitLease? Spare) : IDisposable
+    {
+        public bool IsAcquired => Own.IsAcquired && Spare is not { IsAcquired: false };
+
+        public void Dispose()
+        {
+            Spare?.Dispose();
+            Own.Dispose();
         }
     }
 

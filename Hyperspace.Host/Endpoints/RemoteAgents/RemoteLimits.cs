@@ -3,11 +3,14 @@ namespace Hyperspace.Host.Endpoints.RemoteAgents;
 /// <summary>The limits of the listener for remote agents. Each token has its own, so neither a stranger nor another tenant can use them up.</summary>
 internal static class RemoteLimits
 {
-    /// <summary>The sustained number of requests per second for one token.</summary>
+    /// <summary>The number of requests per second that one token can always send. Further requests use the spare capacity.</summary>
     public const int RequestsPerSecond = 200;
 
     /// <summary>The number of requests that one token can send in a burst.</summary>
     public const int MaxBurst = 1000;
+
+    /// <summary>The maximum number of requests in flight beyond their tokens' rates, for all tokens together. As many again can wait for a second.</summary>
+    public const int MaxSpareRequests = 64;
 
     /// <summary>The maximum number of requests in flight for one token, including tool calls.</summary>
     public const int MaxConcurrentRequests = 128;

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using FsCheck.Xunit;
 using Google.Protobuf;
 using Hyperspace.Actors.Guard.Tokens;
@@ -96,7 +97,7 @@ public class TokensStateTests
     [InlineData("another", ErrorCodes.TooLarge)]
     public void Invalid_duplicate_or_surplus_key_is_refused(string name, string code)
     {
-        var full = Enumerable.Range(0, TokenLimits.MaxTokens).Aggregate(TokensState.Empty, (state, i) => state.Apply(CreateKey($"key-{i}", (byte)i)));
+        var full = new TokensState(Enumerable.Range(0, TokenLimits.MaxTokens).ToImmutableDictionary(i => $"{i}", i => CreateKey($"key-{i}", (byte)i)));
         Assert.Equal(code, full.Decide(new ScopedTokenCommand.Create(CreateKey(name, 255))).Refusal?.Code);
     }
 
