@@ -35,6 +35,9 @@ public sealed partial class Redactor(Audience audience)
     /// <summary>Redacts text that has no author to report to, such as a model's output or a search query.</summary>
     public static string Apply(string text, Audience audience) => new Redactor(audience).Redact("text", text);
 
+    /// <summary>Removes the last word of a text that was cut, because a part of a credential would not be recognized.</summary>
+    public static string DropLastWord(string text) => text[..(text.AsSpan().LastIndexOfAnyExceptInRange('#', '~') + 1)];
+
     /// <summary>Returns the kind of a credential in JSON or plain text, such as <c>api-key</c>, or null if none is recognized.</summary>
     public static string? FindCredential(string text) => FindCredentials(text).FirstOrDefault().Kind;
 

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Reflection;
 using Hyperspace.Actors.Learning.Runs;
@@ -169,7 +170,7 @@ services.AddSingleton<IRunStore>(s => new SqlRunStore(s.GetRequiredService<IRunD
             Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
         });
         services.AddSingleton<IRunTraces, RunTraces>();
-        services.AddSingleton<RunRestorer>();
+        services.AddSingleton<RunRestorer>().AddSingleton<RunComposer>().AddSingleton<RecentWording>();
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<RunCopies>(s, Runs(s).Self, s.GetRequiredService<PeerOptions>().Learning.Experience));

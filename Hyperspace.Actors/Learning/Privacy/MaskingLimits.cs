@@ -6,6 +6,9 @@ public static class MaskingLimits
     /// <summary>The number of characters of recent free-text arguments whose echoes are recognized in later tasks.</summary>
     public const int MaxRecentWording = 250_000;
 
+    /// <summary>The number of such characters of all tenants together. Beyond it, the tenant with the most loses its older half.</summary>
+    public const int MaxWordingOfAllTenants = 64_000_000;
+
     /// <summary>The maximum number of calls that are read from one run, around its first failure.</summary>
     public const int MaxCalls = 32;
 

@@ -21,8 +21,7 @@ internal static partial class RunMasker
     /// <summary>Returns a run as the reflector may see it.</summary>
     /// <param name="run">The run as it was reported.</param>
     /// <param name="hasOutsideText">Whether one of its tools returns a stranger's text.</param>
-    /// <param name="stored">The text that tools received in earlier tasks.</param>
-    public static FailureEvidence Mask(TrajectoryCommands.Record run, bool hasOutsideText, EchoFilter stored)
+    public static FailureEvidence Mask(TrajectoryCommands.Record run, bool hasOutsideText)
     {
         var offered = run.Adapter?.Tools ?? [];
         var firstFailure = run.Steps.TakeWhile(step => step.Ok || !IsCall(step, offered)).Count();
@@ -40,7 +39,7 @@ internal static partial class RunMasker
             var arguments = RunValues.Read(step.Input).ConvertAll(argument => MaskArgument(argument, echoes));
             if (index >= firstShown && IsCall(step, offered))
             {
-                var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes, stored);
+                var error = step.Ok ? null : MaskError(step.Error ?? step.Output ?? "", echoes);
                 var kept = arguments.OrderByDescending(argument => argument.MayOverride).Take(MaskingLimits.MaxArguments);
                 calls.Add(new ReflectedCall(step.Name, [.. kept], error));
             }
@@ -99,14 +98,14 @@ internal static partial class RunMasker
         return hasSeveralWords && (value.Any(char.IsWhiteSpace) || echoes.Contains(value));
     }
 
-    private static string MaskError(string error, EchoFilter echoes, EchoFilter stored)
+    private static string MaskError(string error, EchoFilter echoes)
     {
         // The quotation marks of a JSON error enclose the tool's own words.
         var values = RunValues.Read(Redactor.Apply(Contracts.ErrorText.ToToolsWords(error), Audience.Private));
         var text = values is [var only] ? only.Value : string.Join("; ", values.Select(value => $"{value.Name}: {value.Value}"));
         var line = Truncation.ToBytes(VisibleText.Sanitize(EchoFilter.Decode(text)), 2 * MaskingLimits.MaxErrorLength);
         line = CitedNote().Replace(line, EchoFilter.Placeholder);
-        line = stored.Mask(echoes.Mask(line));
+        line = echoes.Mask(line);
         line = QuotedSentence().Replace(line, EchoFilter.Placeholder);
         return Truncation.ToBytes(line, MaskingLimits.MaxErrorLength);
     }

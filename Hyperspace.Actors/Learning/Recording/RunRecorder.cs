@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Guard;
@@ -23,6 +21,8 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// <summary>The one way into the run store: it validates and redacts a run, stores it, and then has it shared and credited. This type is thread-safe.</summary>
 internal sealed class RunRecorder(
     IRunStore store,
+    RunComposer composer,
+    RecentWording wording,
     RunInventory inventory,
     RunPublisher publisher,
     RunEffects effects,
@@ -37,11 +37,6 @@ internal sealed class RunRecorder(
 
     // A run counts as waiting if no member confirms it within this time.
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(1);
-
-    // One tenant's runs must not change how another's are masked.
-    private readonly ConcurrentDictionary<string, RecentWording> _wordings = [];
-
-    private LearningAccess Access => services.Access;
 
     /// <summary>Records a run. Recording a conversation's run again replaces it only if it went on.</summary>
     public async Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command)
@@ -58,7 +53,7 @@ internal sealed class RunRecorder(
                 ?? await RecordExampleAsync(command, redacted.Value).ConfigureAwait(false);
         }
 
-        var added = Describe(command.Adapter.RunId ?? CreateId(), command, redacted.Value);
+        var added = Describe(command.Adapter.RunId ?? RunComposer.CreateId(), command, redacted.Value);
         if (await store.AddAsync(added).ConfigureAwait(false) is { } run)
         {
             await effects.RecordAsync(added with { Run = run }).ConfigureAwait(false);
@@ -69,8 +64,6 @@ internal sealed class RunRecorder(
 
         return new TrajectoryRecorded(added.Content.Id, Audience.Private, HasOutline: false);
     }
-
-    private static string CreateId() => RandomNumberGenerator.GetHexString(64, lowercase: true);
 
     private async Task<Reply<TrajectoryRecorded>> RecordExampleAsync(TrajectoryCommands.Record command, Trajectory redacted)
     {
@@ -89,7 +82,7 @@ internal sealed class RunRecorder(
 
         // The run is stored before its copy leaves, so that an erasure finds every copy.
         var (sharing, copy, _, report) = signed.Value;
-        var added = Describe(copy?.Id ?? CreateId(), command, redacted) with { HasCopy = copy is not null };
+        var added = Describe(copy?.Id ?? RunComposer.CreateId(), command, redacted) with { HasCopy = copy is not null };
         added.Content.IsPublic = sharing.Audience.IsPublic;
         var run = await store.AddAsync(added).ConfigureAwait(false);
         registry.Notify<LearningKeys.Followed>(new TaskTypeUsed(command.TaskType, sharing.RevealsTaskType));
@@ -147,62 +140,12 @@ internal sealed class RunRecorder(
         }
     }
 
+
     private NewRun Describe(string id, TrajectoryCommands.Record command, Trajectory redacted)
     {
-        var now = services.Time.GetUtcNow();
-        var playbook = new PlaybookKey(command.TaskType, Access.GetReflectionAudience(command));
-        var content = new RunContent
-        {
-            Id = id,
-            Run = redacted,
-            Project = LearningAccess.GetProject(command.Scope, playbook.Audience) ?? "",
-            PublishesCounts = Access.PublishesCounts(command),
-            ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(services.Self, command.Scope, key)) },
-            ContextId = command.ContextId ?? "",
-            SessionId = command.SessionId ?? "",
-        };
-        if (command.Adapter is { } agent)
-        {
-            content.Agent = new() { SystemPrompt = Redactor.Apply(agent.SystemPrompt ?? "", Audience.Private), Tools = { agent.Tools } };
-            content.Turns.AddRange(agent.Turns.Select(turn => Redactor.Apply(turn, Audience.Private)));
-        }
-
-        var exposure = command.Adapter is null ? contexts.FindExposure(content) : command.Exposure;
-        content.Lessons.AddRange(exposure?.Lessons ?? []);
-
-        var teaches = command is { SkipsReflection: false, Repairs: null, TaskType: not TaskTypes.Default };
-        var conversation = new Conversation(
-            command.User,
-            command.Adapter?.Conversation ?? command.Input ?? id,
-            command.Adapter?.Conversation is null ? true : command.Adapter.IsOpening
-        );
-        var run = new LoggedRun(RunKeys.GetLocator(id), playbook, now)
-        {
-            Model = command.Adapter?.Model,
-            TokenId = command.Scope.TokenId,
-            Source = conversation.Source,
-            HasOutsideText = command.Steps.Any(step => Access.IsOutside(step.Name, command)),
-
-            // Each distinct share has its own counts, which outlast the runs.
-            Share = teaches ? Math.Round(exposure?.Share ?? 0, 3) : 0,
-            IsHeldOut = exposure?.IsHeldOut ?? false,
-            Feedback = command.Adapter is null ? [new Feedback { IsReviewer = command.IsReviewed, Reward = command.Reward }] : [],
-        };
-        var user = command.User is null ? null : RunKeys.HashUser(command.User);
-        return new NewRun(run, content, user, conversation.Find(playbook, now, store).Number, getResumedMs(playbook))
-        {
-            Teaches = teaches,
-            HasCrashed = command.Adapter is { HasCrashed: true },
-            Failures = command.SkipsReflection ? null : MaskFailures(command, run.HasOutsideText),
-        };
-    }
-
-    // Calls are masked now, while their results are whole and the wording of recent tasks is known.
-    private FailureEvidence? MaskFailures(TrajectoryCommands.Record command, bool hasOutsideText)
-    {
-        var wording = _wordings.GetOrAdd(command.Scope.Tenant ?? "", _ => new());
-        var evidence = command.Steps.All(step => step.Ok) ? null : RunMasker.Mask(command, hasOutsideText, wording.CreateFilter());
-        wording.Add(command);
-        return evidence?.Calls.Any(call => call.HasError) == true ? evidence : null;
+        var added = composer.Compose(id, command, redacted, services.Access, getResumedMs);
+        added.FailedCalls.ForEach(call => call.Error = wording.Mask(command.Scope.Tenant, call.Error));
+        wording.Add(command.Scope.Tenant, RecentWording.Extract(command));
+        return added;
     }
 }

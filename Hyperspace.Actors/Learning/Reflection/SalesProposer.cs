@@ -104,7 +104,7 @@ internal sealed class SalesProposer(IReadOnlyActorRegistry registry) : ILessonPr
         var run = new TrajectoryCommands.Record(TaskTypes.Default, buyer, [ToStep(failed), ToStep(retry)], null, 0, null) { Scope = ProjectScope.Unrestricted };
 
         // Every lesson awaits the seller anyway, so the validator's other reasons for holding one must stay visible.
-        var masked = ReflectedRun.From(buyer, RunMasker.Mask(run, hasOutsideText: false, new EchoFilter(EchoFilter.LongPassageLetters)));
+        var masked = ReflectedRun.From(buyer, RunMasker.Mask(run, hasOutsideText: false));
         return new CallRepair(buyer, RunValues.Read(failed.Arguments), RunValues.Read(retry.Arguments), masked);
 
         static TrajectoryStepView ToStep(CallServed call) =>

@@ -26,6 +26,9 @@ internal sealed record NewRun(LoggedRun Run, RunContent Content, byte[]? User, l
 
     /// <summary>The masked calls of a run with a failed call, or null.</summary>
     public FailureEvidence? Failures { get; init; }
+
+    /// <summary>The calls of <see cref="Failures"/> that have an error.</summary>
+    public List<FailureEvidence.Types.Call> FailedCalls => [.. Failures?.Calls.Where(call => call.HasError) ?? []];
 }
 
 /// <summary>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 using Hyperspace.Contracts;
 
@@ -7,6 +8,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal static class ReturnedError
 {
     private static readonly string[] ReasonNames = ["error", "message", "content", "text"];
+    private static readonly SearchValues<string> FailureNames = SearchValues.Create(["\"isError\"", "\"success\"", "\"error\""], StringComparison.Ordinal);
     private static readonly string[] FlagNames = ["isError", "success", "ok"];
 
     /// <summary>Returns the error of a call with its reason first, or null if the call succeeded.</summary>
@@ -14,6 +16,12 @@ internal static class ReturnedError
     /// <param name="isOk">Whether the framework counted the call as a success.</param>
     public static string? Find(string? output, bool isOk)
     {
+// Most results name no failure, and need not be parsed.
+if (isOk && !output.AsSpan().ContainsAny(FailureNames))
+{
+return null;
+}
+
         output = isOk ? output : ErrorText.ToToolsWords(output ?? "");
         var result = ApiResults.ToJsonElement(output);
         if (isOk && !(result is { ValueKind: JsonValueKind.Object } returned && IsFailure(returned)))

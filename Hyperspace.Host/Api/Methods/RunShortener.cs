@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
@@ -55,9 +56,13 @@ internal static class RunShortener
         }
 
         steps = steps.ConvertAll(step => Truncate(step, fieldBytes));
-        if (shortened == run && steps.SequenceEqual(run.Steps))
+        
+// Only the start of a conversation's results is stored anyway.
+var ignoresResults = run.Adapter is not null && fieldBytes >= RunLogLimits.MaxResultLength;
+TrajectoryStepView GetStored(TrajectoryStepView step) => ignoresResults ? step with { Output = null } : step;
+if (shortened == run && steps.Select(GetStored).SequenceEqual(run.Steps.Select(GetStored)))
         {
-            return (run, null);
+            return (run with { Steps = steps }, null);
         }
 
         return (
@@ -102,9 +107,7 @@ internal static class RunShortener
             return text;
         }
 
-        // The last word is dropped, because the redactor would not recognize a part of a secret.
-        var prefix = Truncation.ToBytes(text, maxBytes - MarkerBytes);
-        var length = prefix.AsSpan().LastIndexOfAnyExceptInRange('#', '~') + 1;
-        return $"{prefix[..length]}\n[truncated: {text.Length - length} more characters]";
+        var prefix = Redactor.DropLastWord(Truncation.ToBytes(text, maxBytes - MarkerBytes));
+return $"{prefix}\n[truncated: {text.Length - prefix.Length} more characters]";
     }
 }

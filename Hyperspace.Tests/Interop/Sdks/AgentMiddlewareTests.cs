@@ -111,13 +111,13 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         var report = await agent.RunAsync(language);
 
         Assert.Equal(["Done after 6 calls.", "Done after 2 calls.", "Done after 2 calls.", "aborted"], report.Answers);
-        Assert.Contains(report.Warnings, warning => warning.Contains("shortened"));
         var runs = await peer.CallAsync(new RunsList());
         Assert.Equal(
             ["credit 0: -+ 0.9", "credit 21: -+ 0.9", "refund 11 12 13: ---+++ 0.9", "reship 31 abort: -+ "],
             runs.Select(run => $"{run.Input}: {string.Concat(run.Steps.Select(call => call.Ok ? '+' : '-'))} {run.Feedback!.SingleOrDefault()?.Reward}").Order()
         );
         Assert.All(runs, run => Assert.Contains(SupportModel.Error, run.Steps[0].Error));
+        Assert.Single(runs, run => $"{run.Steps[^1].Output}".Contains("[truncated"));
 
         // Eleven calls reported their usage, and the aborted call is estimated.
         Assert.InRange((await peer.CallAsync(new StateGet(session.Id))).Budget.Tokens!.Value, (11 * 110) + 1, (11 * 110) + 1000);

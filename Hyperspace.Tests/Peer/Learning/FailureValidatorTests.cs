@@ -146,7 +146,7 @@ public sealed class FailureValidatorTests
     private static ReflectedRun Run(string task, params TrajectoryStepView[] steps) =>
         ReflectedRun.From(
             task,
-            RunMasker.Mask(new("general", task, steps, null, 1, null) { Scope = Contracts.Circles.ProjectScope.Unrestricted }, hasOutsideText: false, new())
+            RunMasker.Mask(new("general", task, steps, null, 1, null) { Scope = Contracts.Circles.ProjectScope.Unrestricted }, hasOutsideText: false)
         ) with
         {
             Reward = 1,
