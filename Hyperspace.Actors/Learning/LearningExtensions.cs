@@ -8,6 +8,7 @@ using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Members;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Reflection;
@@ -148,6 +149,11 @@ public static class LearningExtensions
         var learning = resolver.Props<LearningActor>(contexts);
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
         lessons.Attach(curators);
+        if (PeerCluster.For(system) is { } cluster)
+        {
+            resolver.GetService<LeaderAgents>().Register(cluster.Inbound, registry.Get<ActorKeys.Learning>());
+        }
+
         system.EventStream.Subscribe(registry.Get<LearningKeys.Reflectors>(), typeof(CallRepaired));
 
         Observe(PeerTelemetry.RatedWith, holdout => holdout.With.Trials);
@@ -164,8 +170,14 @@ public static class LearningExtensions
     private static void AddRuns(IServiceCollection services)
     {
         services.AddSingleton(CreateRunFile);
-        services.AddSingleton<IRunDatabase>(s => s.GetRequiredService<PeerOptions>().Database is { } database ? new PostgresRunDatabase(database.Url) : s.GetRequiredService<RunFile>());
-services.AddSingleton<IRunStore>(s => new SqlRunStore(s.GetRequiredService<IRunDatabase>(), s.GetRequiredService<RunFile>().Changes, s.GetRequiredService<TimeProvider>())
+        services.AddSingleton<IRunDatabase>(s =>
+            s.GetRequiredService<PeerOptions>().Database is { } database ? new PostgresRunDatabase(database.Url) : s.GetRequiredService<RunFile>()
+        );
+        services.AddSingleton<IRunStore>(s => new SqlRunStore(
+            s.GetRequiredService<IRunDatabase>(),
+            s.GetRequiredService<RunFile>().Changes,
+            s.GetRequiredService<TimeProvider>()
+        )
         {
             Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
         });
@@ -173,6 +185,7 @@ services.AddSingleton<IRunStore>(s => new SqlRunStore(s.GetRequiredService<IRunD
         services.AddSingleton<RunRestorer>().AddSingleton<RunComposer>().AddSingleton<RecentWording>();
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<LeaderAgents>(s));
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<RunCopies>(s, Runs(s).Self, s.GetRequiredService<PeerOptions>().Learning.Experience));
         services.AddSingleton(s => new RunInventory(
             Runs(s).Self,

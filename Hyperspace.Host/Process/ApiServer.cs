@@ -99,7 +99,11 @@ internal static class ApiServer
         Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isHealthy ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
 
     /// <summary>Serves a JSON-RPC request of the current caller.</summary>
-    public static async Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping)
+    public static Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping) =>
+        ReadCallAsync(context, call => DispatchAsync(context, dispatcher, call, stopping));
+
+    /// <summary>Reads a JSON-RPC request and passes it on, or responds with an error.</summary>
+    public static async Task ReadCallAsync(HttpContext context, Func<ReadOnlyMemory<byte>, Task> serve)
     {
         var (body, errorStatus) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
         if (body is null)
@@ -108,7 +112,12 @@ internal static class ApiServer
             return;
         }
 
-        var call = body.GetBuffer().AsMemory(0, (int)body.Length);
+        await serve(body.GetBuffer().AsMemory(0, (int)body.Length));
+    }
+
+    /// <summary>Handles a JSON-RPC request, and writes its response.</summary>
+    public static async Task DispatchAsync(HttpContext context, JsonRpcDispatcher dispatcher, ReadOnlyMemory<byte> call, CancellationToken stopping)
+    {
         if (NdjsonResponse.IsRequested(context.Request))
         {
             await new NdjsonResponse(context, stopping).RunAsync(dispatcher, call);

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Hyperspace.Actors;
+using Hyperspace.Actors.Learning.Members;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Members;
@@ -220,9 +221,11 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         _status.IsMember = false;
         try
         {
+            var canDrain = _status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted;
+            using var drained = new CancellationTokenSource(canDrain ? DrainTimeout : TimeSpan.Zero, RealTime.Clock);
+            await host.Services.GetRequiredService<RemoteListener>().StopAsync(drained.Token);
             if (joining.IsCompletedSuccessfully && await joining is { } selling)
             {
-                var canDrain = _status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted;
                 await selling.StopAsync(canDrain ? DrainTimeout : TimeSpan.Zero);
                 host.Services.GetRequiredService<MemberToolSales>().OnServerStopped();
             }
@@ -255,6 +258,15 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     private async Task<PayServer?> JoinAsync(IServiceProvider member)
     {
         await member.JoinGatewayAsync();
+        try
+        {
+            await member.GetRequiredService<RemoteListener>().StartAsync(CancellationToken.None);
+        }
+        catch (CommandException e)
+        {
+            warn($"This member does not serve remote agents. {e.Message}");
+        }
+
         var sales = member.GetRequiredService<MemberToolSales>();
         try
         {
@@ -294,6 +306,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
                 Database = options.Database with { Term = gateway.Term },
             }
         );
+        builder.Services.AddHttpForwarder().AddSingleton<MemberAgents>().AddSingleton<MemberListener>().AddSingleton<RemoteListener>();
         return builder.Build();
     }
 

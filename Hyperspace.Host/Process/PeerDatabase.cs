@@ -80,7 +80,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
             database = database with { Term = lease.Term, SignedUntilMs = lease.SignedUntilMs };
             await Task.Run(() => replicas.PrepareForLeadership(database, cancellationToken), cancellationToken);
             await Task.Run(() => PrepareStores(isLeader: true), cancellationToken);
-return new PeerDatabase(lease, database);
+            return new PeerDatabase(lease, database);
         }
         catch
         {

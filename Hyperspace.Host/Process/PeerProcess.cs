@@ -5,6 +5,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Learning;
+using Hyperspace.Actors.Learning.Members;
 using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Actors.Runtime.Common;
@@ -363,6 +364,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private static void AddApiServices(IServiceCollection services)
     {
         services.AddSingleton<InterruptedCalls>().AddSingleton<AgentAudiences>();
+        services.AddSingleton<PassIssuer>(s => s.GetRequiredService<AgentAudiences>().IssuePass);
         services.AddSingleton<SharingFindings>();
         services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
         services.AddSingleton<LessonMethods>().AddSingleton<SellerLessonMethods>().AddSingleton<TaskTypeMethods>().AddSingleton<LessonStats>();

@@ -31,6 +31,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     // The limiter runs timers, which a peer without this listener must not pay for.
     private readonly Lazy<RemoteLimiter> _limiter = new();
     private WebApplication? _app;
+    private ListenOptions? _forwarded;
     private volatile bool _isLimitingFailures;
 
     /// <summary>The URL that the listener is bound to, or null if it is disabled.</summary>
@@ -57,10 +58,11 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         builder.WebHost.ConfigureKestrel(kestrel => Configure(kestrel, listener));
         _app = builder.Build();
         _app.Use(RequestTraces.TracePublicRequestAsync);
-        _app.Run(ServeAsync);
+        _app.Run(services.GetService<MemberListener>() is { } member ? context => member.ServeAsync(context, _limiter.Value) : ServeAsync);
         try
         {
             await _app.StartAsync(cancellationToken);
+            options.Database?.Status.Agents = _forwarded?.IPEndPoint;
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
         {
@@ -74,6 +76,32 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     {
         await (_app?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_limiter.IsValueCreated ? _limiter.Value.DisposeAsync() : ValueTask.CompletedTask);
+    }
+
+    /// <summary>Returns a request's token, or an empty string.</summary>
+    public static string GetSecret(HttpRequest request)
+    {
+        var header = request.Headers.Authorization.ToString();
+        return header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? header[Bearer.Length..].Trim() : "";
+    }
+
+    /// <summary>Returns whether a proxy received a request over plain HTTP.</summary>
+    public static bool IsUnencrypted(HttpRequest request) =>
+        request.Headers["X-Forwarded-Proto"].ToString().Split(',')[0].Trim().Equals("http", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Serves a valid token's request, unless that exceeds the token's limits.</summary>
+    public static async Task LimitAsync(HttpContext context, RemoteLimiter limiter, string tokenId, Func<Task> serve)
+    {
+        using var lease = await limiter.AdmitAsync(tokenId, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>());
+        if (!lease.IsAcquired)
+        {
+            context.Response.Headers.RetryAfter = "1";
+            var limits = $"{RemoteLimits.RequestsPerSecond} requests per second on a busy peer, or {RemoteLimits.MaxConcurrentRequests} in flight";
+            await RejectAsync(context, HttpStatusCode.TooManyRequests, $"The token exceeds {limits}. Retry in one second, or use more tokens.");
+            return;
+        }
+
+        await serve();
     }
 
     private static CertificateFiles? LoadCertificate(RemoteListenerOptions listener) =>
@@ -113,6 +141,13 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
                 );
             }
         });
+
+        // Members forward through the cluster port, which has its own TLS.
+        if (options is { Cluster: not null, Gateway: null })
+        {
+            kestrel.Listen(IPAddress.Loopback, 0, endpoint => _forwarded = endpoint);
+            _forwarded!.Use(next => connection => _limiter.Value.TrackAsync(connection, next));
+        }
     }
 
     private async Task ServeAsync(HttpContext context)
@@ -135,7 +170,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         {
             await RejectAsync(context, HttpStatusCode.NotFound, "Not found. This listener serves only POST /rpc.");
         }
-        else if (request.Headers["X-Forwarded-Proto"].ToString().Split(',')[0].Trim().Equals("http", StringComparison.OrdinalIgnoreCase))
+        else if (IsUnencrypted(request))
         {
             await RejectAsync(context, HttpStatusCode.Forbidden, "The proxy received the token over plain HTTP. Revoke the token, and use an https URL.");
         }
@@ -149,27 +184,18 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     private async Task ServeCallAsync(HttpContext context)
     {
         var tokens = services.GetRequiredService<ScopedTokens>();
-        var header = context.Request.Headers.Authorization.ToString();
-        var secret = header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? header[Bearer.Length..].Trim() : "";
-        if (await tokens.AuthenticateAsync(secret) is not { Scope: TokenScope.Remote } token)
+        if (await tokens.AuthenticateAsync(GetSecret(context.Request)) is not { Scope: TokenScope.Remote } token)
         {
             await RejectTokenAsync(context);
             return;
         }
 
-        using var lease = await _limiter.Value.AdmitAsync(token.Id, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>());
-        if (!lease.IsAcquired)
-        {
-            context.Response.Headers.RetryAfter = "1";
-            var limits = $"{RemoteLimits.RequestsPerSecond} requests per second on a busy peer, or {RemoteLimits.MaxConcurrentRequests} in flight";
-            await RejectAsync(context, HttpStatusCode.TooManyRequests, $"The token exceeds {limits}. Retry in one second, or use more tokens.");
-            return;
-        }
-
         RequestScope.Begin(ApiCaller.For(token).Identify(context.Request));
         var dispatcher = services.GetRequiredService<JsonRpcDispatcher>();
-        await ApiAuthentication.ServeUntilRevokedAsync(context, tokens, token, _ =>
-            ApiServer.ServePostAsync(context, dispatcher, _app!.Lifetime.ApplicationStopping)
+        await LimitAsync(context, _limiter.Value, token.Id, () =>
+            ApiAuthentication.ServeUntilRevokedAsync(context, tokens, token, _ =>
+                ApiServer.ServePostAsync(context, dispatcher, _app!.Lifetime.ApplicationStopping)
+            )
         );
     }
 
@@ -182,7 +208,8 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
             LogWarning($"More than {RemoteLimits.FailedAttemptsPerMinute} remote requests in a minute had no valid token. Check 'hyperspace token list'.");
         }
 
-        context.Response.Headers.Connection = "close";
+        // A member's connection also carries valid requests.
+        context.Response.Headers.Connection = context.Connection.LocalPort == _forwarded?.IPEndPoint?.Port ? "keep-alive" : "close";
         context.Response.Headers.WWWAuthenticate = "Bearer";
         return RejectAsync(
             context,

@@ -66,6 +66,7 @@ public partial class ArchitectureTests
             "Delivery",
             "Reflection",
             "Hooks",
+            "Members",
             "Skills",
         ],
         ["Hyperspace.Host"] = ["Common", "CodingAgents", "Api", "Endpoints", "Process", "Cli"],

@@ -16,6 +16,18 @@ spec:
     - { name: https, port: 443, targetPort: remote }
     - { name: akka, port: 7440, targetPort: akka }
 ---
+# The Service above reaches only the leader. To spread agents over all pods, give this name to a proxy that tries the next pod after a refused connection.
+apiVersion: v1
+kind: Service
+metadata:
+  name: hyperspace-processes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: hyperspace }
+  ports:
+    - { name: https, port: 7425 }
+---
 apiVersion: v1
 kind: Service
 metadata:

@@ -33,9 +33,11 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     public bool HasRecovered => _recovered.Task.IsCompleted;
 
     /// <summary>Returns the token that has a secret, or null if the secret is unknown, expired or revoked. The method reads only memory.</summary>
-    public ScopedToken? Authenticate(string secret)
+    public ScopedToken? Authenticate(string secret) => AuthenticateHash(Hash(secret));
+
+    /// <summary>Returns the valid token whose secret has a <see cref="Hash"/>, or null.</summary>
+    internal ScopedToken? AuthenticateHash(byte[] hash)
     {
-        var hash = Hash(secret);
         if (Find(ScopedToken.GetId(hash)) is not { } token)
         {
             return null;
@@ -148,7 +150,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     }
 
     // A secret has 192 random bits, so a fast hash without a salt is enough.
-    private static byte[] Hash(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));
+    internal static byte[] Hash(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));
 
     private async ValueTask<TokensState> GetStateAsync()
     {

@@ -68,7 +68,14 @@ public sealed class ContextBuilder
     public async Task<AgentLessons> BuildAsync(LessonReader reader, Occasion.Run run, Conversation? conversation, CancellationToken cancellationToken = default)
     {
         var scope = _directory.GetReaderScope(reader.Scope);
-        var (conventions, advice, related) = await _selector.FindAsync(reader, run, cancellationToken).ConfigureAwait(false);
+        var candidates = await _selector.FindAsync(reader, run, cancellationToken).ConfigureAwait(false);
+        return Build(candidates, run, () => _groups.Assign(new(run.TaskType, scope.Audience), conversation, GetShare(run.TaskType, scope), _time.GetUtcNow()));
+    }
+
+    /// <summary>Fits a run's candidates into its budget. If any of them comes from feedback, it assigns the run to a group of the holdout.</summary>
+    internal static AgentLessons Build(RunCandidates candidates, Occasion.Run run, Func<(bool IsHeldOut, double Share)> assign)
+    {
+        var (conventions, advice, related) = candidates;
 
         // A caller's own limits cover all lessons.
         var lessons = run is { MaxTokens: null, MaxLessons: null }
@@ -79,10 +86,7 @@ public sealed class ContextBuilder
             ]
             : new TokenBudget(run.MaxTokens).Take(related.UnionBy(conventions.Concat(advice), GetText), lesson => lesson.LineTokens, run.MaxLessons);
 
-        var (isHeldOut, share) =
-            conversation is not null && lessons.Exists(lesson => lesson.IsFromFeedback)
-                ? _groups.Assign(new(run.TaskType, scope.Audience), conversation, GetShare(run.TaskType, scope), _time.GetUtcNow())
-                : default;
+        var (isHeldOut, share) = lessons.Exists(lesson => lesson.IsFromFeedback) ? assign() : default;
         lessons.RemoveAll(lesson => isHeldOut && lesson.IsFromFeedback);
         return new(lessons, new(lessons.ConvertAll(lesson => lesson.Entry.Id), isHeldOut, share));
     }

@@ -12,10 +12,16 @@ internal sealed class HoldoutGroups(IRunStore runs)
     private static readonly TimeSpan MaxPause = TimeSpan.FromDays(1);
 
     private readonly ConcurrentDictionary<PlaybookKey, HashSet<long>> _trials = [];
+    private readonly ConcurrentDictionary<string, bool> _begun = [];
 
     /// <summary>Returns a run's group, and the probability with which it was held out. That is 0 for a run outside the comparison.</summary>
-    public (bool IsHeldOut, double Share) Assign(PlaybookKey playbook, Conversation conversation, double share, DateTimeOffset now)
+    public (bool IsHeldOut, double Share) Assign(PlaybookKey playbook, Conversation? conversation, double share, DateTimeOffset now)
     {
+        if (conversation is null)
+        {
+            return default;
+        }
+
         try
         {
             var (number, earlier) = conversation.Find(playbook, now, runs);
@@ -33,11 +39,13 @@ internal sealed class HoldoutGroups(IRunStore runs)
         }
     }
 
+    private bool HasBegun(string taskType) => _begun[taskType] = _begun.GetValueOrDefault(taskType) || runs.HasComparedRuns(taskType);
+
     // A developer who tries a first correction must see its effect. A restart before the comparison has begun renews the trials.
     private bool IsTrial(PlaybookKey playbook, long conversation)
     {
         var trials = _trials.GetOrAdd(playbook, _ => []);
-        var hasRoom = trials.Count < RunLogLimits.TrialConversations && !runs.HasComparedRuns(playbook.TaskType);
+        var hasRoom = trials.Count < RunLogLimits.TrialConversations && !HasBegun(playbook.TaskType);
         lock (trials)
         {
             return trials.Contains(conversation) || (hasRoom && trials.Add(conversation));

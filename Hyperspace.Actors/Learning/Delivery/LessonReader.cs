@@ -23,6 +23,7 @@ public sealed record SelectedLesson(LessonEntry Entry)
     private const int HeaderTokens = 14;
 
     private static readonly ConditionalWeakTable<LessonEntry, StrongBox<int>> TokenCounts = [];
+    private static readonly ConditionalWeakTable<string, StrongBox<int>> LineCounts = [];
 
     /// <summary>The lesson.</summary>
     public BulletView Lesson => Entry.Lesson;
@@ -41,5 +42,9 @@ public sealed record SelectedLesson(LessonEntry Entry)
 
     internal int TokensWithHeader => HeaderTokens + Tokens;
 
-    internal int LineTokens => TokenCounter.Count($"- {Lesson.Text}\n");
+    internal int LineTokens => LineCounts.GetValue(Lesson.Text, static text => new(TokenCounter.Count($"- {text}\n"))).Value;
+
+    /// <summary>Returns one lesson for each text.</summary>
+    internal static IEnumerable<SelectedLesson> From(IEnumerable<LessonEntry> lessons) =>
+        lessons.DistinctBy(entry => entry.Text).Select(entry => new SelectedLesson(entry));
 }

@@ -17,9 +17,6 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// </summary>
 public sealed class LessonSelector
 {
-    private const int MaxTaskLength = 2000;
-    private const int MaxRelatedLessons = 16;
-    private const int MaxRelatedConventions = 32;
     private const int MaxRankedOffers = 64;
 
     private readonly LessonCatalog _catalog;
@@ -59,7 +56,7 @@ public sealed class LessonSelector
             Occasion.Feed feed => FindNew(feed, reader, rule),
             _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
         };
-        var unseen = Wrap(lessons.Where(entry => !reader.Has(entry.Lesson)));
+        var unseen = SelectedLesson.From(lessons.Where(entry => !reader.Has(entry.Lesson)));
         return new TokenBudget(rule.MaxTokens).Take(unseen, lesson => lesson.TokensWithHeader, rule.MaxLessons);
     }
 
@@ -99,10 +96,21 @@ public sealed class LessonSelector
         var rule = GetRule(run);
         var offer = Rank(run);
         var matches = run is { SearchesAllTaskTypes: true, Task: { } task }
-            ? await FindAsync(Truncation.ToLength(task, MaxTaskLength), new(run.TaskType), reader, rule).ConfigureAwait(false)
+            ? await FindAsync(Truncation.ToLength(task, RankedOffer.MaxTaskLength), new(run.TaskType), reader, rule).ConfigureAwait(false)
             : [];
         var advice = matches.Where(entry => !PlaybookSections.IsFromFeedback(entry.Lesson)).Concat(Admit(offer.Advice, reader, rule));
-        return new(Wrap(Admit(RankConventions(run, offer), reader, rule)), Wrap(advice), Wrap(Admit(FindRelated(run, offer), reader, rule)));
+        return new(
+            SelectedLesson.From(Admit(offer.RankConventions(run), reader, rule)),
+            SelectedLesson.From(advice),
+            SelectedLesson.From(Admit(offer.FindRelated(run), reader, rule))
+        );
+    }
+
+    /// <summary>Returns the lessons from which any run with some tools chooses, for another process.</summary>
+    internal (IEnumerable<LessonEntry> Conventions, IEnumerable<LessonEntry> Advice) GetSnapshot(LessonReader reader, Occasion.Run run)
+    {
+        var offer = Rank(run);
+        return (Admit(offer.Conventions, reader, GetRule(run)), Admit(offer.Advice, reader, GetRule(run)));
     }
 
     /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
@@ -129,9 +137,6 @@ public sealed class LessonSelector
             .ThenByDescending(entry => entry.Lesson.Evidence.Confirmations)
             .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal);
-
-    private static IEnumerable<SelectedLesson> Wrap(IEnumerable<LessonEntry> lessons) =>
-        lessons.DistinctBy(entry => entry.Text).Select(entry => new SelectedLesson(entry));
 
     private DeliveryRule GetRule(Occasion occasion, string? taskType = null) =>
         DeliveryRule.For(occasion) with
@@ -188,8 +193,7 @@ public sealed class LessonSelector
     /// <summary>Returns an offer's candidates of all scopes. An agent repeats its offer, so the result is cached until a lesson changes.</summary>
     private RankedOffer Rank(Occasion.Run offer)
     {
-        var parts = (offer.Tools?.SelectMany(tool => new[] { tool, offer.Signatures?.GetValueOrDefault(tool) }) ?? [null]).Append(offer.TaskType);
-        var key = string.Concat(parts.Select(part => $"{part?.Length}:{part}"));
+        var key = RankedOffer.GetKey(offer);
         if (_offers.TryGetValue(key, out var known) && !known.NextChange.IsCompleted)
         {
             return known;
@@ -216,29 +220,7 @@ public sealed class LessonSelector
 
         // The tools take turns, so that one tool's lessons cannot fill the budget.
         var advice = Rankings.Interleave(lists.Select(BestFirst)).DistinctBy(entry => entry.Id).ToList();
-        return _offers[key] = new RankedOffer(conventions, advice, [.. conventions.Concat(advice).Select(entry => entry.Id)], nextChange);
-    }
-
-    // The best supported lessons take turns with the matches, because a rule for every task shares no word with it.
-    private IEnumerable<LessonEntry> RankConventions(Occasion.Run run, RankedOffer offer)
-    {
-        return offer.AllConventionsFit ? offer.Conventions : Rankings.Interleave([Match(run.Task), offer.Conventions, Match(run.SystemPrompt)]);
-
-        // A query keeps its first words, and the request is in the last lines.
-        IEnumerable<LessonEntry> Match(string? text) =>
-            _search.FindSimilar(string.Join('\n', Enumerable.Reverse($"{text}".Split('\n'))), IsConvention, MaxRelatedConventions).Cast<LessonEntry>();
-
-        bool IsConvention(LessonEntry entry) => offer.Ids.Contains(entry.Id) && PlaybookSections.IsFromFeedback(entry.Lesson);
-    }
-
-    private IEnumerable<LessonEntry> FindRelated(Occasion.Run run, RankedOffer offer)
-    {
-        // A conversation's request is at its end. Middleware names its tools, and waits for no embedding.
-        var request = string.Concat((run.Task ?? "").TakeLast(run.Tools is null ? int.MaxValue : MaxTaskLength).SkipWhile(char.IsLowSurrogate));
-        foreach (var entry in _search.FindSimilar(request, entry => offer.Ids.Contains(entry.Id), MaxRelatedLessons, usesMeaning: run.Tools is null))
-        {
-            yield return (LessonEntry)entry;
-        }
+        return _offers[key] = new RankedOffer(conventions, advice, _search) { NextChange = nextChange };
     }
 
     private IEnumerable<LessonEntry> FindAbout(string tool, IReadOnlyDictionary<string, string>? signatures) =>
@@ -266,13 +248,8 @@ public sealed class LessonSelector
         var stored = GetAll()
             .Where(entry => entry.Lesson.Project is { } project && (entry.Lesson.Origins.Count > 0 || reader.Scope.IsInProject(project)))
             .ToList();
-        var allFit = AllFit(Wrap(Admit(stored, reader, rule)), rule.MaxTokens);
+        var allFit = AllFit(SelectedLesson.From(Admit(stored, reader, rule)), rule.MaxTokens);
         return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
-    }
-
-    private sealed record RankedOffer(List<LessonEntry> Conventions, List<LessonEntry> Advice, HashSet<string> Ids, Task NextChange)
-    {
-        public bool AllConventionsFit { get; } = Wrap(Conventions).Sum(lesson => lesson.LineTokens) <= DeliveryLimits.ConventionTokens;
     }
 }
 

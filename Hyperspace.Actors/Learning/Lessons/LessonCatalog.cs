@@ -21,6 +21,7 @@ internal sealed class LessonCatalog
     private readonly Dictionary<string, CatalogEntry> _byId = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _ids = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Playbook> _playbooks = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, long> _versions = new(StringComparer.Ordinal);
     private volatile Func<Task> _updateLessons = () => Task.CompletedTask;
     private volatile Func<Task> _updateRuns = () => Task.CompletedTask;
     private long _version;
@@ -52,6 +53,9 @@ internal sealed class LessonCatalog
     /// <summary>Returns the latest snapshot of a playbook, without a lock.</summary>
     public Playbook GetPlaybook(string taskType) => _playbooks.GetValueOrDefault(taskType) ?? new(taskType, []);
 
+    /// <summary>Returns a counter that increases after each change of a task type's lessons or playbook.</summary>
+    public long GetVersion(string taskType) => _versions.GetValueOrDefault(taskType);
+
     /// <summary>Applies a lesson's playbook. A scope that includes everything sees the stage that the lesson has for its own readers.</summary>
     public BulletView GetStaged(BulletView lesson, ProjectScope scope, IPeerDirectory directory) =>
         _playbooks.GetValueOrDefault(lesson.TaskType)?.Apply(lesson, scope.IsUnrestricted ? directory.GetReaderScope(lesson.Audience) : scope) ?? lesson;
@@ -65,7 +69,7 @@ internal sealed class LessonCatalog
             _playbooks.TryRemove(playbook.TaskType, out _);
         }
 
-        Signal(hasLessons: true);
+        Signal(hasLessons: true, [playbook.TaskType]);
     }
 
     /// <summary>Returns the task types that have entries.</summary>
@@ -117,6 +121,7 @@ internal sealed class LessonCatalog
         {
             var upserted = change.Upserted.Where(entry => entry != _byId.GetValueOrDefault(entry.Id)).ToList();
             var removed = change.Removed.Distinct().Where(_byId.ContainsKey).ToList();
+            var taskTypes = removed.Select(id => _byId[id]).Concat(upserted).OfType<LessonEntry>().Select(entry => entry.TaskType).Distinct().ToList();
             foreach (var id in removed)
             {
                 Remove(_byId[id]);
@@ -130,7 +135,7 @@ internal sealed class LessonCatalog
             if (upserted.Count > 0 || removed.Count > 0)
             {
                 _observers?.Invoke(new CatalogChange(upserted, removed));
-                Signal(upserted.Exists(entry => entry is LessonEntry));
+                Signal(upserted.Exists(entry => entry is LessonEntry), taskTypes);
             }
         }
     }
@@ -142,10 +147,13 @@ internal sealed class LessonCatalog
         _updateRuns = updateRuns;
     }
 
-    private void Signal(bool hasLessons)
+    private void Signal(bool hasLessons, List<string> taskTypes)
     {
         Interlocked.Add(ref _version, hasLessons ? 1 : 0);
         Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+        // Last, so that a reader of the new version finds no outdated cache.
+        taskTypes.ForEach(taskType => _versions.AddOrUpdate(taskType, 1, (_, version) => version + 1));
     }
 
     private void Upsert(CatalogEntry entry)

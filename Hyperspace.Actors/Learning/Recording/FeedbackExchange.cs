@@ -83,7 +83,7 @@ public sealed class FeedbackExchange : IDisposable
     /// <summary>Saves feedback with its run, or else seals it for the peer that has the run.</summary>
     public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope)
     {
-        var feedback = ToWire(submitted, scope);
+        var feedback = ToWire(submitted, scope, NextTime());
         try
         {
             if (await FindAsync(submitted.RunId, scope).ConfigureAwait(false) is not { } run)
@@ -199,7 +199,7 @@ public sealed class FeedbackExchange : IDisposable
     }
 
     // Feedback on a conversation without a task type would change nothing.
-    private static bool MayRate(Feedback feedback, LoggedRun run) =>
+    internal static bool MayRate(Feedback feedback, LoggedRun run) =>
         run is not { IsConversation: true, Playbook.TaskType: TaskTypes.Default }
         && (feedback.TaskTypes.Count == 0 || feedback.TaskTypes.Contains(run.Playbook.TaskType));
 
@@ -265,14 +265,14 @@ public sealed class FeedbackExchange : IDisposable
         }
     }
 
-    private Feedback ToWire(RunFeedback feedback, ProjectScope scope) =>
+    internal static Feedback ToWire(RunFeedback feedback, ProjectScope scope, long timeMs) =>
         new()
         {
             Rater = feedback.Rater is null ? ByteString.Empty : ByteString.CopyFrom(RunKeys.HashUser(feedback.Rater)),
             IsReviewer = feedback.IsReviewer,
             Reward = feedback.Reward,
             Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
-            TimeMs = NextTime(),
+            TimeMs = timeMs,
             TaskTypes = { scope.TaskTypes ?? [] },
         };
 

@@ -23,20 +23,20 @@ namespace Hyperspace.Actors.Learning.Recording;
 internal sealed class RunEffects(IRunStore store, RunPublisher publisher, ContextLog contexts, IReadOnlyActorRegistry registry, ILogger<RunEffects> log)
 {
     /// <summary>Reports a new run.</summary>
-    public Task RecordAsync(NewRun added)
+    public Task RecordAsync(LoggedRun run, RunContent content, bool hasFailures)
     {
         PeerTelemetry.Runs.Add(1);
-        if (added.Failures is not null)
+        if (hasFailures)
         {
-            registry.Notify<LearningKeys.Reflectors>(new CallFailed(added.Run.Playbook.TaskType, added.Run.Number));
+            registry.Notify<LearningKeys.Reflectors>(new CallFailed(run.Playbook.TaskType, run.Number));
         }
 
-        if (added.Run.RatedMs > 0 || added.Run.HasCrashed)
+        if (run.RatedMs > 0 || run.HasCrashed)
         {
-            NotifyPlaybook(new RunRated(added.Run, Before: null));
+            NotifyPlaybook(new RunRated(run, Before: null));
         }
 
-        return CreditAsync(added.Run, added.Content, isFirst: true);
+        return CreditAsync(run, content, isFirst: true);
     }
 
     /// <summary>Reports feedback or erasures. Returns a refusal if a signed copy could not be retracted yet, or null.</summary>
@@ -123,7 +123,8 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
         bool WasRepaired(TrajectoryStep failed, int index) => calls.Skip(index).Any(call => call.Ok && call.Name == failed.Name && call.Input != failed.Input);
     }
 
-    private void NotifyPlaybook(RunRated change)
+    /// <summary>Reports a change to its playbook's actors.</summary>
+    public void NotifyPlaybook(RunRated change)
     {
         registry.Notify<LearningKeys.Reflectors>(change);
         registry.Notify<LearningKeys.Curators>(change);

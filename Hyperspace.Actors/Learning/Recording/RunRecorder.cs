@@ -56,7 +56,7 @@ internal sealed class RunRecorder(
         var added = Describe(command.Adapter.RunId ?? RunComposer.CreateId(), command, redacted.Value);
         if (await store.AddAsync(added).ConfigureAwait(false) is { } run)
         {
-            await effects.RecordAsync(added with { Run = run }).ConfigureAwait(false);
+            await effects.RecordAsync(run, added.Content, added.Failures is not null).ConfigureAwait(false);
 
             // The application chose the ID, so feedback can come first.
             await feedback.CollectAsync(run.Locator).ConfigureAwait(false);
@@ -93,7 +93,7 @@ internal sealed class RunRecorder(
             return published.Refusal;
         }
 
-        await effects.RecordAsync(added with { Run = run! }).ConfigureAwait(false);
+        await effects.RecordAsync(run!, added.Content, added.Failures is not null).ConfigureAwait(false);
         var isWaiting = command.AwaitsMembers && sharing.Audience.CircleId is not null && !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
         return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report) { IsWaiting = isWaiting };
     }
@@ -139,7 +139,6 @@ internal sealed class RunRecorder(
             );
         }
     }
-
 
     private NewRun Describe(string id, TrajectoryCommands.Record command, Trajectory redacted)
     {

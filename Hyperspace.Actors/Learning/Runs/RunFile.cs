@@ -83,7 +83,13 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
     public ExampleChanges Changes { get; } = new();
 
     /// <summary>Returns the refusal for a failure of the store. A tenant must not learn the database's address.</summary>
-    public static Refusal ToRefusal(Exception e) => new(ErrorCodes.JournalFailed, e is DatabaseException ? "Failed to access the runs. Check the database, then retry." : $"Failed to access {FileName}: {e.Message} Check the disk, then retry.");
+    public static Refusal ToRefusal(Exception e) =>
+        new(
+            ErrorCodes.JournalFailed,
+            e is DatabaseException
+                ? "Failed to access the runs. Check the database, then retry."
+                : $"Failed to access {FileName}: {e.Message} Check the disk, then retry."
+        );
 
     /// <summary>Copies the complete runs of a damaged file to a new file, and returns their number.</summary>
     public static int Salvage(string damaged, string path)

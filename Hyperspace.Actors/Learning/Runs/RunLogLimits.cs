@@ -3,7 +3,7 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <summary>Limits of this peer's runs, and of their feedback.</summary>
 public static class RunLogLimits
 {
-    /// <summary>The maximum size of all runs, in bytes. Beyond it, the largest task types lose runs, unrated ones first, and <c>doctor</c> reports that.</summary>
+    /// <summary>The maximum size of all runs, in bytes. Beyond it, the largest task types lose runs, unrated first. <c>doctor</c> reports that.</summary>
     public const long MaxBytes = 2L * 1024 * 1024 * 1024;
 
     /// <summary>The number of a task type's latest runs from which this peer's own examples are selected.</summary>

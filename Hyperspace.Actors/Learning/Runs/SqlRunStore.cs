@@ -26,7 +26,6 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
     // The size of a run's rows and index entries without its text.
     private const int RowBytes = 800;
 
-
     private readonly SemaphoreSlim _deleting = new(1);
 
     /// <inheritdoc cref="RunLogLimits.MaxBytes"/>
@@ -41,14 +40,13 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         var changes = await ChangeAsync(file =>
             {
                 file.Lock(added.Run.Locator);
-var feedback = added.Run.Feedback;
-var number = Insert(file, added);
-if (number is null && DeleteUnfinished(file, added) is { } earlier)
-{
-feedback = earlier;
-number = Insert(file, added);
-}
-
+                var feedback = added.Run.Feedback;
+                var number = Insert(file, added);
+                if (number is null && DeleteUnfinished(file, added) is { } earlier)
+                {
+                    feedback = earlier;
+                    number = Insert(file, added);
+                }
 
                 if (number is null && Find(file, added.Run.Locator) is { IsConversation: false } known && TryInsertExample(file, known.Number, added))
                 {
@@ -63,11 +61,10 @@ number = Insert(file, added);
 
                 var run = added.Run with { Number = number.Value, Feedback = [] };
                 TryInsertExample(file, run.Number, added);
-if (feedback.Count > 0 || added.HasCrashed)
-{
-file.Lock(run.Locator);
-}
-
+                if (feedback.Count > 0 || added.HasCrashed)
+                {
+                    file.Lock(run.Locator);
+                }
 
                 run = feedback.Count == 0 ? run : SetFeedback(file, run, feedback);
                 run = added.HasCrashed && run is { Share: > 0, Feedback: [] } ? CountCrash(file, run) : run;
@@ -83,7 +80,7 @@ file.Lock(run.Locator);
         var changes = await ChangeAsync(file =>
             {
                 file.Lock(locator);
-if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
+                if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.Feedback, feedback) is not { } merged)
                 {
                     return [];
                 }
@@ -126,7 +123,7 @@ if (ForgetCrash(file, Find(file, locator)) is not { } run || Verdict.Merge(run.F
     public List<LoggedRun> ListPreceding(LoggedRun run, int limit)
     {
         var ofModel = run.Model is null ? "model IS NULL AND CAST($2 AS TEXT) IS NULL" : "model = $2";
-var preceding = $"{OfPlaybook} AND {ofModel} AND number < $3 ORDER BY number DESC LIMIT $4";
+        var preceding = $"{OfPlaybook} AND {ofModel} AND number < $3 ORDER BY number DESC LIMIT $4";
         return database.Read(file => Select(file, preceding, run.Playbook.TaskType, run.Playbook.Audience.Value, run.Model, run.Number, limit));
     }
 
@@ -187,7 +184,7 @@ var preceding = $"{OfPlaybook} AND {ofModel} AND number < $3 ORDER BY number DES
         database.WriteAsync(file =>
         {
             file.Lock(runs.Select(run => run.Locator));
-CountSkipped(file, isSkipped ? runs : []);
+            CountSkipped(file, isSkipped ? runs : []);
             foreach (var run in runs)
             {
                 file.Execute("UPDATE runs SET is_reflected = $2 WHERE number = $0 AND rated_ms = $1", run.Number, run.RatedMs, (int)Reading.Done);
@@ -270,7 +267,7 @@ CountSkipped(file, isSkipped ? runs : []);
             INSERT INTO playbooks SELECT $0, $1, $2, $3 WHERE $3 <> coalesce(({Latest}), '')
             ON CONFLICT (task_type, audience, time_ms) DO UPDATE SET lessons = $3
             """;
-return database.WriteAsync(file => file.Execute(Upsert, values));
+        return database.WriteAsync(file => file.Execute(Upsert, values));
     }
 
     public List<LoggedRun> ListOfUser(byte[] user) => database.Read(file => Select(file, "runs.user = $0 OR instr(feedback, $0) > 0", user));
@@ -282,7 +279,8 @@ return database.WriteAsync(file => file.Execute(Upsert, values));
             return [];
         }
 
-        var changes = await DeleteInBatchesAsync(ListOfUser(user).Where(isIncluded), (file, run) => AddPending(file, EraseUser(file, run))).ConfigureAwait(false);
+        var changes = await DeleteInBatchesAsync(ListOfUser(user).Where(isIncluded), (file, run) => AddPending(file, EraseUser(file, run)))
+            .ConfigureAwait(false);
         await MarkErasedAsync(id).ConfigureAwait(false);
         return changes;
 
@@ -294,7 +292,8 @@ return database.WriteAsync(file => file.Execute(Upsert, values));
         }
     }
 
-    public Task<List<RunRated>> EraseAsync(string locator) => DeleteInBatchesAsync(Find(locator) is { } found ? [found] : [], (file, run) => AddPending(file, Erase(file, run)));
+    public Task<List<RunRated>> EraseAsync(string locator) =>
+        DeleteInBatchesAsync(Find(locator) is { } found ? [found] : [], (file, run) => AddPending(file, Erase(file, run)));
 
     public List<RunRated> ListPendingErasures()
     {
@@ -368,7 +367,9 @@ return database.WriteAsync(file => file.Execute(Upsert, values));
             run.IsHeldOut ? 1 : 0,
             added.User,
             added.Conversation,
-            added.ResumedMs, added.Content.Id, run.Locator
+            added.ResumedMs,
+            added.Content.Id,
+            run.Locator
         );
         if (number is null)
         {

@@ -42,14 +42,13 @@ internal static class TrajectoryMapper
         }
 
         // No prompt shows more of a conversation's results. Redaction reads further, so that the cut splits no credential.
-var results = run.Steps.Where(step => record.Adapter is not null && step.Ok && step.Output.Length > RunLogLimits.MaxResultLength).ToList();
-results.ForEach(step => step.Output = GetWholeWords(step.Output, 2 * RunLogLimits.MaxResultLength));
-TrajectoryRedaction.Apply(run, redactor);
-foreach (var step in results)
-{
-step.Output = $"{Truncation.ToLength(step.Output, RunLogLimits.MaxResultLength)}\n[truncated]";
-}
-
+        var results = run.Steps.Where(step => record.Adapter is not null && step.Ok && step.Output.Length > RunLogLimits.MaxResultLength).ToList();
+        results.ForEach(step => step.Output = GetWholeWords(step.Output, 2 * RunLogLimits.MaxResultLength));
+        TrajectoryRedaction.Apply(run, redactor);
+        foreach (var step in results)
+        {
+            step.Output = $"{Truncation.ToLength(step.Output, RunLogLimits.MaxResultLength)}\n[truncated]";
+        }
 
         var refusal = TrajectoryRules.Validate(run) ?? TrajectoryRules.ValidateSize(run.CalculateSize());
         return refusal is null ? run : refusal;
@@ -83,7 +82,8 @@ step.Output = $"{Truncation.ToLength(step.Output, RunLogLimits.MaxResultLength)}
         return null;
     }
 
-    private static string GetWholeWords(string text, int maxLength) => text.Length <= maxLength ? text : Redactor.DropLastWord(Truncation.ToLength(text, maxLength));
+    private static string GetWholeWords(string text, int maxLength) =>
+        text.Length <= maxLength ? text : Redactor.DropLastWord(Truncation.ToLength(text, maxLength));
 
     private static bool IsMalformed(TrajectoryStepView? step) => step is null || step.Kind is null || step.Name is null || step.Duration < TimeSpan.Zero;
 

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
@@ -35,7 +36,12 @@ internal static class ClusterExtensions
         var transport = new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, RealTime.Clock), (caller, closing) =>
             ForwardedConnection.ServeAsync(
                 caller,
-                caller.NegotiatedApplicationProtocol == ClusterConnection.PayProtocol ? leaderStatus?.Pay : leaderStatus?.Api,
+                caller.NegotiatedApplicationProtocol switch
+                {
+                    var protocol when protocol == ClusterConnection.PayProtocol => leaderStatus?.Pay,
+                    var protocol when protocol == ClusterConnection.AgentProtocol => leaderStatus?.Agents,
+                    _ => leaderStatus?.Api,
+                },
                 closing
             )
         );
@@ -72,6 +78,14 @@ internal static class ClusterExtensions
         }
 
         await joining.ConfigureAwait(false);
+    }
+
+    /// <summary>Opens a member's connection to one of the leader's HTTP servers, through the cluster port.</summary>
+    public static async ValueTask<Stream> ConnectToLeaderAsync(this ActorSystem member, SslApplicationProtocol protocol, CancellationToken cancellationToken)
+    {
+        var leader = PeerCluster.For(member)!.GatewayAddress!;
+        var certificate = member.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate;
+        return await ForwardedConnection.OpenAsync($"{leader.Host}:{leader.Port}", certificate, protocol, cancellationToken).ConfigureAwait(false);
     }
 
     private static async Task JoinAsync(ActorSystem system, IActorRegistry registry, Type[] keys)

@@ -52,6 +52,9 @@ public sealed class ProcessStatus
     /// <summary>The loopback endpoint for the HTTP 402 requests that members forward. The leader sets it before members can join.</summary>
     public IPEndPoint? Pay { get; set; }
 
+    /// <summary>The loopback endpoint for the requests of remote agents that members forward, or null.</summary>
+    public IPEndPoint? Agents { get; set; }
+
     /// <summary>Adds a positive or negative change to <see cref="InFlightCallCount"/>.</summary>
     internal void AddInFlightCalls(int change) => Interlocked.Add(ref _calls, change);
 

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.X402;
-using Hyperspace.Actors.Runtime.Cluster.Forwarding;
+using Hyperspace.Actors.Runtime.Cluster;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
@@ -53,15 +53,9 @@ public sealed class MemberToolSales(ActorSystem system)
     /// <summary>Stops charging for calls that are still running, because their buyers have been disconnected.</summary>
     public void OnServerStopped() => Shop.IsDisconnected = true;
 
-    /// <summary>Opens a connection to the leader's HTTP 402 endpoint, through the cluster port.</summary>
-    public async ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken)
-    {
-        var leader = _cluster.GatewayAddress!;
-        var certificate = system.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate;
-        return await ForwardedConnection
-            .OpenAsync($"{leader.Host}:{leader.Port}", certificate, ClusterConnection.PayProtocol, cancellationToken)
-            .ConfigureAwait(false);
-    }
+    /// <summary>Opens a connection to the leader's HTTP 402 endpoint.</summary>
+    public ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken) =>
+        system.ConnectToLeaderAsync(ClusterConnection.PayProtocol, cancellationToken);
 
     /// <summary>Serves a request, or returns null if the leader must serve it. Cancellation stops only the wait for a sale that has started.</summary>
     public async Task<SaleResponse?> TryServeAsync(SaleRequest request, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
@@ -48,6 +49,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
 
     /// <summary>The task types and tools of the caller's token, or null if the caller is no tenant.</summary>
     public TokenGrant? Grant { get; init; }
+
+    /// <summary>The leader's confirmation of the caller's token, or null unless a cluster member serves the request.</summary>
+    public AgentPass? Pass { get; init; }
 
     public CallerKind Kind { get; init; }
 

@@ -1,9 +1,9 @@
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc;
-using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
@@ -19,13 +19,15 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<(LocalReader Reader, string? Folder), Use> _agents = [];
 
-    /// <summary>Returns <c>agent.step</c> with the warnings about its caller's audience.</summary>
-    public ApiMethod AddWarnings(ApiMethod step) =>
-        step.Then<Dto.AgentGuidance>(guidance =>
-        {
-            string?[] warnings = [Observe(directory.GetRequestScope()), DescribeTokenExpiry()];
-            return guidance with { Warnings = [.. guidance.Warnings, .. warnings.OfType<string>()] };
-        });
+    /// <summary>Returns the warnings about the current caller's audience and token.</summary>
+    public string[] GetWarnings() => [.. new[] { Observe(directory.GetRequestScope()), DescribeTokenExpiry() }.OfType<string>()];
+
+    /// <summary>Returns the pass with which a cluster member serves a token. The token becomes the caller until the calling async method returns.</summary>
+    public AgentPass IssuePass(ScopedToken token)
+    {
+        RequestScope.Begin(ApiCaller.For(token) with { Reader = LocalReader.ForToken(token.Id, isCodingAgent: false) });
+        return token.Scope == TokenScope.Remote ? new(token.Id, directory.GetRequestScope(), GetWarnings()) : new(token.Id, Scope: null, []);
+    }
 
     /// <summary>Returns whether an agent has used a circle, since the peer started, only because that circle is the default.</summary>
     public bool UsesDefault(Audience circle)

@@ -14,7 +14,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>agent.step</c>. Budget and learning fail independently, as warnings, so that neither hides the other's result.</summary>
-internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder, LessonOutcomes outcomes)
+internal sealed class AgentStepMethod(IAgentBackend backend)
 {
     private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
 
@@ -129,16 +129,16 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
     // A tenant's replicas share the session of their limits. A budget for each process would renew itself at every cold start.
     private string DeriveSessionId(Dto.AgentUsage usage)
     {
-        var isShared = actors.Scope.Tenant is not null && (usage.Budget is not null || usage.MaxTokens is not null);
+        var isShared = backend.Scope.Tenant is not null && (usage.Budget is not null || usage.MaxTokens is not null);
         var key = isShared ? $"limits/{usage.Budget?.ToAmount(Currency.Usdc.Code).MicroUnits}/{usage.MaxTokens}" : $"meter/{usage.MeterId}";
-        return StateMethods.DeriveSessionId(actors.Scope.Partition + key);
+        return StateMethods.DeriveSessionId(backend.Scope.Partition + key);
     }
 
     private async Task<MeterAllowance> ReportAsync(SessionCommands.ReportUsage report, Dto.AgentUsage usage, CancellationToken cancellationToken)
     {
         try
         {
-            return await actors.AskAsync<ActorKeys.Sessions, MeterAllowance>(report, cancellationToken: cancellationToken);
+            return await backend.AskSessionAsync<MeterAllowance>(report, cancellationToken);
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.SessionNotFound && usage.SessionId is null)
         {
@@ -146,8 +146,8 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
             {
                 MaxTokens = usage.MaxTokens,
             };
-            await actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: cancellationToken);
-            return await actors.AskAsync<ActorKeys.Sessions, MeterAllowance>(report, cancellationToken: cancellationToken);
+            await backend.AskSessionAsync<SessionView>(begin, cancellationToken);
+            return await backend.AskSessionAsync<MeterAllowance>(report, cancellationToken);
         }
     }
 
@@ -163,8 +163,7 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
             ? new Conversation(request.User, GetConversationId(request) ?? Guid.NewGuid().ToString(), IsOpening(request))
             : null;
         var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request)) { SystemPrompt = request.SystemPrompt };
-        var built = await builder.BuildAsync(new(actors.Scope), run, conversation, cancellationToken);
-        outcomes.RecordOpening(built.Lessons.Where(lesson => !lesson.IsFromFeedback), actors.Scope);
+        var built = await backend.AdviseAsync(run, conversation, cancellationToken);
         return guidance with { Instructions = built.Format(), Exposure = new(built.Exposure.Lessons, built.Exposure.IsHeldOut, built.Exposure.Share) };
     }
 
@@ -172,7 +171,7 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
     {
         var record = new TrajectoryCommands.Record(request.TaskType, request.Task, ApiResults.MapAll(run.Calls, ToStep), run.Answer, 0, null)
         {
-            Scope = actors.Scope,
+            Scope = backend.Scope,
             User = request.User,
             Adapter = new AdapterRun(request.Model, request.Tools ?? [])
             {
@@ -190,7 +189,7 @@ internal sealed class AgentStepMethod(PeerActors actors, ContextBuilder builder,
 
         try
         {
-            var (recorded, warning) = await RunShortener.SendAsync(record, fitted => actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(fitted));
+            var (recorded, warning) = await RunShortener.SendAsync(record, backend.RecordAsync);
             return Warn(guidance with { RunId = recorded.TrajectoryId }, warning);
         }
         catch (JsonRpcException e)

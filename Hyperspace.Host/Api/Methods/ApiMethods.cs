@@ -20,6 +20,14 @@ internal static class ApiMethods
     // These lists mix the activity of all circles.
     private static readonly string[] PeerWide = ["shared.list", "node.watch", "tool.calls", "ledger.lines", "ledger.statement", "ledger.income"];
 
+    /// <summary>Returns the methods that an agent calls on every run. All processes of a cluster serve them.</summary>
+    public static IEnumerable<ApiMethod> ForEveryRun(IAgentBackend backend, IPeerDirectory directory, Func<string[]> getWarnings) =>
+        [
+            new AgentStepMethod(backend).Create().Then<Dto.AgentGuidance>(guidance => guidance with { Warnings = [.. guidance.Warnings, .. getWarnings()] }),
+            ApiMethod.Create((Dto.LearningBeginReflection request, CancellationToken ct) => ReflectionMethods.BeginAsync(request, backend, ct)),
+            ApiMethod.Create((Dto.LearningFeedback request, CancellationToken _) => RunMethods.SubmitAsync(request, backend, directory)),
+        ];
+
     public static IReadOnlyList<ApiMethod> All(IServiceProvider services)
     {
         var actors = services.GetRequiredService<PeerActors>();
@@ -59,7 +67,11 @@ internal static class ApiMethods
             ActivatorUtilities.CreateInstance<LessonPollMethod>(services).Create(),
             ActivatorUtilities.CreateInstance<LessonEventsMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
-            services.GetRequiredService<AgentAudiences>().AddWarnings(ActivatorUtilities.CreateInstance<AgentStepMethod>(services).Create()),
+            .. ForEveryRun(
+                ActivatorUtilities.CreateInstance<LocalAgentBackend>(services),
+                services.GetRequiredService<IPeerDirectory>(),
+                services.GetRequiredService<AgentAudiences>().GetWarnings
+            ),
             .. ActivatorUtilities.CreateInstance<ReflectionMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<RunMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<PlaybookMethods>(services).All(),

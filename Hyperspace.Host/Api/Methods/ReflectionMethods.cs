@@ -10,16 +10,13 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the methods by which an adapter lends its model to the reflector.</summary>
 internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory directory)
 {
-    public IEnumerable<ApiMethod> All() =>
-        [
-            ApiMethod.Create((Dto.LearningBeginReflection request, CancellationToken ct) => BeginAsync(request, ct)),
-            ApiMethod.Create((Dto.LearningEndReflection request, CancellationToken ct) => EndAsync(request, ct)),
-        ];
+    public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.LearningEndReflection request, CancellationToken ct) => EndAsync(request, ct))];
 
-    private async Task<Dto.ReflectionRequest> BeginAsync(Dto.LearningBeginReflection request, CancellationToken cancellationToken)
+    /// <summary>Implements <c>learning.beginReflection</c>.</summary>
+    public static async Task<Dto.ReflectionRequest> BeginAsync(Dto.LearningBeginReflection request, IAgentBackend backend, CancellationToken cancellationToken)
     {
-        var begin = new ReflectionCommands.Begin(request.TaskType, request.Model) { Scope = actors.Scope, IsBackground = request.Background };
-        var begun = await actors.AskAsync<ActorKeys.Learning, ReflectionBegun>(begin, cancellationToken: cancellationToken);
+        var begin = new ReflectionCommands.Begin(request.TaskType, request.Model) { Scope = backend.Scope, IsBackground = request.Background };
+        var begun = await backend.BeginReflectionAsync(begin, cancellationToken);
         return new(begun.Id, begun.Prompt, begun.MaxTokens, begun.Notice);
     }
 

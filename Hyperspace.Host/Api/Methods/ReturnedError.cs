@@ -16,11 +16,11 @@ internal static class ReturnedError
     /// <param name="isOk">Whether the framework counted the call as a success.</param>
     public static string? Find(string? output, bool isOk)
     {
-// Most results name no failure, and need not be parsed.
-if (isOk && !output.AsSpan().ContainsAny(FailureNames))
-{
-return null;
-}
+        // Most results name no failure, and need not be parsed.
+        if (isOk && !output.AsSpan().ContainsAny(FailureNames))
+        {
+            return null;
+        }
 
         output = isOk ? output : ErrorText.ToToolsWords(output ?? "");
         var result = ApiResults.ToJsonElement(output);

@@ -32,7 +32,6 @@ internal sealed class RunMethods(
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LearningFeedback request, CancellationToken _) => SubmitAsync(request)),
             ApiMethod.Create((Dto.RunsList request, CancellationToken ct) => ListAsync(request, ct)),
             ApiMethod.Create((Dto.RunsErase request, CancellationToken _) => EraseAsync(request)),
         ];
@@ -80,14 +79,15 @@ internal sealed class RunMethods(
                 : DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(item.TimeMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
         );
 
-    private async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request)
+    /// <summary>Implements <c>learning.feedback</c>.</summary>
+    public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, IAgentBackend backend, IPeerDirectory directory)
     {
         var submitted = new RunFeedback(request.RunId, ToReward(request.Reward), IsReviewer(request.By))
         {
             Correction = ToCorrection(request.Correction),
             Rater = request.Rater,
         };
-        var saved = ApiResults.Require(await feedback.SubmitAsync(submitted, actors.Scope));
+        var saved = await backend.RateAsync(submitted);
         var place = saved.Audience.IsPrivate ? "be recorded here" : $"appear at a member of the circle '{directory.GetAudienceName(saved.Audience)}'";
         var waits = $"The feedback waits {RunLogLimits.FeedbackLifetime.Days} days";
         return saved switch
@@ -181,6 +181,7 @@ internal sealed class RunMethods(
         yield return "Amounts and receipts of tool calls, and the hashed word counts that rank tools, because they hold no text.";
         yield return "Runs that have not ended, and paid results that no stored run lists, because neither is linked to a user. Retention deletes them.";
         yield return "Lessons whose runs have expired, notes, tasks, and calls that were made without the middleware, because they name no user.";
-        yield return "Earlier backups, and the copies of model providers, tools' backends and peers outside the circle, because this peer cannot reach them.";
+        yield return "Earlier backups, PostgreSQL's logs and dead rows, and the copies of model providers, tools' backends and peers outside the circle, "
+            + "because this peer cannot reach them.";
     }
 }

@@ -56,11 +56,11 @@ internal static class RunShortener
         }
 
         steps = steps.ConvertAll(step => Truncate(step, fieldBytes));
-        
-// Only the start of a conversation's results is stored anyway.
-var ignoresResults = run.Adapter is not null && fieldBytes >= RunLogLimits.MaxResultLength;
-TrajectoryStepView GetStored(TrajectoryStepView step) => ignoresResults ? step with { Output = null } : step;
-if (shortened == run && steps.Select(GetStored).SequenceEqual(run.Steps.Select(GetStored)))
+
+        // Only the start of a conversation's results is stored anyway.
+        var ignoresResults = run.Adapter is not null && fieldBytes >= RunLogLimits.MaxResultLength;
+        TrajectoryStepView GetStored(TrajectoryStepView step) => ignoresResults ? step with { Output = null } : step;
+        if (shortened == run && steps.Select(GetStored).SequenceEqual(run.Steps.Select(GetStored)))
         {
             return (run with { Steps = steps }, null);
         }
@@ -108,6 +108,6 @@ if (shortened == run && steps.Select(GetStored).SequenceEqual(run.Steps.Select(G
         }
 
         var prefix = Redactor.DropLastWord(Truncation.ToBytes(text, maxBytes - MarkerBytes));
-return $"{prefix}\n[truncated: {text.Length - prefix.Length} more characters]";
+        return $"{prefix}\n[truncated: {text.Length - prefix.Length} more characters]";
     }
 }

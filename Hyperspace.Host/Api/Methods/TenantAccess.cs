@@ -63,8 +63,13 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
             await actors.GetSessionAsync(session, cancellationToken);
         }
 
-        return WithTaskType(request, taskType => ResolveTaskType(grant, taskType ?? TaskTypes.Default));
+        return ConfineTaskType(request, grant);
     }
+
+    /// <summary>Returns a request with one of a grant's task types.</summary>
+    /// <exception cref="JsonRpcException">The request names another task type.</exception>
+    public static Dto.IRequest ConfineTaskType(Dto.IRequest request, TokenGrant grant) =>
+        WithTaskType(request, taskType => ResolveTaskType(grant, taskType ?? TaskTypes.Default));
 
     // These requests reach their session without the caller's scope, or return a cached result without asking it.
     private static string? FindUncheckedSession(Dto.IRequest request) =>

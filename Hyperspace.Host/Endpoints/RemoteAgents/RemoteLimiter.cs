@@ -80,7 +80,7 @@ internal sealed class RemoteLimiter : IAsyncDisposable
     {
         await _failures.DisposeAsync();
         await _rates.DisposeAsync();
-await _spare.DisposeAsync();
+        await _spare.DisposeAsync();
         await _inFlight.DisposeAsync();
     }
 

@@ -40,7 +40,12 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public static Task<LocalCluster> StartAsync(PostgresServer server, params IReadOnlyList<ChainOptions> chains) => StartAsync(server, chains, pay: null);
 
-    public static async Task<LocalCluster> StartAsync(PostgresServer server, IReadOnlyList<ChainOptions> chains, PayOptions? pay)
+    public static async Task<LocalCluster> StartAsync(
+        PostgresServer server,
+        IReadOnlyList<ChainOptions> chains,
+        PayOptions? pay,
+        RemoteListenerOptions? agents = null
+    )
     {
         var cluster = new LocalCluster { Database = await server.CreateAsync() };
         var database = new DatabaseOptions(PostgresServer.Parse(cluster.Database), "shop") { Listen = new ClusterEndpoint("127.0.0.1", 0) };
@@ -50,6 +55,7 @@ internal sealed class LocalCluster : IAsyncDisposable
             Database = database,
             Chains = chains,
             Pay = pay,
+            RemoteListener = agents,
         };
         cluster._started.Push(cluster.Tool = await CountingTool.StartAsync());
         cluster.Gateway = await cluster.StartPeerAsync(cluster._options);

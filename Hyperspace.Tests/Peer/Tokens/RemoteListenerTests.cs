@@ -131,6 +131,40 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
     }
 
     [Fact]
+    public async Task Token_beyond_its_rate_uses_the_spare_capacity_but_never_that_of_another_token()
+    {
+        await using var limiter = new RemoteLimiter();
+        var connection = new RemoteLimiter.TrackedConnection(new Microsoft.AspNetCore.Connections.DefaultConnectionContext());
+        List<RemoteLimiter.Admission> spare = [];
+        while (spare.Count < RemoteLimits.MaxSpareRequests)
+        {
+            var admission = await limiter.AdmitAsync("busy", connection);
+            Assert.True(admission.IsAcquired);
+            admission.Own.Dispose();
+            spare.AddRange(admission.Spare is null ? [] : [admission]);
+        }
+
+        Assert.True(await limiter.AdmitAsync("quiet", connection) is { IsAcquired: true, Spare: null });
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(975)]
+    [InlineData(990)]
+    public async Task Long_result_is_cut_without_a_warning_and_without_a_part_of_a_credential(int offset)
+    {
+        var tenant = await CreateTenantAsync($"reader-{offset}");
+        var result = $"{new string('.', offset)} 4539 1488 0343 6467 {string.Concat(Enumerable.Repeat("row, ", 5000))}";
+
+        var recorded = await tenant.CallAsync(new AgentStep(Run: new([new("read", "{}", result)], "Done.")));
+
+        var stored = $"{(await Owner.CallAsync(new RunsList(Id: recorded.RunId)))[0].Steps[0].Output}";
+        Assert.Empty(recorded.Warnings);
+        Assert.InRange(stored.Length, 1000, 1020);
+        Assert.DoesNotContain("4539", stored);
+    }
+
+    [Fact]
     public async Task Empty_run_id_is_rejected()
     {
         var tenant = await CreateTenantAsync("empty");

@@ -32,7 +32,7 @@ internal static class ClusterCertificate
     public static SslServerAuthenticationOptions CreateServerOptions(X509Certificate2 certificate) =>
         new()
         {
-            ApplicationProtocols = [ClusterConnection.ApiProtocol, ClusterConnection.PayProtocol],
+            ApplicationProtocols = [ClusterConnection.ApiProtocol, ClusterConnection.PayProtocol, ClusterConnection.AgentProtocol],
             ServerCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
             ClientCertificateRequired = true,
             RemoteCertificateValidationCallback = (_, presented, _, _) => IsSame(presented, certificate),

@@ -14,6 +14,9 @@ internal static class ClusterConnection
     /// <summary>The ALPN protocol id for the HTTP 402 requests that a member forwards.</summary>
     public static readonly SslApplicationProtocol PayProtocol = new("hyperspace-pay/1");
 
+    /// <summary>The ALPN protocol id for the requests of remote agents that a member forwards.</summary>
+    public static readonly SslApplicationProtocol AgentProtocol = new("hyperspace-agents/1");
+
     private const int KeepAliveIdleSeconds = 10;
     private const int KeepAliveIntervalSeconds = 5;
     private const int KeepAliveRetryCount = 3;

@@ -38,7 +38,14 @@ internal sealed class RunFiles : IDisposable
     {
         var time = new FakeTimeProvider(Runs.Now);
         _store?.Dispose();
-        return _store = new RunCopies(Self, File, Records, new(new SqlRunStore(File, File.Changes, time), Records, time), limits ?? new ExperienceLimits(), Peers);
+        return _store = new RunCopies(
+            Self,
+            File,
+            Records,
+            new(new SqlRunStore(File, File.Changes, time), Records, time),
+            limits ?? new ExperienceLimits(),
+            Peers
+        );
     }
 
     public void Dispose()

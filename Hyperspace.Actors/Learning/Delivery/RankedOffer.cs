@@ -1,0 +1,53 @@
+using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Lessons;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>The lessons for an agent's task type and tools, best first. A run's task chooses among them if not all fit.</summary>
+internal sealed class RankedOffer(List<LessonEntry> conventions, List<LessonEntry> advice, RecallSearch search)
+{
+    /// <summary>The number of a task's characters that are searched for.</summary>
+    public const int MaxTaskLength = 2000;
+
+    private const int MaxRelatedLessons = 16;
+    private const int MaxRelatedConventions = 32;
+
+    private readonly HashSet<string> _ids = [.. conventions.Concat(advice).Select(entry => entry.Id)];
+    private readonly bool _allConventionsFit = SelectedLesson.From(conventions).Sum(lesson => lesson.LineTokens) <= DeliveryLimits.ConventionTokens;
+
+    public IReadOnlyList<LessonEntry> Conventions => conventions;
+
+    public IReadOnlyList<LessonEntry> Advice => advice;
+
+    /// <summary>A task that completes when the leader's lessons change.</summary>
+    public Task NextChange { get; init; } = Task.CompletedTask;
+
+    /// <summary>Returns a key that is equal for the runs with the same offer.</summary>
+    public static string GetKey(Occasion.Run run)
+    {
+        var parts = (run.Tools?.SelectMany(tool => new[] { tool, run.Signatures?.GetValueOrDefault(tool) }) ?? [null]).Append(run.TaskType);
+        return string.Concat(parts.Select(part => $"{part?.Length}:{part}"));
+    }
+
+    // The best supported lessons take turns with the matches, because a rule for every task shares no word with it.
+    public IEnumerable<LessonEntry> RankConventions(Occasion.Run run)
+    {
+        return _allConventionsFit ? conventions : Rankings.Interleave([Match(run.Task), conventions, Match(run.SystemPrompt)]);
+
+        // A query keeps its first words, and the request is in the last lines.
+        IEnumerable<LessonEntry> Match(string? text) =>
+            search.FindSimilar(string.Join('\n', Enumerable.Reverse($"{text}".Split('\n'))), IsConvention, MaxRelatedConventions).Cast<LessonEntry>();
+
+        bool IsConvention(LessonEntry entry) => _ids.Contains(entry.Id) && PlaybookSections.IsFromFeedback(entry.Lesson);
+    }
+
+    public IEnumerable<LessonEntry> FindRelated(Occasion.Run run)
+    {
+        // A conversation's request is at its end. Middleware names its tools, and waits for no embedding.
+        var request = string.Concat((run.Task ?? "").TakeLast(run.Tools is null ? int.MaxValue : MaxTaskLength).SkipWhile(char.IsLowSurrogate));
+        foreach (var entry in search.FindSimilar(request, entry => _ids.Contains(entry.Id), MaxRelatedLessons, usesMeaning: run.Tools is null))
+        {
+            yield return (LessonEntry)entry;
+        }
+    }
+}

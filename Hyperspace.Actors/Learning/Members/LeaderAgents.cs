@@ -1,0 +1,155 @@
+using Akka.Actor;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Privacy;
+using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Telemetry;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Learning.Members;
+
+/// <summary>Returns the pass of a valid token, with the scope and the warnings that the API gives its requests.</summary>
+public delegate AgentPass PassIssuer(ScopedToken token);
+
+/// <summary>Answers the <see cref="MemberAgents"/> of a cluster. This type is thread-safe.</summary>
+internal sealed class LeaderAgents(
+    ScopedTokens tokens,
+    PassIssuer issue,
+    LessonView view,
+    LessonSelector selector,
+    ContextBuilder builder,
+    LessonOutcomes outcomes,
+    IRunStore store,
+    RunEffects effects,
+    FeedbackExchange feedback,
+    RecentWording wording,
+    TrajectoryServices services
+)
+{
+    private static readonly Refusal InvalidToken = new(ErrorCodes.OperationDenied, "The token is invalid.");
+
+    private IPeerDirectory Directory => services.Access.Directory;
+
+    /// <summary>Starts to serve the members' calls.</summary>
+    public void Register(InboundCalls calls, IActorRef learning)
+    {
+        calls.HandleUnary<AgentMessages.Batch, object>(async (batch, _) => await ServeAsync(batch).ConfigureAwait(false));
+        calls.HandleUnary<AgentMessages.GetLessons, object>(async (get, _) => await GetLessonsAsync(get).ConfigureAwait(false));
+        calls.HandleUnary<AgentMessages.SubmitFeedback, object>(
+            async (submit, _) => (await feedback.SubmitAsync(submit.Feedback, submit.Scope).ConfigureAwait(false)).ToMessage()
+        );
+        calls.HandleUnary<AgentMessages.BeginReflection, object>(
+            async (begin, _) =>
+                (
+                    await learning
+                        .AskEntityAsync<object>(begin.Command, ClusterLimits.HeartbeatTimeout, (_, _) => LeaderLink.Unavailable, CancellationToken.None)
+                        .ConfigureAwait(false)
+                ).ToMessage()
+        );
+    }
+
+    private async Task<AgentMessages.Batch> ServeAsync(AgentMessages.Batch batch)
+    {
+        await view.WaitAsync().ConfigureAwait(false);
+        var replies = await Task.WhenAll(batch.Items.Select(ServeItemAsync)).ConfigureAwait(false);
+        return new([.. replies.Select(reply => reply.ToMessage())]);
+    }
+
+    private async Task<Reply<IInternalMessage>> ServeItemAsync(object request)
+    {
+        try
+        {
+            return request switch
+            {
+                AgentMessages.Admit when !tokens.HasRecovered => LeaderLink.Unavailable,
+                AgentMessages.Admit admit => Admit(admit.SecretHash) is { } pass ? pass : InvalidToken,
+                AgentMessages.MaskError mask => mask with { Error = wording.Mask(mask.Tenant, mask.Error) },
+                _ => await ApplyAsync(request).ConfigureAwait(false) is { } refusal ? refusal : new AgentMessages.Noted(),
+            };
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return RunFile.ToRefusal(e);
+        }
+    }
+
+    private AgentPass? Admit(string secretHash)
+    {
+        var pass = tokens.AuthenticateHash(Convert.FromHexString(secretHash)) is { } token ? issue(token) : null;
+        if (pass?.Scope is not { TaskTypes: { } taskTypes } scope)
+        {
+            return pass;
+        }
+
+        var audience = services.Access.GetReflectionAudience(scope);
+        return pass with
+        {
+            CanWrite = !audience.IsPrivate,
+            LessonsVersion = Directory.Version + taskTypes.Sum(view.Catalog.GetVersion),
+            TimeMs = (long)services.Clock.Next().WallMs,
+            Comparisons = [.. taskTypes.Select(GetComparison)],
+        };
+
+        AgentPass.Comparison GetComparison(string taskType) =>
+            new(taskType, builder.GetShare(taskType, scope), view.GetPlaybook(new(taskType, audience)).Control.ResumedMs);
+    }
+
+    private async Task<AgentMessages.LessonSnapshot> GetLessonsAsync(AgentMessages.GetLessons get)
+    {
+        await view.WaitAsync().ConfigureAwait(false);
+        var (conventions, advice) = selector.GetSnapshot(new(get.Scope), new(get.TaskType, Task: null, get.Tools, get.Signatures));
+        return new([.. conventions.Select(entry => entry.Lesson)], [.. advice.Select(entry => entry.Lesson)]);
+    }
+
+    private async Task<Refusal?> ApplyAsync(object report)
+    {
+        switch (report)
+        {
+            case AgentMessages.Delivered delivered:
+                var entries = delivered
+                    .Lessons.SelectMany(view.Catalog.Find)
+                    .OfType<LessonEntry>()
+                    .Select(entry => entry.Lesson.Origins.Count == 0 ? entry : entry.In(delivered.Scope, Directory, view.Catalog));
+                outcomes.RecordOpening(SelectedLesson.From(entries.OfType<LessonEntry>()).Where(lesson => !lesson.IsFromFeedback), delivered.Scope);
+                break;
+            case AgentMessages.Recorded recorded:
+                await ApplyAsync(recorded).ConfigureAwait(false);
+                break;
+            case AgentMessages.Rated rated when store.Find(rated.Locator) is { } run:
+                var change = new RunRated(run, rated.WasAccepted is { } before ? new(before, rated.WasReviewed) : null) { IsWithdrawn = rated.IsWithdrawn };
+                if (rated.CreditsTools)
+                {
+                    return await effects.ChangeAsync([change]).ConfigureAwait(false);
+                }
+
+                effects.NotifyPlaybook(change);
+                break;
+        }
+
+        return null;
+    }
+
+    private async Task ApplyAsync(AgentMessages.Recorded recorded)
+    {
+        wording.Add(recorded.Tenant, recorded.Wording);
+        if (recorded.HasEffects && store.Find(recorded.Locator) is { } run && store.FindContent(run.Number) is { } content)
+        {
+            await effects.RecordAsync(run, content, recorded.HasFailures).ConfigureAwait(false);
+        }
+        else
+        {
+            PeerTelemetry.Runs.Add(1);
+        }
+
+        await feedback.CollectAsync(recorded.Locator).ConfigureAwait(false);
+    }
+}

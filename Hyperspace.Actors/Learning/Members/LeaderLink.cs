@@ -1,0 +1,94 @@
+using System.Threading.Channels;
+using Akka.Actor;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Learning.Members;
+
+/// <summary>
+/// A member's calls to the leader. Small requests share a batch, so the leader handles a bounded number of messages per member, however many agents it has.
+/// This type is thread-safe.
+/// </summary>
+internal sealed class LeaderLink : IDisposable
+{
+    private const int MaxWaitingRequests = 16_384;
+    private const int MaxBatchRequests = 128;
+
+    private static readonly TimeSpan BatchInterval = TimeSpan.FromMilliseconds(10);
+
+    private readonly PeerCluster _cluster;
+    private readonly Channel<Request> _waiting = Channel.CreateBounded<Request>(new BoundedChannelOptions(MaxWaitingRequests) { SingleReader = true });
+
+    public LeaderLink(ActorSystem system)
+    {
+        _cluster = PeerCluster.For(system)!;
+        SendBatchesAsync().LogFailure(system.Log, "call the leader");
+    }
+
+    /// <summary>The refusal of a request that the leader did not answer.</summary>
+    public static Refusal Unavailable { get; } = new(ErrorCodes.Timeout, "The peer's leader did not respond. Retry in a few seconds.");
+
+    /// <summary>Sends a request by itself, and returns its reply or a <see cref="Refusal"/>.</summary>
+    public async Task<Reply<T>> AskAsync<T>(IInternalMessage request)
+        where T : class
+    {
+        try
+        {
+            var asking = _cluster.Outbound.AskAsync<object>(_cluster.Gateway, request, CancellationToken.None);
+            var reply = await asking.WaitAsync(ClusterLimits.HeartbeatTimeout, _cluster.Time).ConfigureAwait(false);
+            return ToReply<T>(reply);
+        }
+        catch (Exception e) when (e is RpcException or TimeoutException)
+        {
+            return Unavailable;
+        }
+    }
+
+    /// <summary>Sends a request with the next batch, and returns its result.</summary>
+    public async Task<Reply<T>> EnqueueAsync<T>(IInternalMessage message)
+        where T : class
+    {
+        var request = new Request(message, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        return _waiting.Writer.TryWrite(request) ? ToReply<T>(await request.Result.Task.ConfigureAwait(false)) : Unavailable;
+    }
+
+    /// <summary>Reports a stored change with the next batch. The change stands even if the leader has failed, because the next one reads the store.</summary>
+    public Task ReportAsync(IInternalMessage change) => EnqueueAsync<AgentMessages.Noted>(change);
+
+    /// <inheritdoc/>
+    public void Dispose() => _waiting.Writer.TryComplete();
+
+    private static Reply<T> ToReply<T>(object? reply)
+        where T : class => reply is T expected ? expected : reply as Refusal ?? Unavailable;
+
+    // A batch does not wait for the previous reply, so a slow request delays only its own batch.
+    private async Task SendBatchesAsync()
+    {
+        while (await _waiting.Reader.WaitToReadAsync().ConfigureAwait(false))
+        {
+            List<Request> requests = [];
+            while (requests.Count < MaxBatchRequests && _waiting.Reader.TryRead(out var request))
+            {
+                requests.Add(request);
+            }
+
+            _ = SendAsync(requests.ToLookup(request => request.Message));
+            await Task.Delay(requests.Count < MaxBatchRequests ? BatchInterval : TimeSpan.Zero, _cluster.Time).ConfigureAwait(false);
+        }
+    }
+
+    private async Task SendAsync(ILookup<IInternalMessage, Request> requests)
+    {
+        var reply = await AskAsync<AgentMessages.Batch>(new AgentMessages.Batch([.. requests.Select(same => same.Key)])).ConfigureAwait(false);
+        foreach (var (index, same) in requests.Index())
+        {
+            same.ToList().ForEach(request => request.Result.SetResult(reply.IsRefused ? reply.Refusal : reply.Value.Items[index]));
+        }
+    }
+
+    private sealed record Request(IInternalMessage Message, TaskCompletionSource<object?> Result);
+}

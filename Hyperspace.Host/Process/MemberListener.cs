@@ -1,0 +1,131 @@
+using System.Net;
+using System.Text.Json;
+using Akka.Hosting;
+using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Learning.Members;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Forwarding;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Endpoints.RemoteAgents;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Hyperspace.Host.Process;
+
+/// <summary>Handles a member's <see cref="RemoteListener"/>. It serves the calls of every run, and forwards all others to the leader.</summary>
+internal sealed class MemberListener : IDisposable
+{
+    // The leader enforces each request's own timeout.
+    private static readonly ForwarderRequestConfig Settings = new() { ActivityTimeout = TimeSpan.FromMinutes(15) };
+
+    private readonly MemberAgents _agents;
+    private readonly JsonRpcDispatcher _dispatcher;
+    private readonly HttpMessageInvoker _leader;
+    private readonly IHttpForwarder _proxy;
+
+    public MemberListener(
+        MemberAgents agents,
+        IReadOnlyActorRegistry registry,
+        IPeerDirectory directory,
+        IHttpForwarder proxy,
+        ILogger<JsonRpcDispatcher> logger
+    )
+    {
+        var methods = ApiMethods.ForEveryRun(new MemberAgentBackend(agents, registry), directory, () => RequestScope.Caller.Pass!.Warnings);
+        _agents = agents;
+        _dispatcher = new(
+            methods.Select(method => method.ConfinedBy((request, _) => Task.FromResult(TenantAccess.ConfineTaskType(request, RequestScope.Caller.Grant!)))),
+            logger
+        );
+        _proxy = proxy;
+        _leader = new(
+            new SocketsHttpHandler
+            {
+                UseProxy = false,
+                UseCookies = false,
+                AllowAutoRedirect = false,
+                ConnectTimeout = ForwardingLimits.ConnectTimeout,
+                ConnectCallback = (_, stop) => agents.ConnectToLeaderAsync(stop),
+            }
+        );
+    }
+
+    /// <summary>Serves a request. The leader rejects an invalid one, so that all processes answer alike.</summary>
+    public async Task ServeAsync(HttpContext context, RemoteLimiter limiter)
+    {
+        if (RemoteListener.GetSecret(context.Request) is not { Length: > 0 } secret || RemoteListener.IsUnencrypted(context.Request))
+        {
+            await ForwardAsync(context);
+            return;
+        }
+
+        var admitted = await _agents.AdmitAsync(secret);
+        if (admitted.Value is not { } pass)
+        {
+            await (admitted.Refusal!.Code == ErrorCodes.OperationDenied ? ForwardAsync(context) : RejectAsync(context));
+            return;
+        }
+
+        var isCall = pass.Scope is not null && context.Request.Path == "/rpc" && HttpMethods.IsPost(context.Request.Method);
+        await RemoteListener.LimitAsync(context, limiter, pass.TokenId, () =>
+            isCall ? ApiServer.ReadCallAsync(context, call => ServeCallAsync(context, pass, call)) : ForwardAsync(context)
+        );
+    }
+
+    public void Dispose() => _leader.Dispose();
+
+    private static Task RejectAsync(HttpContext context)
+    {
+        context.Response.Headers.RetryAfter = "2";
+        return ApiServer.WriteErrorAsync(context, HttpStatusCode.ServiceUnavailable, "The peer's leader did not respond. Retry in a few seconds.");
+    }
+
+    private static string? FindMethod(ReadOnlySpan<byte> call)
+    {
+        var reader = new Utf8JsonReader(call);
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader is { CurrentDepth: 1, TokenType: JsonTokenType.PropertyName } && reader.ValueTextEquals("method"u8) && reader.Read())
+                {
+                    return reader.GetString();
+                }
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The leader describes the error.
+        }
+
+        return null;
+    }
+
+    private async Task ServeCallAsync(HttpContext context, AgentPass pass, ReadOnlyMemory<byte> call)
+    {
+        var name = FindMethod(call.Span);
+        if (!_dispatcher.Methods.Any(method => method.Name == name))
+        {
+            context.Request.Body = new MemoryStream(call.ToArray());
+            await ForwardAsync(context);
+            return;
+        }
+
+        context.Response.Headers.CacheControl = "no-store";
+        RequestScope.Begin(new(TokenScope.Remote, pass.Scope!.Audience, pass.TokenId) { Grant = new(pass.Scope.TaskTypes!, []), Pass = pass });
+        await ApiServer.DispatchAsync(context, _dispatcher, call, context.RequestAborted);
+    }
+
+    // The headers stay as the load balancer sent them.
+    private async Task ForwardAsync(HttpContext context)
+    {
+        if (await _proxy.SendAsync(context, "http://leader", _leader, Settings, HttpTransformer.Empty) != ForwarderError.None && !context.Response.HasStarted)
+        {
+            await RejectAsync(context);
+        }
+    }
+}
