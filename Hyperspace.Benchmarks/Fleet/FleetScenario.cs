@@ -16,7 +16,7 @@ internal sealed record FleetSettings(string? Program, string? Baseline, IReadOnl
 /// <summary>Measures rated runs, their dependence on the history, and a new replica.</summary>
 internal sealed class FleetScenario(FleetSettings settings, string home, Action<string> report, CancellationToken cancellationToken)
 {
-    public static readonly IReadOnlyList<string> PartNames = ["cost", "replica", "history", "mem0"];
+    public static readonly IReadOnlyList<string> PartNames = ["cost", "replica", "history", "mem0", .. ConversationScenario.PartNames];
 
     private const int Agents = 64;
     private const int WarmUpRuns = 400;
@@ -29,8 +29,8 @@ internal sealed class FleetScenario(FleetSettings settings, string home, Action<
     {
         var builds = new[] { (Name: "build", settings.Program), (Name: "baseline", Program: settings.Baseline) }[..(settings.Baseline is null ? 1 : 2)];
         var options = Array.ConvertAll(builds, build => new ChildPeerOptions(build.Name, Path.Combine(home, build.Name)) { Program = build.Program });
-        await Task.WhenAll(options.Select(FillAsync));
-        var figures = new List<Figure>();
+        await Task.WhenAll(settings.Parts.All(ConversationScenario.PartNames.Contains) ? [] : options.Select(FillAsync));
+        var figures = await new ConversationScenario(settings, home, report, cancellationToken).RunAsync();
         if (settings.Parts.Contains("cost") || settings.Parts.Contains("mem0"))
         {
             figures.AddRange(await CompareCostsAsync(options));
@@ -39,7 +39,7 @@ internal sealed class FleetScenario(FleetSettings settings, string home, Action<
         if (settings.Parts.Contains("history"))
         {
             var (first, run) = await MeasureRestartedAsync(options[0]);
-            var stored = GrowHistory(options[0].DataDirectory);
+            var stored = GrowHistory(options[0].DataDirectory, settings.History);
             var (laterFirst, laterRun) = await MeasureRestartedAsync(options[0]);
             figures.Add(new($"CPU time per rated run, {settings.History} stored runs", laterRun, "ms", run, $"{stored} runs", RatioAtMost: 1.3));
             figures.Add(new($"CPU time of the first recording, {settings.History} stored runs", laterFirst, "ms", first, $"{stored} runs", RatioAtMost: 1.3));
@@ -181,16 +181,16 @@ internal sealed class FleetScenario(FleetSettings settings, string home, Action<
     }
 
     /// <summary>Copies a stopped peer's runs under new locators, which is far faster than recording as many. Returns the earlier number of runs.</summary>
-    private long GrowHistory(string directory)
+    public static long GrowHistory(string directory, long runs)
     {
         using var database = new SqliteDatabase(Path.Combine(directory, RunFile.FileName), "");
         const string Copied = "SELECT group_concat(name) FROM pragma_table_info('runs') WHERE name NOT IN ('number', 'locator')";
         var columns = database.Write(file => file.Scalar(Copied));
         var stored = database.Write(file => (long)file.Scalar("SELECT max(number) FROM runs")!);
         var copyRuns = $"INSERT INTO runs (number, locator, {columns}) SELECT number + $0, randomblob(32), {columns} FROM runs WHERE number <= $1";
-        for (var offset = stored; offset < settings.History; offset += stored)
+        for (var offset = stored; offset < runs; offset += stored)
         {
-            object[] range = [offset, Math.Min(stored, settings.History - offset)];
+            object[] range = [offset, Math.Min(stored, runs - offset)];
             database.Write(file =>
             {
                 file.Execute(copyRuns, range);
