@@ -146,6 +146,9 @@ public sealed record LessonsPoll(
 /// Whether to append the lesson to your own tool's description instead, for every buyer. A tool carries up to four lessons of 240 characters. Requires the
 /// owner's token.
 /// </param>
+/// <param name="Convention">
+/// Whether to add an approved lesson from feedback, which reaches only its task type and takes part in the holdout. Requires a person with the owner's token.
+/// </param>
 [Method("lessons.add", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(LessonBounds.MaxTextLength)] string Text,
@@ -158,10 +161,11 @@ public sealed record LessonsAdd(
     [MaxLength(LessonBounds.MaxPhrases), MaxItemLength(LessonBounds.MaxSearchTextLength)] IReadOnlyList<string>? AppliesWhen = null,
     [MaxLength(LessonBounds.MaxSourceLength)] string? Source = null,
     [MaxLength(LessonBounds.MaxTriggers)] IReadOnlyList<LessonTrigger>? Before = null,
-    bool ForBuyers = false
+    bool ForBuyers = false,
+    bool Convention = false
 ) : IRequest<Lesson>
 {
-    Allow? IRequest.Restriction => ForBuyers ? Allow.Owner : null;
+    Allow? IRequest.Restriction => ForBuyers || Convention ? Allow.Owner : null;
 }
 
 /// <summary>

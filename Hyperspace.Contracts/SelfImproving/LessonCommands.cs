@@ -18,6 +18,9 @@ public static class LessonCommands
         /// <summary>The ID of the lesson that this lesson corrects, or null if there is none.</summary>
         public string? Replaces { get; init; }
 
+        /// <summary>Whether the lesson counts as an approved lesson from feedback. Set it only for a person.</summary>
+        public bool IsConvention { get; init; }
+
         /// <summary>Phrases that name the task or symptom to which the lesson applies.</summary>
         public IReadOnlyList<string> AppliesWhen { get; init; } = [];
 

@@ -21,7 +21,7 @@ internal static class HostFiles
     /// <summary>The name of the folder that holds the patches with which <c>hyperspace mcp uninstall</c> restores a file's original formatting.</summary>
     public const string InstallPatches = "mcp-install";
 
-    /// <summary>The name of the folder with the run counters of unfinished practice sessions.</summary>
+    /// <summary>The name of the folder with the answers and peers of the last week's practice sessions.</summary>
     public const string Practice = "practice";
 
     /// <summary>The name of the file that writers of the settings lock. It is empty until the settings are first written.</summary>

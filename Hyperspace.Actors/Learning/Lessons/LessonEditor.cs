@@ -585,6 +585,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
 
         return new LessonRecord(CreateLesson(text, add.Project, tools))
         {
+            Section = add.IsConvention ? PlaybookSections.Feedback : PlaybookSections.Insights,
             AppliesWhen = { add.AppliesWhen },
             Before = { (add.Before ?? []).Select(TriggerRules.ToWire) },
         };

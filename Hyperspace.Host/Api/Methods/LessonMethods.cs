@@ -59,6 +59,11 @@ internal sealed class LessonMethods(
 
     private async Task<Dto.Lesson> AddAsync(Dto.LessonsAdd request, CancellationToken cancellationToken)
     {
+        if (request.Convention)
+        {
+            RequestScope.Caller.RequirePerson();
+        }
+
         var old = request.Replaces is null ? null : await lessons.ResolveAsync(request.Replaces, cancellationToken);
 
         // A correction describes the tools as they are now, so it does not inherit the old hashes.
@@ -66,6 +71,7 @@ internal sealed class LessonMethods(
         var add = new LessonCommands.Add(old?.TaskType ?? request.TaskType ?? TaskTypes.Default, request.Text)
         {
             Replaces = old?.Id,
+            IsConvention = request.Convention,
             Source = request.Source ?? "",
             AppliesWhen = request.AppliesWhen ?? [],
             Before = request.Before?.Select(LessonResults.FromApi).ToList(),

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
@@ -17,12 +18,12 @@ namespace Hyperspace.Host.Cli.Practice;
 internal sealed record AgentResult(string Answer, bool? Passed, string Feedback);
 
 /// <summary>Runs the user's agent, and then the check, in a disposable copy of a folder.</summary>
-/// <param name="Agent">The agent's shell command.</param>
-/// <param name="Check">The check's shell command.</param>
+/// <param name="Agent">The agent's shell command, or null if the prompt is a model's answer for the check.</param>
+/// <param name="Check">The check's shell command, or null.</param>
 /// <param name="Folder">The folder to copy.</param>
 /// <param name="Excluded">The absolute paths that are not copied.</param>
 /// <param name="Timeout">The time limit for both commands together.</param>
-internal sealed record PracticeAgent(string Agent, string Check, string Folder, IReadOnlyList<string?> Excluded, TimeSpan Timeout)
+internal sealed record PracticeAgent(string? Agent, string? Check, string Folder, IReadOnlyList<string?> Excluded, TimeSpan Timeout)
 {
     private const long MaxCopyBytes = 2L << 30;
     private const int MaxAnswerLength = 32_768;
@@ -48,9 +49,11 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
             await Task.Run(() => Copy(new DirectoryInfo(Root), copy, 0, cancellationToken), cancellationToken);
             using var timeout = new CancellationTokenSource(Timeout, RealTime.Clock);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-            var agent = await ChildProgram.RunAsync(CreateShell(Agent, copy), Redirect(prompt, copy), stop.Token);
+            var agent = Agent is null
+                ? new ProgramResult(0, Encoding.UTF8.GetBytes(prompt))
+                : await ChildProgram.RunAsync(CreateShell(Agent, copy), Redirect(prompt, copy), stop.Token);
             ProgramResult? check = null;
-            if (agent.ExitCode == 0 && task is not null)
+            if (agent.ExitCode == 0 && task is not null && Check is not null)
             {
                 var input = StrictJson.ParseNode(task.Json)!;
                 input["response"] = agent.Text;

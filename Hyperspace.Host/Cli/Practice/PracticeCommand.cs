@@ -1,116 +1,257 @@
 using System.CommandLine;
-using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using static Hyperspace.Host.Cli.Common.CommonOptions;
 
 namespace Hyperspace.Host.Cli.Practice;
 
-/// <summary>The <c>hyperspace practice</c> command, which runs the user's agent on tasks that a command can judge.</summary>
-internal sealed class PracticeCommand
+/// <summary>The <c>hyperspace practice</c> command, which learns on a peer of its own, and measures the lessons on the last cases.</summary>
+internal sealed class PracticeCommand(CommandContext cli)
 {
-    private readonly Option<string> _agent = new("--agent")
+    private const int MaxDefaultTests = 200;
+    private const int MaxTextLength = 200_000;
+    private const string Bullet = "- ";
+
+    private static readonly Argument<FileInfo?> Cases = new("FILE")
     {
-        Description = "A shell command that reads a prompt from stdin and prints the answer.",
-        Required = true,
+        Description = "CSV or JSON Lines with tasks and their expected answers (default: the agent proposes tasks for --check).",
+        Arity = ArgumentArity.ZeroOrOne,
     };
-    private readonly Option<string> _check = new("--check") { Description = "A shell command that exits with code 0 if the task is solved.", Required = true };
-    private readonly Option<FileInfo?> _tasks = new("--tasks") { Description = "A file with one task per line (default: the agent proposes all tasks)." };
-    private readonly Option<int> _maxRuns = CreateNumber("--max-runs", "The maximum number of runs of the agent, across interruptions.", 100, 1, 10_000);
-    private readonly Option<int> _atOnce = CreateNumber("--at-once", "The maximum number of concurrent runs.", 1, 1, 32);
-    private readonly Option<int> _timeout = CreateNumber("--timeout", "The time in seconds after which a run counts as failed.", 600, 1, 86_400);
-    private readonly Option<int> _rounds = CreateNumber("--rounds", "The number of rounds, each with up to 32 of your tasks.", 2, 1, 100);
-    private readonly Option<int> _samples = CreateNumber("--samples", "The number of attempts at each task.", 1, 1, 16);
-    private readonly Option<string?> _taskType = new("--task-type")
+    private static readonly Option<string[]> Input = new("--input") { Description = "A column of the task (default: task, input or question)." };
+    private static readonly Option<string[]> Expected = new("--expected")
     {
-        Description = "The task type whose lessons to use and extend (default: the folder's name).",
+        Description = "A column of the right answer (default: expected, output or answer).",
     };
-    private readonly Option<FileInfo?> _export = new("--export")
+    private static readonly Option<string?> Type = new("--task-type") { Description = "The task type of the lessons (default: the file's name)." };
+    private static readonly Option<FileInfo?> Prompt = new("--prompt") { Description = "A file with the agent's system prompt." };
+    private static readonly Option<string?> Model = new("--model")
+    {
+        Description = "The URL of an OpenAI-compatible server. Put its key in HYPERSPACE_MODEL_KEY.",
+    };
+    private static readonly Option<string?> ModelName = new("--model-name") { Description = "The model's name (default: the server's only model)." };
+    private static readonly Option<string?> Agent = new("--agent") { Description = "A shell command that answers a prompt from stdin, instead of --model." };
+    private static readonly Option<string?> Check = new("--check") { Description = "A shell command that exits with code 0 if the task is solved." };
+    private static readonly Option<int?> Test = new("--test") { Description = "The number of last cases that are the test (default: half, up to 200)." };
+    private static readonly Option<bool> Apply = new("--apply") { Description = "Add the lessons to your peer's playbook, unless they fail the test." };
+    private static readonly Option<bool> Score = new("--score") { Description = "Learn nothing, and test your running peer's playbook." };
+    private static readonly Option<FileInfo?> Lessons = new("--lessons") { Description = "Learn nothing, and test the lessons in this Markdown list." };
+    private static readonly Option<int> Min = CreateNumber("--min", "Exit with code 1 below this percentage of right answers, as after harm.", 0, 0, 100);
+    private static readonly Option<string?> Out = new("--out") { Description = "The folder for the answers and the lessons (default: the current folder)." };
+    private static readonly Option<int> AtOnce = CreateNumber("--at-once", "The maximum number of concurrent requests.", 4, 1, 256);
+    private static readonly Option<int> Seconds = CreateNumber("--timeout", "The time limit of one request, in seconds.", 600, 1, 86_400);
+    private static readonly Option<int> Samples = CreateNumber("--samples", "The number of attempts at each case that teaches.", 1, 1, 16);
+    private static readonly Option<FileInfo?> Export = new("--export")
     {
         Description = "Write rollouts with ADPO advantages to a JSON Lines file for a trainer. Hyperspace changes no model weights (default: no file).",
     };
 
-    public static Command Create() =>
-        new PracticeCommand().Build(new("practice", "Run your agent on tasks in copies of this folder. It learns from a check's verdicts."));
+    private string TaskType => TaskTypes.Normalize(cli.Get(Type) ?? Path.GetFileNameWithoutExtension(cli.Get(Cases)?.Name ?? Terminal.Folder));
 
-    private static string Format(PracticeReport report)
+    private bool Learns => !cli.Get(Score) && cli.Get(Lessons) is null;
+
+    private TimeSpan Timeout => TimeSpan.FromSeconds(cli.Get(Seconds));
+
+    private string AnswersPath => Path.Combine(cli.Get(Out) ?? "", $"{TaskType}.answers.csv");
+
+    private string LessonsPath => Path.Combine(cli.Get(Out) ?? "", $"{TaskType}.lessons.md");
+
+    private string?[] Written => [Path.GetFullPath(AnswersPath), Path.GetFullPath(LessonsPath), cli.Get(Export)?.FullName];
+
+    public static Command Create()
     {
-        List<string> lines = [.. report.Rounds.Select((round, i) => $"Round {i + 1}: {round.Accepted} of {round.Rated} attempts at your tasks passed.")];
-        if (report.Playbook is { } playbook)
-        {
-            lines.Add($"Lessons: {playbook.Active} active, {playbook.Candidates} awaiting support, {playbook.Held} awaiting you.");
-            lines.Add(playbook.Summary);
-        }
-
-        if (report.Playbook is { Candidates: > 0 } or { Held: > 0 })
-        {
-            lines.Add("To activate a lesson now, find it with 'hyperspace lessons list', and run 'hyperspace lessons approve ID'.");
-        }
-
-        return string.Join('\n', lines.Append($"Runs of the agent: {report.Runs}."));
-    }
-
-    private Command Build(Command command)
-    {
-        List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout, _rounds, _samples, _taskType, _export];
+        var command = new Command("practice", "Learn from your own cases, and measure whether the lessons help.") { Cases };
+        List<Option> options =
+        [
+            Type,
+            Prompt,
+            Model,
+            ModelName,
+            Agent,
+            Check,
+            Input,
+            Expected,
+            Test,
+            Apply,
+            Score,
+            Lessons,
+            Min,
+            Out,
+            AtOnce,
+            Seconds,
+            Samples,
+            Export,
+        ];
         options.ForEach(command.Add);
         return command.Runs(async cli =>
         {
             try
             {
-                await RunAsync(cli);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new CommandException($"{e.Message} Check the path, and that the same command is not already running.");
+                await new PracticeCommand(cli).RunAsync();
             }
             catch (OperationCanceledException) when (cli.Token.IsCancellationRequested)
             {
-                throw new CommandException("The session was interrupted. To resume, repeat the command.");
+                throw CommandException.Canceled("To resume, repeat it.");
             }
         });
     }
 
-    private async Task RunAsync(CommandContext cli)
+    private async Task RunAsync()
     {
-        if (ApiClient.User == CallerKind.CodingAgent)
+        if (Validate() is { } fault)
         {
-            throw new CommandException("A model cannot start a practice session, because its check rates runs as a reviewer. Ask the user to run it.");
+            throw CommandException.Usage(fault);
         }
 
-        var data = Path.TrimEndingDirectorySeparator(cli.Data);
-        var tasksPath = cli.Get(_tasks)?.FullName;
-        var exportPath = cli.Get(_export)?.FullName;
+        var cases = ReadCases();
+        var given = ReadText(Lessons).Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith(Bullet, StringComparison.Ordinal)).ToList();
+        using var model = cli.Get(Model) is { } url ? new PracticeModel(url, Timeout) : null;
+        var solver = new PracticeSolver(ReadText(Prompt), model, CreateCommands());
+        await (model?.SelectAsync(cli.Get(ModelName), cli.Token) ?? Task.CompletedTask);
+        Directory.CreateDirectory(cli.Get(Out) ?? ".");
+
+        object?[] agent = [solver.SystemPrompt, cli.Get(Model), model?.Name, cli.Get(Agent), cli.Get(Check), solver.Commands?.Folder];
+        object?[] subject = [TaskType, cases, agent, given, Learns, cli.Get(Test), cli.Get(Samples)];
+        using var session = new PracticeSession(cli.Data, subject, cli.Get(AtOnce), reusesFinished: cli.Get(Apply));
+        PracticeReport report;
+        await using (var own = cli.Get(Score) ? null : await StartPeerAsync(session.Folder))
+        {
+            await using var export = cli.Get(Export) is { } file ? file.CreateText() : TextWriter.Null;
+            var api = own?.Api ?? cli.Api;
+            await AddAsync(api, given.Select(line => line[Bullet.Length..]));
+            report = await MeasureAsync(new(api, session, solver, TaskType, export, cli.Token), cases);
+        }
+
+        session.MarkFinished();
+        await FinishAsync(report);
+    }
+
+    private string? Validate() =>
+        cli switch
+        {
+            _ when (cli.Get(Model) is null) == (cli.Get(Agent) is null) => "Pass either --model URL or --agent COMMAND.",
+            _ when cli.Get(Cases) is null && cli.Get(Check) is null => "Pass a file of cases, or a --check for tasks that the agent proposes.",
+            _ when TaskType == TaskTypes.Default => "The task type 'general' takes no feedback. Pass another with --task-type.",
+            _ when cli.Get(Score) && (cli.Get(Apply) || cli.Get(Lessons) is not null) => "--score tests the live playbook. Omit --apply and --lessons.",
+            _ when cli.Get(Apply) && ApiClient.User != CallerKind.Person => ApiCaller.PersonRequired,
+            _ when new[] { cli.Get(Cases), cli.Get(Prompt) }.FirstOrDefault(file => file is not null && Written.Contains(file.FullName)) is { } input =>
+                $"The results would overwrite {input.Name}. Pass another --out or --export.",
+            _ => null,
+        };
+
+    private string ReadText(Option<FileInfo?> option) => cli.Get(option) is { } file ? SmallFile.ReadText(file.FullName, MaxTextLength).Trim() : "";
+
+    private List<PracticeTask>? ReadCases()
+    {
+        if (cli.Get(Cases) is not { } path)
+        {
+            return null;
+        }
+
+        var file = CaseFile.Read($"{path}", [.. cli.Get(Input)!.Distinct()], [.. cli.Get(Expected)!.Distinct()], needsAnswers: cli.Get(Check) is null);
+        var answers = file.Outputs is [] ? "" : $", and expected answers in '{string.Join("', '", file.Outputs)}'";
+        Print.Notices($"Read {file.Cases.Count} cases, with tasks in '{string.Join("', '", file.Inputs)}'{answers}.");
+        return file.Cases;
+    }
+
+    private PracticeAgent? CreateCommands()
+    {
+        if (cli.Get(Agent) is null && cli.Get(Check) is null)
+        {
+            return null;
+        }
+
         var folder = new HyperspaceClientOptions().Folder
             ?? throw CommandException.Usage("This folder contains all of your files. Run the command in a project.");
-        if (exportPath is not null && exportPath == tasksPath)
+        string?[] hidden = [Path.TrimEndingDirectorySeparator(cli.Data), cli.Get(Cases)?.FullName, cli.Get(Lessons)?.FullName, .. Written];
+        return new(cli.Get(Agent), cli.Get(Check), folder, hidden, Timeout);
+    }
+
+    // Nothing on this peer is live, so any caller may act as its reviewer.
+    private async Task<DemoPeer> StartPeerAsync(string folder)
+    {
+        ApiClient.UseProject(circle: null, CallerKind.Person);
+        (string, string)[] settings = [("network", "off"), ("embedder", "none"), ("holdout", "0"), ("reflection-tokens", $"{int.MaxValue}")];
+        var peer = await DemoPeer.StartAsync(folder, "peer", bootstrap: "", cli.Token, settings);
+        ApiClient.UseProject(cli.Get(CommonOptions.Circle));
+        return peer;
+    }
+
+    private async Task<PracticeReport> MeasureAsync(PracticeLoop loop, List<PracticeTask>? cases)
+    {
+        var (training, tests) = Split(cases ?? await loop.ProposeCasesAsync());
+        if (!Learns && await loop.ListLessonsAsync() is [])
         {
-            throw CommandException.Usage("--export would overwrite the --tasks file. Choose another file.");
+            throw new CommandException(
+                $"The playbook '{TaskType}' has no active lesson. Check --task-type, or that each line of --lessons starts with '{Bullet}'."
+            );
         }
 
-        var tasks = tasksPath is null ? [] : PracticeTask.ReadFile(tasksPath);
-        var taskType = cli.Get(_taskType) ?? Path.GetFileName(folder);
-        var timeout = TimeSpan.FromSeconds(cli.Get(_timeout));
-        var agent = new PracticeAgent(cli.Get(_agent)!, cli.Get(_check)!, folder, [data, tasksPath, exportPath], timeout);
-
-        // A model writes the lessons, so they must not be signed as a person's.
-        ApiClient.UseProject(cli.Get(CommonOptions.Circle), ApiClient.User == CallerKind.Person ? CallerKind.Program : null);
-        using var api = ApiClient.ForDataDirectory(data, Timeout.InfiniteTimeSpan);
-
-        // The worker would wait indefinitely for a peer that is not running.
-        await api.CallAsync(new NodeInfo(), cli.Token);
-        var session = new PracticeSession(api, agent, cli.Get(_maxRuns), cli.Get(_atOnce));
-        object?[] sessionInputs = [tasks, taskType, cli.Get(CommonOptions.Circle)];
-        await session.ServeAsync(data, sessionInputs, async () =>
+        Print.Notices(loop.DescribePlan(training.Count, tests.Count, cli.Get(Samples)));
+        await loop.LearnAsync(training, tests, cli.Get(Samples));
+        var lessons = await loop.ListLessonsAsync();
+        if (Learns)
         {
-            await using var export = exportPath is null ? TextWriter.Null : File.CreateText(exportPath);
-            var loop = new PracticeLoop(api, session, agent, taskType, export, cli.Token);
-            var report = await loop.PracticeAsync(tasks, cli.Get(_rounds), cli.Get(_samples));
-            await cli.ReportAsync(report, Format(report));
-        });
+            await File.WriteAllLinesAsync(LessonsPath, lessons.Select(lesson => Bullet + lesson), cli.Token);
+        }
+
+        var tested = await loop.TestAsync(tests);
+        TestedCase.WriteCsv(AnswersPath, tested);
+        var report = PracticeReport.Count(lessons, training.Count, tested);
+        return report.Tested > 0
+            ? report
+            : throw new CommandException("The --check command judged no test case. It must exit with code 0 or 1 for your cases.");
+    }
+
+    private (List<PracticeTask> Training, List<PracticeTask> Tests) Split(List<PracticeTask> cases)
+    {
+        var count = cli.Get(Test) ?? Math.Clamp(cases.Count / 2, 1, MaxDefaultTests);
+        var tests = cases.TakeLast(count).ToList();
+        var hidden = tests.Select(task => task.Text).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var training = cases.FindAll(task => Learns && !hidden.Contains(task.Text));
+        if (tests is [] || (Learns && training is []))
+        {
+            throw CommandException.Usage($"Cannot test {count} of {cases.Count} cases and learn from different ones. Add cases, or change --test.");
+        }
+
+        var repeated = cases.Count - tests.Count - training.Count;
+        Print.Notices(Learns && repeated > 0 ? $"Cases that are left out, because the test has the same task: {repeated}." : null);
+        return (training, tests);
+    }
+
+    private async Task FinishAsync(PracticeReport report)
+    {
+        var isTooLow = report.Percent < cli.Get(Min);
+        cli.ExitCode = isTooLow || report.High < 0 ? 1 : 0;
+        var files = $"Each case's two answers are in {AnswersPath}{(Learns ? $", and the lessons in {LessonsPath}" : "")}.";
+        await cli.ReportAsync(report, report.Describe(), isTooLow ? $"The score is below --min {cli.Get(Min)}." : null, files);
+        if (cli.Get(Score) || cli.ExitCode != 0 || report.Lessons.Count == 0)
+        {
+            Print.Notices("No playbook was changed.");
+        }
+        else if (cli.Get(Apply))
+        {
+            await AddAsync(cli.Api, report.Lessons);
+            Print.Notices($"Added the lessons to your playbook. To see it, run 'hyperspace playbook show {TaskType}'.");
+        }
+        else
+        {
+            Print.Notices(
+                "No playbook was changed. To give the lessons to your running peer and its circle, repeat the command with --apply, which reuses these results."
+            );
+        }
+    }
+
+    private async Task AddAsync(ApiClient api, IEnumerable<string> lessons)
+    {
+        foreach (var lesson in lessons)
+        {
+            await api.CallAsync(new LessonsAdd(lesson, TaskType, Convention: true), cli.Token);
+        }
     }
 }

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Runtime.Common;
@@ -11,7 +10,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Practice;
 
 /// <summary>One attempt at a task, with the prompt that holds the task and its lessons.</summary>
-internal sealed record Rollout(PracticeTask Task, string Prompt, AgentResult Result)
+internal sealed record Rollout(PracticeTask Task, string Prompt, AgentResult Result, LessonExposure? Exposure)
 {
     public double Reward => Result.Passed == true ? 1 : 0;
 }
@@ -19,75 +18,121 @@ internal sealed record Rollout(PracticeTask Task, string Prompt, AgentResult Res
 /// <summary>A task with the proposer's reward. The success rate is null if the task could not be judged.</summary>
 internal sealed record RatedTask(string Task, double? SuccessRate, double Reward);
 
-/// <summary>The judged and passed attempts at the given tasks in each round, the resulting playbook, and the number of the agent's runs.</summary>
-internal sealed record PracticeReport(IReadOnlyList<RatedRuns> Rounds, PlaybookStatus? Playbook, int Runs);
-
 /// <summary>
-/// Proposes tasks (Agent0, arXiv:2511.16043), runs them, and sends the check's verdicts as a reviewer's feedback. The peer derives and checks the lessons, as
+/// Proposes tasks (Agent0, arXiv:2511.16043), runs them, and sends their verdicts as a reviewer's feedback. The peer derives and checks the lessons, as
 /// it does for middleware, with the agent as its model.
 /// </summary>
 internal sealed class PracticeLoop(
     ApiClient api,
     PracticeSession session,
-    PracticeAgent agent,
+    PracticeSolver solver,
     string taskType,
     TextWriter export,
     CancellationToken cancellationToken
 )
 {
-    private const int TasksPerRound = 32;
+    private const string Model = "practice";
+    private const int TasksPerRound = 50;
+    private const int ProposedCases = 32;
     private const int ProposalsPerRound = 4;
     private const int MaxExamples = 8;
-    private const int MaxCorrectionLength = 2_000;
+    private const int MaxListedLessons = 1000;
+    private const int MaxQueryLength = 16_384;
+
+    // A round needs a reflection, its audit, and often a count of its accepted runs. A small context needs many more.
+    private const int UsualReflections = 3;
+    private const int MaxReflections = 50;
 
     // One attempt cannot show that a task is solved half the time.
     private const int MinProposalSamples = 2;
 
-    // The peer shows a model only the runs that were recorded under its name.
-    private readonly string _model = "practice-" + PracticeSession.Hash(agent.Agent);
     private readonly List<RatedTask> _rated = [];
     private int _round;
 
-    /// <summary>Practices for some rounds, with <paramref name="samples"/> attempts at each task.</summary>
-    public async Task<PracticeReport> PracticeAsync(List<PracticeTask> tasks, int rounds, int samples)
+    // Without a check, the agent would grade its own tasks.
+    private bool Explores => solver.Commands?.Check is not null;
+
+    /// <summary>States the number of requests of a session.</summary>
+    public string DescribePlan(int training, int tests, int samples)
     {
-        if (tasks.Count == 0)
-        {
-            (_, tasks) = await ProposeAsync(TasksPerRound, []);
-        }
-
-        if (tasks.Count == 0)
-        {
-            throw CommandException.Usage("The agent proposed no valid task. List tasks in a --tasks file.");
-        }
-
-        var batches = tasks.Chunk(TasksPerRound).ToList();
-        List<RatedRuns> scores = [];
-        for (_round = 1; _round <= rounds; _round++)
-        {
-            var given = await SolveAsync(batches[(_round - 1) % batches.Count], samples);
-            scores.Add(new(given.Count, given.Count(run => run.Reward > 0)));
-            await ExploreAsync(tasks, Math.Max(MinProposalSamples, samples));
-            await LendModelAsync();
-        }
-
-        var status = await api.CallAsync(new PlaybookList(taskType), cancellationToken);
-        return new PracticeReport(scores, status.Playbooks is [var playbook, ..] ? playbook : null, session.Runs);
+        var rounds = (training + TasksPerRound - 1) / TasksPerRound;
+        var learning = (training * samples) + (Explores ? rounds * (1 + (ProposalsPerRound * Math.Max(MinProposalSamples, samples))) : 0);
+        var reflecting = rounds * UsualReflections;
+        return training == 0
+            ? $"This takes {2 * tests} requests: two for each of the last {tests} cases."
+            : $"This takes about {learning + reflecting + (2 * tests)} requests: {learning} to learn, about {reflecting} to reflect, and {2 * tests} to test.";
     }
 
-    private async Task<(string Prompt, List<PracticeTask> Tasks)> ProposeAsync(int count, List<PracticeTask> given)
+    /// <summary>Has the agent propose all cases of a session.</summary>
+    public async Task<List<PracticeTask>> ProposeCasesAsync() => (await ProposeAsync(ProposedCases, [], [])).Tasks;
+
+    /// <summary>Learns in rounds. The test cases only serve to discard a proposed task that repeats one.</summary>
+    public async Task LearnAsync(List<PracticeTask> training, List<PracticeTask> tests, int samples)
     {
-        var prompt = PracticePrompts.Propose(count, agent.Check, given.Take(MaxExamples), _rated.TakeLast(2 * MaxExamples));
-        var reply = await AskAsync("Proposing tasks", [_round, prompt], prompt);
-        var lines = reply.Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith('{'));
-        var tasks = lines.Select(line => PracticeTask.Parse(line.TrimEnd(','))).OfType<PracticeTask>();
-        return (prompt, [.. tasks.ExceptBy(given.Select(task => task.Text), task => task.Text).Take(count)]);
+        var rounds = training.Chunk(TasksPerRound).ToList();
+        for (_round = 1; _round <= rounds.Count; _round++)
+        {
+            var runs = await SolveAsync(rounds[_round - 1], samples);
+            if (Explores)
+            {
+                await ExploreAsync(training, tests, Math.Max(MinProposalSamples, samples));
+            }
+
+            var lessons = await session.OnceAsync(["reflect", _round], ReflectAsync);
+            Print.Notices($"Round {_round} of {rounds.Count}: {runs.Sum(run => run.Reward)} of {runs.Count} right. Active lessons: {lessons}.");
+        }
+
+        if (rounds.Count > 0 && await api.CallAsync(new PlaybookList(taskType), cancellationToken) is { Playbooks: [var status, ..] })
+        {
+            Print.Notices(
+                status.Held > 0 ? $"Lessons that are left out, because they would await a person's approval: {status.Held}." : null,
+                status.Progress.Unread + status.Progress.Skipped is > 0 and var unread ? $"Mistakes that no reflection read: {unread}." : null
+            );
+        }
+    }
+
+    /// <summary>Answers each case with and without its lessons. No run is recorded, so no reflection can read one.</summary>
+    public async Task<List<TestedCase>> TestAsync(List<PracticeTask> tests)
+    {
+        List<TestedCase> tested = [];
+        foreach (var batch in tests.Chunk(TasksPerRound))
+        {
+            tested.AddRange(await session.MapAsync("Testing", batch, CompareAsync));
+            Print.Notices($"Tested {tested.Count} of {tests.Count} cases.");
+        }
+
+        return tested;
+    }
+
+    /// <summary>Returns the active lessons, oldest first.</summary>
+    public async Task<List<string>> ListLessonsAsync()
+    {
+        var page = await api.CallAsync(new LessonsList(taskType, Status: "active", Limit: MaxListedLessons), cancellationToken);
+        return [.. page.Lessons.Reverse().Select(lesson => lesson.Text)];
+    }
+
+    private async Task<TestedCase> CompareAsync(PracticeTask task)
+    {
+        var shown = await api.CallAsync(new PlaybookShow(taskType, Tools: [], Truncation.ToLength(task.Text, MaxQueryLength)), cancellationToken);
+        return new(task, await AnswerAsync(shown.Instructions), await AnswerAsync(""));
+
+        // Without lessons both keys are equal, so chance cannot show a difference.
+        Task<AgentResult> AnswerAsync(string lessons) => session.OnceAsync(["test", task, lessons], () => solver.SolveAsync(task, lessons, cancellationToken));
+    }
+
+    private async Task<(string Prompt, List<PracticeTask> Tasks)> ProposeAsync(int count, List<PracticeTask> given, List<PracticeTask> tests)
+    {
+        var prompt = PracticePrompts.Propose(count, solver.Commands!.Check!, given.Take(MaxExamples), _rated.TakeLast(2 * MaxExamples));
+        using var progress = ProgressIndicator.Start("Proposing tasks");
+        var reply = await session.OnceAsync(["propose", _round], () => solver.AskAsync(prompt, maxTokens: null, cancellationToken));
+        var tasks = $"{reply.Text}".Split('\n', StringSplitOptions.TrimEntries).Select(line => PracticeTask.Parse(line.TrimEnd(','))).OfType<PracticeTask>();
+        return (prompt, [.. tasks.ExceptBy(given.Concat(tests).Select(task => task.Text), task => task.Text, StringComparer.OrdinalIgnoreCase).Take(count)]);
     }
 
     /// <summary>Attempts new tasks, and rewards their proposer.</summary>
-    private async Task ExploreAsync(List<PracticeTask> given, int samples)
+    private async Task ExploreAsync(List<PracticeTask> given, List<PracticeTask> tests, int samples)
     {
-        var (prompt, proposed) = await ProposeAsync(ProposalsPerRound, given);
+        var (prompt, proposed) = await ProposeAsync(ProposalsPerRound, given, tests);
         var attempts = (await SolveAsync(proposed, samples)).ToLookup(run => run.Task);
         var clusters = PracticeRules.GroupSimilar(given.Concat(proposed).Select(task => task.Text).Concat(_rated.Select(task => task.Task)), text => text);
         var rated = (
@@ -105,15 +150,23 @@ internal sealed class PracticeLoop(
         _rated.AddRange(rated);
     }
 
-    /// <summary>Returns the attempts that the check could judge.</summary>
+    /// <summary>Records and returns the attempts that could be judged.</summary>
     private async Task<List<Rollout>> SolveAsync(IEnumerable<PracticeTask> tasks, int samples)
     {
         // The key omits the prompt, because the lessons in it can change before a session is resumed.
-        var requests =
+        var attempts = (
             from task in tasks
             from sample in Enumerable.Range(0, samples)
-            select new AgentRequest<Rollout>([_round, task, sample], stop => AttemptAsync(task, stop));
-        var results = await session.RunAsync($"Round {_round}: solving", [.. requests], Describe, cancellationToken);
+            select (Task: task, Id: PracticeSession.Hash(_round, task, sample))
+        ).ToList();
+        var results = await session.MapAsync($"Round {_round}", attempts, attempt => session.OnceAsync([attempt.Id], () => AttemptAsync(attempt.Task)));
+
+        // In the file's order, because later runs outweigh earlier ones.
+        foreach (var (attempt, run) in attempts.Zip(results).Where(pair => pair.Second.Result.Passed is not null))
+        {
+            await session.OnceAsync(["rate", attempt.Id], () => RateAsync(attempt.Id, run));
+        }
+
         var judged = results.Where(run => run.Result.Passed is not null).ToList();
         foreach (var group in judged.GroupBy(run => run.Task))
         {
@@ -126,63 +179,47 @@ internal sealed class PracticeLoop(
         }
 
         return judged;
-
-        static string Describe(Rollout run) =>
-            run.Result.Passed switch
-            {
-                true => "passed",
-                false => "failed",
-                null => "not judged",
-            };
     }
 
-    private async Task<Rollout> AttemptAsync(PracticeTask task, CancellationToken stop)
-    {
-        var step = new AgentStep(taskType, _model, Tools: [], task.Text);
-        var guidance = await api.CallAsync(step, stop);
-        var prompt = $"{guidance.Instructions}\n\n{task.Text}".TrimStart();
-        var result = await agent.RunAsync(prompt, task, stop);
-        if (result.Passed is { } passed)
-        {
-            var id = RandomNumberGenerator.GetHexString(32, lowercase: true);
-            var recorded = await api.CallAsync(step with { Run = new([], result.Answer, id, guidance.Exposure) }, stop);
-            if (recorded.RunId is null)
-            {
-                throw new CommandException(string.Join(' ', recorded.Warnings));
-            }
+    private AgentStep CreateStep(PracticeTask task) => new(taskType, Model, Tools: [], task.Text, SystemPrompt: solver.SystemPrompt);
 
-            var correction = passed || result.Feedback.Length == 0 ? null : Truncation.ToLength(result.Feedback, MaxCorrectionLength);
-            await api.CallAsync(new LearningFeedback(id, JsonSerializer.SerializeToElement(passed), correction, By: "reviewer"), stop);
+    private async Task<Rollout> AttemptAsync(PracticeTask task)
+    {
+        var guidance = await api.CallAsync(CreateStep(task), cancellationToken);
+        var result = await solver.SolveAsync(task, guidance.Instructions, cancellationToken);
+        return new(task, solver.GetPrompt(guidance.Instructions, task.Text), result, guidance.Exposure);
+    }
+
+    private async Task<FeedbackReceipt> RateAsync(string id, Rollout run)
+    {
+        var (answer, passed, feedback) = run.Result;
+        var recorded = await api.CallAsync(CreateStep(run.Task) with { Run = new([], answer, id, run.Exposure) }, cancellationToken);
+        if (recorded.RunId is null)
+        {
+            throw new CommandException(string.Join(' ', recorded.Warnings));
         }
 
-        return new Rollout(task, prompt, result);
+        var correction = passed is true ? null : feedback;
+        return await api.CallAsync(new LearningFeedback(id, JsonSerializer.SerializeToElement(passed), correction, By: "reviewer"), cancellationToken);
     }
 
-    /// <summary>Answers the peer's prompts, which derive and audit lessons, until none is due.</summary>
-    private async Task LendModelAsync()
+    /// <summary>Answers the peer's prompts, which derive and audit lessons, until none is due. Returns the number of active lessons.</summary>
+    private async Task<int> ReflectAsync()
     {
-        // An open reflection that nobody answers would delay the next one.
-        while (session.HasRunsLeft)
+        List<string> rejected = [];
+        using (ProgressIndicator.Start($"Round {_round}, reflecting"))
         {
-            var request = await api.CallAsync(new LearningBeginReflection(taskType, _model), cancellationToken);
-            Print.Notices(request.Notice is null ? [] : [request.Notice]);
-            if (request is not { Id: { } id, Prompt: { } prompt })
+            var begin = new LearningBeginReflection(taskType, Model);
+            for (var i = 0; i < MaxReflections && await api.CallAsync(begin, cancellationToken) is { Id: { } id, Prompt: { } prompt } request; i++)
             {
-                return;
+                var reply = await solver.AskAsync(prompt, request.MaxTokens, cancellationToken);
+                var ended = await api.CallAsync(new LearningEndReflection(id, reply.Text, reply.Tokens, reply.InputTokens, reply.Error), cancellationToken);
+                rejected.AddRange(ended.Rejected);
             }
-
-            var answer = await AskAsync($"Round {_round}: reflecting", [id], prompt);
-            var ended = await api.CallAsync(new LearningEndReflection(id, answer), cancellationToken);
-            Print.Notices(ended.Lessons.Select(lesson => $"Proposed lesson {lesson.Id}: {lesson.Text}").Concat(ended.Rejected));
         }
 
-        Print.Notices("No runs are left for reflection. The feedback is kept for the next session.");
-    }
-
-    private async Task<string> AskAsync(string phase, object[] key, string prompt)
-    {
-        var request = new AgentRequest<AgentResult>(key, stop => agent.RunAsync(prompt, task: null, stop));
-        return (await session.RunAsync(phase, [request], _ => "done", cancellationToken))[0].Answer;
+        Print.Notices(rejected.Distinct());
+        return (await ListLessonsAsync()).Count;
     }
 
     private void Export(string role, string prompt, string response, double reward, double advantage, double? successRate)

@@ -1,177 +1,103 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Client.Api;
-using Hyperspace.Contracts;
-using Hyperspace.Host.Api;
-using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Practice;
 
-/// <summary>A run of the agent.</summary>
-/// <param name="Key">The values that identify the run. Requests with equal keys share one result.</param>
-/// <param name="RunAsync">Starts the agent once.</param>
-internal sealed record AgentRequest<T>(object[] Key, Func<CancellationToken, Task<T>> RunAsync);
-
-/// <summary>
-/// Runs the agent through tasks that a private worker in this process serves. A task's idempotency key is derived from its request's key, so a repeated command
-/// reads the finished runs from the peer and continues after them.
-/// </summary>
-internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int maxRuns, int atOnce)
+/// <summary>Saves the result of each step in a file, so that a repeated command continues after the finished steps. This type is thread-safe.</summary>
+internal sealed class PracticeSession : IDisposable
 {
-    private const string Private = "private";
-    private const int WorkerSlots = 100;
-    private const int HashBytes = 12;
-    private const int MaxErrorLength = 1_000;
+    private const int HashBytes = 16;
+    private const int NameLength = 12;
+    private const string StepsFile = "steps";
+    private const string FinishedFile = "finished";
     private static readonly TimeSpan MaxIdleTime = TimeSpan.FromDays(7);
-    private static readonly TimeSpan CopyTimeout = TimeSpan.FromMinutes(10);
 
-    // A task carries only a key of this table, so no other client of the peer can pass a prompt to the agent.
-    private readonly ConcurrentDictionary<string, Func<CancellationToken, Task<JsonNode?>>> _pending = new();
+    private readonly ConcurrentDictionary<string, string> _results = new();
     private readonly Lock _gate = new();
-    private Action _saveCount = () => { };
-    private string _taskType = "";
+    private readonly StreamWriter _steps;
+    private readonly int _atOnce;
 
-    /// <summary>The number of runs that were started, including those before an interruption.</summary>
-    public int Runs { get; private set; }
-
-    /// <summary>Whether the limit allows another run.</summary>
-    public bool HasRunsLeft => Runs < maxRuns;
-
-    /// <summary>Starts or resumes a session. The session ends when its work succeeds.</summary>
-    /// <param name="data">The peer's data directory.</param>
-    /// <param name="subject">The values that identify the session, in addition to the folder.</param>
-    /// <param name="work">The work, which calls <see cref="RunAsync{T}"/>.</param>
-    public async Task ServeAsync(string data, object subject, Func<Task> work)
+    /// <summary>Starts or resumes a session.</summary>
+    /// <param name="data">The user's data directory.</param>
+    /// <param name="subject">The values that identify the session.</param>
+    /// <param name="atOnce">The maximum number of concurrent steps.</param>
+    /// <param name="reusesFinished">Whether to return a finished session's results instead of measuring again.</param>
+    public PracticeSession(string data, object subject, int atOnce, bool reusesFinished)
     {
-        var folder = new DirectoryInfo(Path.Combine(data, HostFiles.Practice));
-        var now = RealTime.Clock.GetUtcNow();
-        PrivateFiles.CreateDirectory(folder.FullName);
-        foreach (var file in folder.GetFiles().Where(file => now - file.LastWriteTimeUtc > MaxIdleTime))
+        _atOnce = atOnce;
+        var sessions = Path.Combine(data, HostFiles.Practice);
+        Folder = Path.Combine(sessions, Hash(subject)[..NameLength]);
+        PrivateFiles.CreateDirectory(data);
+        PrivateFiles.CreateDirectory(sessions);
+        foreach (var folder in Directory.GetDirectories(sessions))
         {
-            file.Delete();
-        }
-
-        // The file holds the start time, and then one byte for each run. Its lock keeps a second process out of the session.
-        var path = Path.Combine(folder.FullName, Hash(subject, agent.Folder, agent.Agent, agent.Check));
-        using (var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None))
-        {
-            var started = BitConverter.GetBytes(now.ToUnixTimeMilliseconds());
-            if (RandomAccess.Read(file, started, 0) < started.Length)
+            var isRepeated = folder == Folder && !reusesFinished && File.Exists(Path.Combine(folder, FinishedFile));
+            if (isRepeated || RealTime.Clock.GetUtcNow() - Directory.GetLastWriteTimeUtc(folder) > MaxIdleTime)
             {
-                RandomAccess.Write(file, started, 0);
-            }
-
-            Runs = (int)RandomAccess.GetLength(file) - started.Length;
-            _taskType = "practice-" + Hash(path, started);
-            _saveCount = () => RandomAccess.SetLength(file, started.Length + Runs);
-            var status = Runs > 0 ? $"Resuming after {Runs} runs" : "Starting";
-            Print.Notices($"{status}. The limit is {maxRuns} runs of the agent.");
-            using var stop = new CancellationTokenSource();
-            var worker = new TaskWorker(data, new RecursiveServe(_taskType, AtOnce: WorkerSlots, Audience: Private), ExecuteAsync, TextWriter.Null);
-            var serving = worker.RunAsync(stop.Token);
-            try
-            {
-                await await Task.WhenAny(worker.Registered, serving);
-                await work();
-            }
-            finally
-            {
-                await stop.CancelAsync();
-                await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Directory.Delete(folder, recursive: true);
             }
         }
 
-        File.Delete(path);
+        // The file's lock keeps a second process out of the session.
+        Directory.CreateDirectory(Folder).LastWriteTimeUtc = RealTime.Clock.GetUtcNow().UtcDateTime;
+        var file = new FileStream(Path.Combine(Folder, StepsFile), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        using var reader = new StreamReader(file, leaveOpen: true);
+        while (reader.ReadLine() is { } line)
+        {
+            // A crash can leave half a line.
+            if (line.Split(' ', 2) is [var key, var json] && PracticeTask.ParseJson(json) is not null)
+            {
+                _results[key] = json;
+            }
+        }
+
+        _steps = new(file) { AutoFlush = true };
+        Print.Notices(_results.IsEmpty ? null : "Resuming. Requests that were answered are not sent again.");
     }
 
-    /// <summary>Runs a batch and prints its progress. Returns the results in the order of the requests.</summary>
-    /// <exception cref="CommandException">The limit was reached, or a command failed. Runs that are in flight finish first.</exception>
-    public async Task<T[]> RunAsync<T>(string phase, IReadOnlyList<AgentRequest<T>> requests, Func<T, string> describe, CancellationToken cancellationToken)
+    /// <summary>The session's private folder.</summary>
+    public string Folder { get; }
+
+    /// <summary>Returns 32 hex digits that identify values.</summary>
+    public static string Hash(params object[] values) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(values)), 0, HashBytes);
+
+    /// <summary>Returns the saved result of a step, or else runs the step and saves its result.</summary>
+    public async Task<T> OnceAsync<T>(object[] step, Func<Task<T>> runAsync)
     {
-        var results = new T[requests.Count];
-        var done = 0;
-        var options = new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = cancellationToken };
-        await Parallel.ForAsync(0, requests.Count, options, async (i, _) =>
+        var key = Hash(step);
+        if (!_results.TryGetValue(key, out var json))
         {
-            results[i] = await GetResultAsync(requests[i], cancellationToken);
-            Print.Notices($"[{Runs}/{maxRuns} runs] {phase}, {Interlocked.Increment(ref done)} of {requests.Count}: {describe(results[i])}");
+            json = JsonSerializer.Serialize(await runAsync());
+            _results[key] = json;
+            lock (_gate)
+            {
+                _steps.Write($"\n{key} {json}");
+            }
+        }
+
+        return JsonSerializer.Deserialize<T>(json)!;
+    }
+
+    /// <summary>Works on several items concurrently, and returns the results in their order. After a failure, work in flight finishes first.</summary>
+    public async Task<TResult[]> MapAsync<T, TResult>(string phase, IReadOnlyList<T> items, Func<T, Task<TResult>> runAsync)
+    {
+        var results = new TResult[items.Count];
+        var done = 0;
+        using var progress = ProgressIndicator.Start(phase);
+        await Parallel.ForAsync(0, items.Count, new ParallelOptions { MaxDegreeOfParallelism = _atOnce }, async (i, _) =>
+        {
+            results[i] = await runAsync(items[i]);
+            progress?.Message = $"{phase}, {Interlocked.Increment(ref done)} of {items.Count}";
         });
         return results;
     }
 
-    /// <summary>Returns a short hash of values.</summary>
-    public static string Hash(params object[] values) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(values)), 0, HashBytes);
+    public void MarkFinished() => File.WriteAllBytes(Path.Combine(Folder, FinishedFile), []);
 
-    private async Task<T> GetResultAsync<T>(AgentRequest<T> request, CancellationToken cancellationToken)
-    {
-        for (var attempt = 0; ; attempt++)
-        {
-            var key = Hash(_taskType, request.Key, attempt);
-            TaskResult task;
-            try
-            {
-                // This ends a run that was interrupted, and leaves a finished run unchanged.
-                task = await api.CallAsync(new RecursiveCancel(TaskMethods.DeriveTaskId(key)), cancellationToken);
-            }
-            catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
-            {
-                task = await StartAsync(key, request, cancellationToken);
-            }
-
-            if (task is { Status: "completed", Output: { ValueKind: JsonValueKind.Object } output })
-            {
-                return output.Deserialize<T>()!;
-            }
-        }
-    }
-
-    private async Task<TaskResult> StartAsync<T>(string key, AgentRequest<T> request, CancellationToken cancellationToken)
-    {
-        lock (_gate)
-        {
-            if (!HasRunsLeft)
-            {
-                throw new CommandException($"The limit of {maxRuns} runs was reached. To continue, pass a higher --max-runs.");
-            }
-
-            Runs++;
-            _saveCount();
-        }
-
-        _pending[key] = async stop => JsonSerializer.SerializeToNode(await request.RunAsync(stop));
-        var plan = new TaskPlan([new TaskStep("run", _taskType, Tries: 1)]);
-        var timeout = (int)(agent.Timeout + CopyTimeout).TotalMilliseconds;
-        var run = new RecursiveRun(JsonSerializer.SerializeToElement(key), Plan: plan, Budget: 0m, TimeoutMs: timeout, Share: false, IdempotencyKey: key);
-        var task = await api.CallAsync(run with { Audience = Private }, cancellationToken);
-        if (task.Status != "completed")
-        {
-            throw new CommandException($"A run did not finish. To resume, repeat the command. {task.Steps[0].Error ?? task.Error}");
-        }
-
-        return task;
-    }
-
-    private async Task<(JsonNode? Output, string? Error)> ExecuteAsync(AssignedTask task, CancellationToken cancellationToken)
-    {
-        try
-        {
-            if (!_pending.TryRemove(task.Task, out var runAsync))
-            {
-                return (null, "This worker serves only its own practice session.");
-            }
-
-            return (await runAsync(cancellationToken), null);
-        }
-        catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or Win32Exception)
-        {
-            return (null, Truncation.ToLength(e.Message, MaxErrorLength));
-        }
-    }
+    public void Dispose() => _steps.Dispose();
 }

@@ -1,36 +1,37 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Hyperspace.Contracts;
-using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Practice;
 
-/// <summary>A task that the check can judge.</summary>
+/// <summary>A task that its expected answer or a check can judge.</summary>
 /// <param name="Text">The text that the solver receives.</param>
-/// <param name="Json">The JSON object that the check receives, which can contain the expected result.</param>
-internal sealed record PracticeTask(string Text, string Json)
+/// <param name="Json">The JSON object that the check receives.</param>
+/// <param name="Expected">The right answer, or null if only a check knows it.</param>
+/// <param name="Line">The line at which the case starts in its file, or 0 if the agent proposed it.</param>
+internal sealed partial record PracticeTask(string Text, string Json, string? Expected = null, int Line = 0)
 {
-    private const int MaxLength = 16_384;
-    private const int MaxFileLength = 4_000_000;
+    public const int MaxLength = 32_768;
 
-    /// <summary>Parses plain text, or a JSON object with a <c>task</c> string. Returns null if the line is invalid.</summary>
+    /// <summary>Parses a JSON object with a <c>task</c> string. Returns null for any other text.</summary>
     public static PracticeTask? Parse(string line)
+    {
+        if (line.Length > MaxLength || ParseJson(line) is not JsonObject json || json["task"] is not JsonValue value)
+        {
+            return null;
+        }
+
+        return value.TryGetValue(out string? text) && !string.IsNullOrWhiteSpace(text) ? new(text, json.ToJsonString(JsonText.Plain)) : null;
+    }
+
+    /// <summary>Returns the JSON value of a text, or null if it has none.</summary>
+    public static JsonNode? ParseJson(string text)
     {
         try
         {
-            var json = line.StartsWith('{') ? StrictJson.ParseNode(line)! : new JsonObject { ["task"] = line };
-            if (line.Length > MaxLength || json["task"] is not JsonValue value)
-            {
-                return null;
-            }
-
-            if (!value.TryGetValue(out string? text) || string.IsNullOrWhiteSpace(text))
-            {
-                return null;
-            }
-
-            return new PracticeTask(text, json.ToJsonString(JsonText.Plain));
+            return StrictJson.ParseNode(text, new() { AllowDuplicateProperties = false });
         }
         catch (JsonException)
         {
@@ -38,31 +39,29 @@ internal sealed record PracticeTask(string Text, string Json)
         }
     }
 
-    /// <summary>Reads the distinct tasks of a file that has one task per line.</summary>
-    /// <exception cref="CommandException">A line is invalid, or the file has no task.</exception>
-    public static List<PracticeTask> ReadFile(string path)
+    /// <summary>Compares an answer with the expected one: as JSON if that is an object or an array, and otherwise as text or as a number.</summary>
+    public bool Accepts(string answer)
     {
-        var lines = SmallFile.ReadText(path, MaxFileLength).Split('\n', StringSplitOptions.TrimEntries);
-        var tasks = new List<PracticeTask>();
-        foreach (var (index, line) in lines.Index())
+        var expected = Normalize(Expected!);
+        var actual = Normalize(answer);
+        return (ParseJson(Unwrap(Expected!)), ParseJson(Unwrap(answer))) switch
         {
-            if (line.Length == 0)
-            {
-                continue;
-            }
-
-            var task = Parse(line)
-                ?? throw CommandException.Usage(
-                    $"{path}, line {index + 1}: expected text or a JSON object with a \"task\" string, of at most {MaxLength} characters."
-                );
-            tasks.Add(task);
-        }
-
-        if (tasks.Count == 0)
-        {
-            throw CommandException.Usage($"{path} is empty. Write one task per line.");
-        }
-
-        return [.. tasks.DistinctBy(task => task.Text)];
+            // Data sets wrap a plain answer in an object. Learning that wrapper would look like a gain.
+            (JsonObject { Count: 1 } wrapper, not JsonObject) => (this with { Expected = $"{wrapper.First().Value}" }).Accepts(answer),
+            ((JsonObject or JsonArray) and var json, var other) => JsonNode.DeepEquals(json, other),
+            _ => expected.Equals(actual, StringComparison.OrdinalIgnoreCase)
+                || (ParseJson(expected) is { } number && JsonNode.DeepEquals(number, ParseJson(actual))),
+        };
     }
+
+    private static string Unwrap(string text) => ReasoningOrFence().Replace(text.Trim(), "");
+
+    private static string Normalize(string text)
+    {
+        var line = string.Join(' ', Unwrap(text).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        return line.TrimStart('`', '*', '"').TrimEnd('`', '*', '"', '.') is { Length: > 0 } bare ? bare : line;
+    }
+
+    [GeneratedRegex(@"\A(?:<think>.*?</think>\s*)?(?:```\w*\r?\n)?|```\z", RegexOptions.Singleline)]
+    private static partial Regex ReasoningOrFence();
 }

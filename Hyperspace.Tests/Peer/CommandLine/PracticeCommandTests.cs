@@ -1,23 +1,26 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Practice;
 using Hyperspace.Host.Common;
+using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Network;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>Runs practice sessions with a shell script as the agent. Its answers pass only if they are polite.</summary>
+/// <summary>Runs practice sessions with a scripted model, and with a shell script whose answers pass only if they are polite.</summary>
 public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
 {
-    // Enough failures for a reflection on one of the two halves into which the peer divides the runs.
     private const int Tasks = 16;
     private const string Check = "grep -q please || { echo 'HINT: say please' >&2; exit 2; }";
     private const string Agent = """
         prompt=$(cat)
         echo "$PWD" >> "$ROOT/runs"
-        if [ "$(wc -l < "$ROOT/runs")" -eq "$KILL_AT" ]; then kill -9 $PPID; rm -r "$PWD"; exit; fi
+        if [ "$(wc -l < "$ROOT/runs")" -eq 4 ]; then kill -9 $PPID; rm -r "$PWD"; exit; fi
         case "$prompt" in
-          Propose*) echo "$prompt" > "$ROOT/proposer"; echo '{"task":"Toss a coin"}'; echo '{"task":"Ask for item 1"}'; echo '{broken' ;;
+          Propose*) echo "$prompt" > "$ROOT/proposer"; echo '{"task":"Toss a coin"}'; echo '{"task":"Ask for item 16"}'; echo '{broken' ;;
           'An agent did'*) echo '{"lessons":[{"when":"answering","do":"Say please.","for":[1,2,3,4,5,6]}]}' ;;
           'Audit lessons'*) echo '{"lessons":[{"lesson":1,"finding":"none"}]}' ;;
           *please*) echo please ;;
@@ -27,7 +30,6 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         """;
 
     private readonly string _root = Directory.CreateTempSubdirectory("practice-test-").FullName;
-    private readonly Dictionary<string, string> _variables = new() { ["KILL_AT"] = "0" };
 
     private string Project => Directory.CreateDirectory(Path.Combine(_root, "manners")).FullName;
 
@@ -39,60 +41,81 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         Directory.Delete(_root, recursive: true);
     }
 
-    [ThoroughFact]
-    public async Task Interrupted_session_resumes_within_its_limit_and_rates_each_attempt_once()
+    [ThoroughFact, Nightly]
+    public async Task Killed_session_resumes_without_a_peer_and_exports_its_proposed_tasks()
     {
-        var peer = await Network.StartAsync("alice");
-        _variables["KILL_AT"] = "4";
-        Assert.Equal(137, (await RunAsync(peer, "practice")).ExitCode);
-        Assert.Contains("limit of 7 runs", (await RunAsync(peer, "practice", "--max-runs", "7", "--at-once", "4")).Output, StringComparison.Ordinal);
-        Assert.Equal(7, Runs.Length);
+        Skip.If(OperatingSystem.IsWindows(), "The agent needs a POSIX shell.");
+        await File.WriteAllLinesAsync(Path.Combine(Project, "tasks"), Enumerable.Range(1, Tasks).Select(i => $"Ask for item {i}"));
+        string[] arguments = ["tasks", "--agent", Agent, "--check", Check, "--json", "--data", "../data", "--export", "../rollouts"];
+        Assert.Equal(137, (await RunAsync([.. arguments, "--at-once", "1"])).ExitCode);
 
-        await peer.RestartAsync();
-        var report = await ReportAsync(peer, "practice", "--rounds", "1", "--export", "../rollouts");
+        var resumed = await RunAsync(arguments);
 
-        Assert.Equal((Tasks, 0, Runs.Length), ((int)report["rounds"]![0]!["rated"]!, (int)report["rounds"]![0]!["accepted"]!, (int)report["runs"]!));
-        var failed = await peer.CallAsync(new RunsList("manners", Verdict: "failed"));
-        Assert.Equal(Tasks + 1, failed.Count);
-        Assert.All(failed, run => Assert.True(run.Feedback is [{ By: "reviewer", Correction: "HINT: say please" }]));
+        Assert.True(resumed.ExitCode == 0, resumed.Output + resumed.Errors);
+        Assert.Equal(Tasks / 2, (int)JsonNode.Parse(resumed.Output)!["fixed"]!);
+
+        // Eight cases and the killed attempt, a proposal with two attempts, a reflection and its audit, and the test.
+        Assert.Equal(9 + 3 + 2 + 16, Runs.Length);
         Assert.DoesNotContain(Runs, Directory.Exists);
+        Assert.DoesNotContain("item 9", await File.ReadAllTextAsync(Path.Combine(_root, "proposer")), StringComparison.Ordinal);
         var rows = File.ReadLines(Path.Combine(_root, "rollouts")).Select(line => JsonNode.Parse(line)!).ToLookup(row => (string)row["role"]!);
         Assert.Equal([-0.76, 0, 0.76], rows["solver"].Select(row => Math.Round((double)row["advantage"]!, 6)).Distinct().Order());
         Assert.Equal([1.0], rows["proposer"].Select(row => (double)row["reward"]!));
 
+        var peer = await Network.StartAsync("alice");
         var inCopy = new LearningRecall("salt", Folder: Runs[0]);
         Assert.Contains("practice run", (await Assert.ThrowsAnyAsync<Exception>(() => peer.CallAsync(inCopy))).Message, StringComparison.Ordinal);
     }
 
     [ThoroughFact]
-    public async Task Agent_proposes_a_lesson_that_helps_its_next_round_and_a_member()
+    public async Task Model_learns_without_the_test_cases_and_changes_the_playbook_only_on_request()
     {
-        var (alice, bob) = (Network.Add("alice"), await Network.StartAsync("bob"));
-        alice.IsPerson = true;
-        await alice.StartAsync();
-        await Network.CreateCircleAsync([alice, bob]);
+        var peer = await Network.StartAsync("alice");
+        var desk = new TriageDesk();
+        var requests = 0;
+        await using var server = await LoopbackSite.StartAsync(app => app.MapPost("/v1/chat/completions", Answer));
+        var rows = Enumerable.Range(0, Tasks).Select(i => $"Question {i} about fees.,Use billing.").ToList();
+        await File.WriteAllLinesAsync(Path.Combine(Project, "triage.csv"), ["task,expected", rows[^1], .. rows]);
+        string[] arguments = ["triage.csv", "--model", server.Urls.First(), "--model-name", "m", "--data", peer.DataDirectory];
 
-        var report = await ReportAsync(alice, "practice");
+        var learned = await RunAsync(arguments);
 
-        Assert.Equal([0, 16], report["rounds"]!.AsArray().Select(round => (int)round!["accepted"]!));
-        var proposer = await File.ReadAllTextAsync(Path.Combine(_root, "proposer"));
-        Assert.Contains("""{"task":"Toss a coin","successRate":0.5,"reward":1}""", proposer, StringComparison.Ordinal);
-        var lesson = Assert.Single((await alice.CallAsync(new LessonsList())).Lessons);
-        Assert.Equal(("When answering: Say please.", "active"), (lesson.Text, lesson.Status));
+        const string Result = "Learned 1 lesson from 8 cases. On 8 other cases: 100 % right, against 0 % without (8 fixed, 0 broken).";
+        Assert.Contains(Result, learned.Output + learned.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain(desk.Prompts, prompt => prompt.Contains("Question 15", StringComparison.Ordinal));
+        Assert.Equal($"18,{rows[^1]},Use billing.,general,fixed", File.ReadLines(Path.Combine(Project, "triage.answers.csv")).Last());
+        Assert.Empty((await peer.CallAsync(new LessonsList())).Lessons);
+        Assert.Empty(await peer.CallAsync(new RunsList()));
 
-        await Network.PollAsync(() => bob.CallAsync(new LessonsList()), page => page.Lessons is [{ Status: "active" }]);
-        await ReportAsync(bob, "practice", "--rounds", "1");
+        var before = requests;
+        Assert.Equal(0, (await RunAsync([.. arguments, "--apply"])).ExitCode);
+        Assert.Equal(before, requests);
+        Assert.True((await peer.CallAsync(new LessonsList())).Lessons is [{ Status: "active", Check: not null }]);
 
-        var runs = await bob.CallAsync(new RunsList("manners"));
-        Assert.Contains(runs, run => run.Exposure!.Lessons.Contains(lesson.Id));
-        Assert.All(runs, run => Assert.Equal(run.Exposure!.HeldOut ? "failed" : "accepted", run.Verdict));
+        await File.AppendAllLinesAsync(Path.Combine(Project, "triage.csv"), ["Question 16 about pins.,Use security."]);
+        var scored = await RunAsync([.. arguments, "--score", "--min", "95"]);
+        Assert.Contains("89 % right", scored.Output, StringComparison.Ordinal);
+        Assert.Equal(1, scored.ExitCode);
+
+        IResult Answer(JsonObject request, HttpResponse response)
+        {
+            response.Headers.RetryAfter = "0";
+            var content = $"{request["messages"]![0]!["content"]}" switch
+            {
+                var prompt when request.ContainsKey("max_completion_tokens") => desk.Answer(prompt),
+                var prompt => prompt.Contains("billing", StringComparison.Ordinal) ? "Use billing." : "general",
+            };
+            return Interlocked.Increment(ref requests) == 1
+                ? Results.StatusCode(429)
+                : Results.Json(new { choices = new[] { new { message = new { content } } } });
+        }
     }
 
     [ThoroughFact]
     public async Task Working_copy_protects_the_original_and_a_broken_command_is_no_verdict()
     {
         Skip.If(OperatingSystem.IsWindows(), "The commands need a POSIX shell.");
-        var (file, answers, task) = (Path.Combine(Project, "file"), Path.Combine(Project, "answers"), PracticeTask.Parse("Edit"));
+        var (file, answers, task) = (Path.Combine(Project, "file"), Path.Combine(Project, "answers"), new PracticeTask("Edit", "{}"));
         await File.WriteAllTextAsync(file, "original");
         await File.WriteAllTextAsync(answers, "42");
         File.CreateSymbolicLink(Path.Combine(Project, "link"), file);
@@ -121,20 +144,13 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         Assert.Empty(Directory.GetFiles(lib));
     }
 
-    private async Task<JsonNode> ReportAsync(TestPeer peer, params string[] arguments)
+    private async Task<CliResult> RunAsync(string[] arguments)
     {
-        var result = await RunAsync(peer, arguments);
-        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
-        return JsonNode.Parse(result.Output)!;
-    }
-
-    private async Task<CliResult> RunAsync(TestPeer peer, params string[] arguments)
-    {
-        Skip.If(OperatingSystem.IsWindows(), "The agent needs a POSIX shell.");
-        _variables["ROOT"] = _root;
-        await File.WriteAllLinesAsync(Path.Combine(Project, "tasks"), Enumerable.Range(1, Tasks).Select(i => $"Ask for item {i}"));
-        string[] options = ["--agent", Agent, "--check", Check, "--tasks", "tasks", "--json", "--data", peer.DataDirectory];
-        using var process = Cli.StartIn(Project, _variables, [.. arguments, .. options]);
+        using var process = Cli.StartIn(
+            Project,
+            new Dictionary<string, string> { ["ROOT"] = _root, [ApiClient.GrantVariable] = "1" },
+            ["practice", .. arguments]
+        );
         return await Cli.WaitForExitAsync(process);
     }
 }
