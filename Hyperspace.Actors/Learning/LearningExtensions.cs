@@ -88,6 +88,7 @@ public static class LearningExtensions
         var lessons = resolver.GetService<LessonView>();
         var store = resolver.GetService<IRunStore>();
         var writer = new LessonWriter(registry.Get<LearningKeys.Curators>());
+        var outcomes = resolver.GetService<LessonOutcomes>();
         var budget = new ReflectionBudget(runs.Records, options.MaxReflectionTokens);
         return taskType =>
             ActorProps.Create(() =>
@@ -100,7 +101,7 @@ public static class LearningExtensions
                     options.MaxReflectionTokens,
                     runs.Time
                 );
-                return new ReflectorActor(taskType, failures, feedback, new SalesProposer(registry), budget, runs.Access, options, runs.Time, model);
+                return new ReflectorActor(taskType, failures, feedback, new SalesProposer(registry), budget, outcomes, runs.Access, options, runs.Time, model);
             });
     }
 
@@ -194,6 +195,7 @@ public static class LearningExtensions
             s.GetRequiredService<RecordStore>(),
             Runs(s).Access.Directory
         ));
+        services.AddSingleton(s => new ReviewDesk(Log(s), s.GetRequiredService<RunInventory>()));
         services.AddSingleton(s => new FeedbackExchange(
             Log(s),
             s.GetRequiredService<RunCopies>(),
@@ -210,6 +212,7 @@ public static class LearningExtensions
             View(s).Catalog,
             s.GetRequiredService<ContextLog>(),
             Runs(s).Access.Directory,
+            s.GetRequiredService<LessonOutcomes>(),
             new HoldoutGroups(Log(s)),
             s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
             Runs(s).Time

@@ -43,6 +43,9 @@ public enum Allow
 
     /// <summary>A provider's token, which also has the rights of <see cref="Agent"/>. Confine the method to that token's own offers.</summary>
     Provider = 16,
+
+    /// <summary>A reviewer's link. Confine the method to the runs and lessons of the link's task types.</summary>
+    Review = 32,
 }
 
 /// <summary>The source of the text in a method's result and notifications. It determines the origin of the text that the caller writes afterwards.</summary>

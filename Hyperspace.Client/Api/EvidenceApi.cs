@@ -51,6 +51,7 @@ public sealed record ErrorTrend(int ErrorsBefore, int SessionsBefore, int Errors
 /// <param name="Held">The number of lessons that await a person.</param>
 /// <param name="Ineffective">The number of lessons that were retired because agents kept meeting their errors.</param>
 /// <param name="Conflicting">The number of lessons that have unresolved conflicts.</param>
+/// <param name="ReflectionTokens">The tokens with which models drew and audited lessons.</param>
 public sealed record LessonStatistics(
     EvidenceCounts Total,
     IReadOnlyList<DailyEvidence> Days,
@@ -58,7 +59,8 @@ public sealed record LessonStatistics(
     IReadOnlyList<RecurringFailure> Failures,
     int Held,
     int Ineffective,
-    int Conflicting
+    int Conflicting,
+    long ReflectionTokens
 );
 
 /// <summary>The events that hooks and MCP observed.</summary>

@@ -14,7 +14,7 @@ namespace Hyperspace.Client.Api;
 /// "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval.
 /// </param>
 /// <param name="Rater">The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.</param>
-[Method("learning.feedback", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("learning.feedback", Allow.Agent | Allow.Remote | Allow.Dashboard | Allow.Review, ResultText.Trusted), Repeatable]
 public sealed record LearningFeedback(
     [RunId] string RunId,
     JsonElement Reward,
@@ -140,7 +140,8 @@ public sealed record FeedbackReceipt(string Status, string? Hint = null);
 /// <param name="Reward">The reward, from 0 to 1.</param>
 /// <param name="Correction">The correction, or null.</param>
 /// <param name="At">The time at which the feedback was given.</param>
-public sealed record RunFeedback(string By, double Reward, string? Correction, DateTimeOffset At);
+/// <param name="Link">The name of the reviewer's link, or null.</param>
+public sealed record RunFeedback(string By, double Reward, string? Correction, DateTimeOffset At, string? Link = null);
 
 /// <summary>The result of erasing a run or an end user.</summary>
 /// <param name="Runs">The number of runs that this peer deleted.</param>

@@ -232,8 +232,9 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="Outline">Whether the record is only the outline of a run, without any text.</param>
 /// <param name="Verdict">"accepted" above a reward of 0.5, "failed" below it, or "unrated".</param>
 /// <param name="RunId">The run's ID, which is the same on all peers. Omitted in a preview.</param>
-/// <param name="Exposure">The lessons that the run received. Only the owner and the dashboard of the run's peer receive them.</param>
+/// <param name="Exposure">The lessons that the run received, for its peer's owner and dashboard. In the holdout, a person must rate it first.</param>
 /// <param name="Feedback">The latest feedback of each rater, newest first. Only the same callers receive it.</param>
+/// <param name="Turns">The conversation's last turns before the answer, if it has several. Only reviewers receive them.</param>
 public sealed record Run(
     string TaskType,
     IReadOnlyList<KnownStep> Steps,
@@ -252,7 +253,8 @@ public sealed record Run(
     string Verdict,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? RunId = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonExposure? Exposure = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<RunFeedback>? Feedback = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<RunFeedback>? Feedback = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<AgentTurn>? Turns = null
 );
 
 /// <summary>A step of a recorded run.</summary>

@@ -6,7 +6,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Name">The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Scope">
 /// The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "provider" (an agent that also serves tools and tasks over its
-/// connection), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search".
+/// connection), "remote" (middleware on another machine), "review" (a person's link to rate runs), "models" (/v1), "metrics" or "search".
 /// </param>
 /// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
 /// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
@@ -16,7 +16,7 @@ namespace Hyperspace.Client.Api;
 [Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,
-    [AllowedValues("agent", "provider", "remote", "models", "metrics", "search")] string Scope = "agent",
+    [AllowedValues("agent", "provider", "remote", "review", "models", "metrics", "search")] string Scope = "agent",
     [Range(1, 366 * 86_400)] int ExpiresInSeconds = 90 * 86_400,
     [MaxLength(64)] string? Audience = null,
     decimal? Limit = null,

@@ -28,6 +28,12 @@ public enum OutcomeKind
 
     /// <summary>The deliveries of a lesson, by its ID. They never leave this peer.</summary>
     Delivery = 7,
+
+    /// <summary>The deliveries of all lessons from feedback together. A run receives dozens, so a record for each would flood the circle.</summary>
+    Conventions = 8,
+
+    /// <summary>The requests with which a model drew and audited lessons.</summary>
+    Reflection = 9,
 }
 
 /// <summary>The event that followed a choice. The numbers are stored.</summary>

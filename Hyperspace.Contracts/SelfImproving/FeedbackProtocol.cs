@@ -16,6 +16,9 @@ public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 
     /// <summary>The rater's name in the application, or null.</summary>
     public string? Rater { get; init; }
+
+    /// <summary>The name of the review link that sent the feedback, or null.</summary>
+    public string? Link { get; init; }
 }
 
 /// <summary>Confirms that feedback is stored.</summary>

@@ -6,6 +6,7 @@ using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
+using Hyperspace.Host.Endpoints.Dashboard;
 using Hyperspace.Host.Endpoints.RemoteAgents;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -166,6 +167,10 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
                 await RejectAsync(context, HttpStatusCode.ServiceUnavailable, "The peer's database is not writable. 'hyperspace status' shows the reason.");
             }
         }
+        else if (DashboardEndpoint.FindReviewFile(request) is { } sendFile)
+        {
+            await sendFile(context);
+        }
         else if (request.Path != "/rpc" || !HttpMethods.IsPost(request.Method))
         {
             await RejectAsync(context, HttpStatusCode.NotFound, "Not found. This listener serves only POST /rpc.");
@@ -184,7 +189,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     private async Task ServeCallAsync(HttpContext context)
     {
         var tokens = services.GetRequiredService<ScopedTokens>();
-        if (await tokens.AuthenticateAsync(GetSecret(context.Request)) is not { Scope: TokenScope.Remote } token)
+        if (await tokens.AuthenticateAsync(GetSecret(context.Request)) is not { Scope: TokenScope.Remote or TokenScope.Review } token)
         {
             await RejectTokenAsync(context);
             return;

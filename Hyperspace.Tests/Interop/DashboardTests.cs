@@ -51,10 +51,7 @@ public sealed class DashboardTests : RealTimeTest
     [Partner("Chromium")]
     public async Task Seller_manages_a_tool_a_circle_lessons_a_task_and_notes_and_sees_a_sale()
     {
-        var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
-        Skip.IfNot(folders.Any(f => BrowserNames.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
-        var missing = await NpmFolder.InstallAsync(Folder);
-        Skip.If(missing is not null, missing);
+        await RequireBrowserAsync();
         var peers = await Network.StartStrangersAsync(2, (i, o) => o with { DisplayName = i == 0 ? "seller" : "buyer" });
         var (seller, buyer) = (peers[0], peers[1].Process);
         await using var chain = await LocalChain.StartAsync(31337);
@@ -98,5 +95,36 @@ public sealed class DashboardTests : RealTimeTest
             """
         )!;
         Assert.Equal(expected.ToJsonString(), seen.ToJsonString());
+    }
+
+    [ThoroughFact]
+    public async Task Reviewer_rates_runs_by_keyboard_until_the_link_is_revoked()
+    {
+        await RequireBrowserAsync();
+        var peer = (
+            await Network.StartStrangersAsync(1, (_, o) => o with { RemoteListener = new(new(System.Net.IPAddress.Loopback, 0)) { IsBehindProxy = true } })
+        )[0];
+        var link = await peer.CallAsPersonAsync(new TokenCreate("dana", "review", TaskTypes: ["support"]));
+
+        var seen = await NpmFolder.RunScriptAsync(
+            Folder,
+            "review.mjs",
+            $"{peer.Process.RemoteUrl}review#{link.Secret}",
+            $"{peer.Process.Api}",
+            peer.Api.Address.Token
+        );
+
+        const string Expected = """
+            {"fragment":"","policy":"default-src 'none'","accepted":19,"lessons":["Say that refunds take five working days."],"problems":[]}
+            """;
+        Assert.Equal(JsonNode.Parse(Expected)!.ToJsonString(), seen.ToJsonString());
+    }
+
+    private static async Task RequireBrowserAsync()
+    {
+        var folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator);
+        Skip.IfNot(folders.Any(f => BrowserNames.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
+        var missing = await NpmFolder.InstallAsync(Folder);
+        Skip.If(missing is not null, missing);
     }
 }

@@ -27,11 +27,14 @@ public enum TokenScope
     /// <summary>The code in a sign-in link, which can only be exchanged for a dashboard session.</summary>
     Link = 5,
 
-    /// <summary>The middleware's methods, for the task types and tools of a <see cref="TokenGrant"/>. Only this scope passes the remote listener.</summary>
+    /// <summary>The middleware's methods, for the task types and tools of a <see cref="TokenGrant"/>. It passes the remote listener.</summary>
     Remote = 6,
 
     /// <summary>An agent's work, and the tools and workers that the token serves over its own connection.</summary>
     Provider = 7,
+
+    /// <summary>A person's link, which rates the runs of a <see cref="TokenGrant"/>'s task types in a browser. It passes the remote listener.</summary>
+    Review = 8,
 }
 
 /// <summary>The data and tools that a token was given. Tokens with the same task types are one tenant.</summary>

@@ -41,6 +41,7 @@ public sealed class ContextBuilder
     private readonly LessonCatalog _catalog;
     private readonly ContextLog _contexts;
     private readonly IPeerDirectory _directory;
+    private readonly LessonOutcomes _outcomes;
     private readonly HoldoutGroups _groups;
     private readonly double _share;
     private readonly TimeProvider _time;
@@ -50,6 +51,7 @@ public sealed class ContextBuilder
         LessonCatalog catalog,
         ContextLog contexts,
         IPeerDirectory directory,
+        LessonOutcomes outcomes,
         HoldoutGroups groups,
         double share,
         TimeProvider time
@@ -59,6 +61,7 @@ public sealed class ContextBuilder
         _catalog = catalog;
         _contexts = contexts;
         _directory = directory;
+        _outcomes = outcomes;
         _groups = groups;
         _share = share;
         _time = time;
@@ -99,6 +102,7 @@ public sealed class ContextBuilder
         var reader = new LessonReader(_directory.GetReaderScope(callers).ForTenant(tenant) with { ReadsGeneralLessons = true }) { AnswersTo = callers };
         var run = new Occasion.Run(task.TaskType, task.Message) { SearchesAllTaskTypes = true };
         var (lessons, exposure) = await BuildAsync(reader, run, new(User: null, task.Message)).ConfigureAwait(false);
+        _outcomes.RecordOpening(lessons, reader.Scope);
         if (exposure.Share > 0)
         {
             // A run that is recorded with the task's session then counts in the holdout.

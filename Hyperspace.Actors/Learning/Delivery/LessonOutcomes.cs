@@ -15,6 +15,7 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// </summary>
 public sealed class LessonOutcomes
 {
+    private const string Total = "total";
     private const int MaxCandidates = 10;
 
     // Other lessons are measured when they are delivered or their error occurs.
@@ -58,14 +59,24 @@ public sealed class LessonOutcomes
     }
 
     /// <summary>Records that a run without a session received lessons. They are counted at the next save, or when a person or a search reads lessons.</summary>
-    public void RecordOpening(IEnumerable<SelectedLesson> lessons, ProjectScope scope)
+    public void RecordOpening(IReadOnlyList<SelectedLesson> lessons, ProjectScope scope)
     {
         var delivery = _deliveries.CreateEvent(new ObservedSession(scope, ""), DeliveryOccasions.Opening);
-        foreach (var lesson in lessons)
+        if (lessons.Where(lesson => lesson.IsFromFeedback).ToList() is [var first, ..] conventions)
+        {
+            var use = new Outcome(OutcomeKind.Conventions, Total, OutcomeResult.Used, GetAudience(first.Entry, scope));
+            _log.Defer(use with { Tokens = conventions.Sum(lesson => lesson.LineTokens) }, scope.Private, delivery, conventions.Count);
+        }
+
+        foreach (var lesson in lessons.Where(lesson => !lesson.IsFromFeedback))
         {
             _log.Defer(Create(lesson.Entry, OutcomeResult.Used, scope) with { Tokens = lesson.Tokens }, scope.Private, delivery);
         }
     }
+
+    /// <summary>Records the tokens of a reflection's request.</summary>
+    public void RecordReflection(Audience audience, int tokens) =>
+        _log.Record(new Outcome(OutcomeKind.Reflection, Total, OutcomeResult.Used, audience) { Tokens = tokens });
 
     /// <summary>
     /// Records that a lesson denied an action, or that the agent then changed or repeated it. A repeat replaces a change in the same session.

@@ -119,7 +119,7 @@ internal sealed class LeaderAgents(
                     .Lessons.SelectMany(view.Catalog.Find)
                     .OfType<LessonEntry>()
                     .Select(entry => entry.Lesson.Origins.Count == 0 ? entry : entry.In(delivered.Scope, Directory, view.Catalog));
-                outcomes.RecordOpening(SelectedLesson.From(entries.OfType<LessonEntry>()).Where(lesson => !lesson.IsFromFeedback), delivered.Scope);
+                outcomes.RecordOpening([.. SelectedLesson.From(entries.OfType<LessonEntry>())], delivered.Scope);
                 break;
             case AgentMessages.Recorded recorded:
                 await ApplyAsync(recorded).ConfigureAwait(false);

@@ -88,6 +88,11 @@ public sealed class FeedbackExchange : IDisposable
         {
             if (await FindAsync(submitted.RunId, scope).ConfigureAwait(false) is not { } run)
             {
+                if (submitted.Link is not null)
+                {
+                    return new Refusal(ErrorCodes.NotFound, "The rating was not saved, because the link opens no run with this ID. Skip the run.");
+                }
+
                 return _store.IsErased(RunKeys.GetLocator(submitted.RunId))
                     ? new Refusal(ErrorCodes.NotFound, "The feedback was not saved, because the run was erased. Do not send it again.")
                     : await SealAsync(submitted.RunId, feedback, scope).ConfigureAwait(false);
@@ -270,6 +275,7 @@ public sealed class FeedbackExchange : IDisposable
         {
             Rater = feedback.Rater is null ? ByteString.Empty : ByteString.CopyFrom(RunKeys.HashUser(feedback.Rater)),
             IsReviewer = feedback.IsReviewer,
+            Link = feedback.Link ?? "",
             Reward = feedback.Reward,
             Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
             TimeMs = timeMs,

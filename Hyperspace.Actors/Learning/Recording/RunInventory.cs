@@ -26,10 +26,21 @@ public sealed record RunFilter(string? TaskType, string? Verdict, string? Lesson
 /// <summary>The caller that lists runs.</summary>
 /// <param name="Scope">The part of the peer's data that the caller may see.</param>
 /// <param name="IsReviewer">Whether the caller reads conversations and feedback. Any other caller sees a run as its audience does.</param>
-public sealed record RunReader(ProjectScope Scope, bool IsReviewer);
+public sealed record RunReader(ProjectScope Scope, bool IsReviewer)
+{
+    /// <summary>Whether the caller is a person, whose rating must not depend on a run's group in the holdout.</summary>
+    public bool IsBlind { get; init; }
 
-/// <summary>A run with its current reward. Only a reviewer at the run's peer receives its exposure and its feedback.</summary>
-public sealed record ListedRun(TrajectoryView Run, LessonExposure? Exposure = null, IReadOnlyList<Feedback>? Feedback = null);
+    internal bool SeesLessons(LoggedRun run) => !(IsBlind && run is { Share: > 0, AwaitsReview: true });
+}
+
+/// <summary>A run with its current reward. Only a reviewer at the run's peer receives its exposure, feedback and turns.</summary>
+public sealed record ListedRun(
+    TrajectoryView Run,
+    LessonExposure? Exposure = null,
+    IReadOnlyList<Feedback>? Feedback = null,
+    IReadOnlyList<string>? Turns = null
+);
 
 /// <summary>Finds any run, whether this peer recorded it or received its copy. This type is thread-safe.</summary>
 public sealed class RunInventory
@@ -78,6 +89,7 @@ public sealed class RunInventory
         var own = ListOwn(filter.TaskType)
             .Where(run => (reader.IsReviewer || !run.IsConversation) && Matches(run.Playbook.TaskType, run.Playbook.Audience, run.Reward))
             .Where(HasLesson)
+            .Where(run => filter.Lesson is null || reader.SeesLessons(run))
             .Select(run => new Row(run.RecordedAt.ToUnixTimeMilliseconds(), () => Show(run, reader)));
         var trusted = own.Take(offset + limit).Concat(ListCopies(IsTrusted).Take(offset + limit)).OrderByDescending(row => row.TimeMs);
         var rows = trusted.Concat(filter.IncludesPublic ? ListCopies(IsFromStranger) : []);
@@ -155,7 +167,8 @@ public sealed class RunInventory
         }
 
         var view = TrajectoryMapper.ToView(content.Id, _self, FindCopy(run, content)?.Audience ?? Audience.Private, content.Run);
-        return new(view with { Reward = run.Reward ?? Verdict.NeutralReward }, new([.. content.Lessons], run.IsHeldOut, run.Share), run.Feedback);
+        var exposure = reader.SeesLessons(run) ? new LessonExposure([.. content.Lessons], run.IsHeldOut, run.Share) : null;
+        return new(view with { Reward = run.Reward ?? Verdict.NeutralReward }, exposure, run.Feedback, content.Turns);
     }
 
     private SignedEnvelope? FindCopy(LoggedRun run, RunContent content) => _store.HasCopy(run.Number) ? _copies.Find(content.Id) : null;
@@ -178,7 +191,7 @@ public sealed class RunInventory
         return new(content.Id, _self, copy?.Audience ?? Audience.PrivateTo(run.Playbook.Audience.Owner), new(text.RecordedMs, (uint)run.Number), text);
     }
 
-    private IEnumerable<LoggedRun> ListOwn(string? taskType)
+    internal IEnumerable<LoggedRun> ListOwn(string? taskType)
     {
         for (var page = _store.ListBefore(long.MaxValue, taskType, PageSize); page.Count > 0; page = _store.ListBefore(page[^1].Number, taskType, PageSize))
         {

@@ -120,12 +120,15 @@ internal sealed class FeedbackPlaybook(LessonView view, RecordExchange records, 
         foreach (var lesson in result.Audited)
         {
             // A convention can change back, or two members can choose the same words. The known lesson is then stated again.
-            var id = PlaybookRules.ComputeBulletId(key.TaskType, PlaybookSections.Feedback, lesson.Text);
+            var id = lesson.GetId(key.TaskType);
             var isRestated = lesson.HeldReason is null && known.GetValueOrDefault(id) is { Stage.Reason: not StageReasons.Rejected };
             var refusal = isRestated ? null : (await writer.SaveAsync(ToCommand(lesson, result.Batch)).ConfigureAwait(false)).Refusal;
             if (refusal is not null)
             {
-                result.Rejected.Add(refusal.Code is ErrorCodes.JournalFailed or ErrorCodes.Timeout ? throw new IOException(refusal.Message) : refusal.Message);
+                result.Discard(
+                    lesson.Change.Grounds,
+                    refusal.Code is ErrorCodes.JournalFailed or ErrorCodes.Timeout ? throw new IOException(refusal.Message) : refusal.Message
+                );
             }
             else if (saved.Add(id) && !lesson.IsConfidential)
             {

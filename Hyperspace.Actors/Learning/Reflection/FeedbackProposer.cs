@@ -104,6 +104,7 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         {
             _auditing.Remove(key);
             ended = await playbook.SaveAsync(result).ConfigureAwait(false);
+            AddResults(progress, result.Trace(ended.Lessons));
             await store.MarkReadAsync(open.Runs).ConfigureAwait(false);
             progress = new(progress)
             {
@@ -122,6 +123,13 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
 
         await store.SetReflectionAsync(key, progress).ConfigureAwait(false);
         return ended;
+    }
+
+    private static void AddResults(ReflectionProgress progress, IEnumerable<ReadRun> results)
+    {
+        var latest = results.UnionBy(progress.Runs, run => run.Number).Take(RunLogLimits.MaxReadRuns).ToList();
+        progress.Runs.Clear();
+        progress.Runs.AddRange(latest);
     }
 
     private static string Describe(Request request, ReflectionEnded ended)
@@ -159,6 +167,7 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         {
             // One run that the model cannot read must not block the others.
             _auditing.Remove(request.Result.Batch.First.Playbook);
+            AddResults(progress, [new() { Number = request.Result.Batch.First.Number, Reason = fault.Result }]);
             await store.MarkReadAsync([request.Result.Batch.First], isSkipped: true).ConfigureAwait(false);
         }
     }

@@ -27,12 +27,16 @@ internal sealed record FeedbackLesson(string Text, LessonChange Change, string? 
 
     /// <summary>The reviewers' corrections on which the lesson rests.</summary>
     public IEnumerable<string> Corrections => Change.Grounds.Where(run => run.Logged.IsReviewed).SelectMany(run => run.Logged.Corrections);
+
+    public string GetId(string taskType) => PlaybookRules.ComputeBulletId(taskType, PlaybookSections.Feedback, Text);
 }
 
 /// <summary>Verifies the answers to a reflection and to its audit, and collects what may be saved. This type does no I/O.</summary>
 internal sealed partial class FeedbackValidator(FeedbackBatch batch)
 {
     private const string Risky = "it may spend, grant or skip a check";
+
+    private readonly Dictionary<RatedRun, string> _reasons = [];
 
     public FeedbackBatch Batch => batch;
 
@@ -60,7 +64,7 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
             }
             else if (ReadNew(proposal) is { } fault)
             {
-                Rejected.Add($"A lesson was discarded, because it {fault}.");
+                Discard(Pick(batch.Runs, proposal.For), $"A lesson was discarded, because it {fault}.");
             }
         }
 
@@ -78,10 +82,10 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
             switch (own is [var finding] ? finding : null)
             {
                 case "personal":
-                    Rejected.Add("A lesson was discarded, because it tells of a private person.");
+                    Discard(lesson.Change.Grounds, "A lesson was discarded, because it tells of a private person.");
                     break;
                 case "unsupported" when batch.First.IsReviewed:
-                    Rejected.Add("A lesson was discarded, because it demands more than the reviewers did.");
+                    Discard(lesson.Change.Grounds, "A lesson was discarded, because it demands more than the reviewers did.");
                     break;
 
                 // The first finding hides any later one, so an end user's unsupported wish may be confidential too.
@@ -109,6 +113,29 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
         }
 
         return Unaudited.Count < before;
+    }
+
+    /// <summary>Notes why the lesson of some runs is not saved.</summary>
+    public void Discard(List<RatedRun> runs, string reason)
+    {
+        Rejected.Add(reason);
+        runs.ForEach(run => _reasons[run] = reason);
+    }
+
+    /// <summary>Returns the result for each run that a reviewer corrected or failed. A run that was read before has one only if it supports a lesson.</summary>
+    public IEnumerable<Journal.ReadRun> Trace(IEnumerable<BulletView> saved)
+    {
+        var added = Audited.Join(saved, lesson => lesson.GetId(batch.First.Playbook.TaskType), view => view.Id, (lesson, view) => (view.Id, lesson.Change));
+        var lessons = added.Concat(Changes.Select(current => (current.Lesson.Id, current.Change))).ToList();
+        return from run in batch.Runs
+            let ids = lessons.Where(lesson => lesson.Change.Grounds.Contains(run)).Select(lesson => lesson.Id).ToList()
+            where run.Logged is { IsReviewed: true, IsFaulted: true } && (ids.Count > 0 || run.Logged.Reading != Runs.Reading.Done)
+            select new Journal.ReadRun
+            {
+                Number = run.Logged.Number,
+                Lessons = { ids },
+                Reason = _reasons.GetValueOrDefault(run, ""),
+            };
     }
 
     private static List<T> Pick<T>(IReadOnlyList<T> items, int[]? numbers) =>

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
@@ -42,6 +43,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private readonly SalesProposer _sales;
     private readonly HashSet<string> _repairedTools = [];
     private readonly ReflectionBudget _budget;
+    private readonly LessonOutcomes _outcomes;
     private readonly LearningAccess _access;
     private readonly LearningOptions _options;
     private readonly TimeProvider _time;
@@ -57,6 +59,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         FeedbackProposer feedback,
         SalesProposer sales,
         ReflectionBudget budget,
+        LessonOutcomes outcomes,
         LearningAccess access,
         LearningOptions options,
         TimeProvider time,
@@ -68,6 +71,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         _feedback = feedback;
         _sales = sales;
         _budget = budget;
+        _outcomes = outcomes;
         _access = access;
         _options = options;
         _time = time;
@@ -240,6 +244,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         _open.RemoveAll(isCanceled);
         foreach (var open in canceled.Where(open => !open.HasFailed))
         {
+            _outcomes.RecordReflection(open.Request.Audience, open.PromptTokens);
             if (await _budget.For(open.LentTo?.Tenant).AddAsync(-open.Request.MaxTokens, open.BegunAt).ConfigureAwait(false) is { } refusal)
             {
                 _log.Warning("Failed to return a reflection's tokens. {0}", refusal.Message);
@@ -278,6 +283,8 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         {
             return refusal;
         }
+
+        _outcomes.RecordReflection(open.Request.Audience, tokens);
 
         // A failed request stays listed, which delays its repetition.
         _open[_open.IndexOf(open)] = open with { HasFailed = true };

@@ -48,13 +48,13 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
         }
 
         // Each kind has its own limit, so that end users cannot keep a reviewer out.
-        return latest.CountBy(item => item.IsReviewer).Any(kind => kind.Value > RunLogLimits.MaxRaters) ? null : latest;
+        return latest.CountBy(item => (item.IsReviewer, item.Link.Length > 0)).Any(kind => kind.Value > RunLogLimits.MaxRaters) ? null : latest;
     }
 
     // A token chooses its raters' names, so it replaces only its tenant's feedback and the reward that came with the run.
     private static bool Replaces(Feedback later, Feedback earlier) =>
-        (later.IsReviewer, later.Rater) == (earlier.IsReviewer, earlier.Rater)
-        && (later.TaskTypes.Count == 0 || earlier.TimeMs == 0 || later.TaskTypes.ToHashSet().SetEquals(earlier.TaskTypes));
+        (later.IsReviewer, later.Rater, later.Link) == (earlier.IsReviewer, earlier.Rater, earlier.Link)
+        && (later.TaskTypes.Count == 0 || later.Link.Length > 0 || earlier.TimeMs == 0 || later.TaskTypes.ToHashSet().SetEquals(earlier.TaskTypes));
 }
 
 /// <summary>The queue in which a rated run awaits a reflection. The values are stored.</summary>
@@ -120,6 +120,9 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
 
     /// <summary>Whether reviewers rated the run. They overrule end users.</summary>
     public bool IsReviewed => Feedback.Any(item => item.IsReviewer);
+
+    /// <summary>Whether no reviewer has rated the run since it was recorded.</summary>
+    public bool AwaitsReview => !Feedback.Any(item => item is { IsReviewer: true, TimeMs: not 0 });
 
     /// <summary>The corrections of the raters who decide.</summary>
     public IEnumerable<string> Corrections =>

@@ -3,6 +3,9 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <summary>Limits of this peer's runs, and of their feedback.</summary>
 public static class RunLogLimits
 {
+    /// <summary>The number of a playbook's latest corrections whose results a reviewer can see.</summary>
+    public const int MaxReadRuns = 256;
+
     /// <summary>The maximum size of all runs, in bytes. Beyond it, the largest task types lose runs, unrated first. <c>doctor</c> reports that.</summary>
     public const long MaxBytes = 2L * 1024 * 1024 * 1024;
 

@@ -15,6 +15,7 @@ public readonly record struct DailyOutcomes(DateOnly Day, OutcomeResult Result, 
 public sealed class OutcomeHistory
 {
     private const int MaxCount = 1_000_000;
+    private const int MaxTotal = 2_000_000_000;
 
     internal OutcomeHistory(string reporter, Audience audience, OutcomeCounts wire)
     {
@@ -113,8 +114,8 @@ public sealed class OutcomeHistory
         {
             var count = counts.GetValueOrDefault(key)?.Clone() ?? new() { Day = key.Day, Result = key.Result };
             counts[key] = count;
-            count.Times = Math.Min(count.Times + times, MaxCount);
-            count.Tokens = Math.Clamp(count.Tokens + tokens, 0, MaxCount);
+            count.Times = (int)Math.Min((long)count.Times + times, GetMaxTimes(Wire));
+            count.Tokens = (int)Math.Clamp((long)count.Tokens + tokens, 0, MaxTotal);
         }
     }
 
@@ -184,13 +185,15 @@ public sealed class OutcomeHistory
     private static bool IsWithinLimits(OutcomeCounts wire) =>
         wire is { Subject.Length: <= RecordLimits.MaxOutcomeSubjectLength, Latest.Count: <= RecordLimits.MaxOccasions }
         && wire.Counts.Count <= RecordLimits.OutcomeDays * Enum.GetValues<OutcomeResult>().Length
-        && wire.Counts.All(count => IsDay(count.Day) && count is { Times: >= 0 and <= MaxCount, Tokens: >= 0 and <= MaxCount })
+        && wire.Counts.All(count => IsDay(count.Day) && count is { Times: >= 0, Tokens: >= 0 and <= MaxTotal } && count.Times <= GetMaxTimes(wire))
         && wire.Latest.All(occasion => IsDay(occasion.Day) && occasion.Score is >= 0 and <= 1);
 
     private static bool IsValid(ErrorRates? rates) =>
         rates is null || (IsShare(rates.ErrorsBefore, rates.SessionsBefore) && IsShare(rates.ErrorsAfter, rates.SessionsAfter) && IsDay(rates.PersistedDay));
 
     private static bool IsShare(int errors, int sessions) => errors >= 0 && errors <= sessions && sessions <= RecordLimits.MaxObservedSessions;
+
+    private static int GetMaxTimes(OutcomeCounts wire) => wire.Kind == (int)OutcomeKind.Conventions ? MaxTotal : MaxCount;
 
     private static bool IsDay(int day) => day >= 0 && day <= DateOnly.MaxValue.DayNumber;
 }

@@ -35,7 +35,7 @@ public sealed partial class OutcomeLog : IDisposable
     private readonly ConcurrentDictionary<(OutcomeKind Kind, string Subject), ImmutableList<OutcomeHistory>> _subjects = [];
     private readonly Dictionary<string, OrderedDictionary<string, OutcomeHistory>> _recordsByReporter = [];
     private readonly Dictionary<(string Slot, Audience Audience), OutcomeHistory> _unsaved = [];
-    private readonly Dictionary<(string Lesson, Audience Audience, Audience Reader), DeferredUses> _deferred = [];
+    private readonly Dictionary<(OutcomeKind Kind, string Lesson, Audience Audience, Audience Reader), DeferredUses> _deferred = [];
     private long _version;
 
     internal OutcomeLog(string self, RecordExchange records, TimeProvider time, ILogger logger)
@@ -109,14 +109,15 @@ public sealed partial class OutcomeLog : IDisposable
     /// <param name="use">The lesson's outcome.</param>
     /// <param name="reader">The private audience of the reader's scope.</param>
     /// <param name="delivery">The event for the lesson's list of deliveries.</param>
-    internal void Defer(Outcome use, Audience reader, ObservedEvent delivery)
+    /// <param name="times">The number of lessons for which the outcome stands.</param>
+    internal void Defer(Outcome use, Audience reader, ObservedEvent delivery, int times = 1)
     {
         lock (_gate)
         {
             ScheduleSave();
-            ref var uses = ref CollectionsMarshal.GetValueRefOrAddDefault(_deferred, (use.Subject, use.Audience, reader), out _);
+            ref var uses = ref CollectionsMarshal.GetValueRefOrAddDefault(_deferred, (use.Kind, use.Subject, use.Audience, reader), out _);
             uses ??= new();
-            uses.Times++;
+            uses.Times += times;
             uses.Tokens += use.Tokens;
             uses.Latest.Enqueue(delivery);
             if (uses.Latest.Count > RecordLimits.MaxDeliveries)
@@ -131,11 +132,14 @@ public sealed partial class OutcomeLog : IDisposable
     {
         lock (_gate)
         {
-            foreach (var ((lesson, audience, reader), uses) in _deferred)
+            foreach (var ((kind, lesson, audience, reader), uses) in _deferred)
             {
-                var use = new Outcome(OutcomeKind.Lesson, lesson, OutcomeResult.Used, audience) { Tokens = uses.Tokens };
-                Update(OutcomeKind.Lesson, lesson, audience, known => known.With(use, Today, uses.Times));
-                Update(OutcomeKind.Delivery, lesson, reader, known => known.WithDeliveries(uses.Latest));
+                var use = new Outcome(kind, lesson, OutcomeResult.Used, audience) { Tokens = uses.Tokens };
+                Update(kind, lesson, audience, known => known.With(use, Today, uses.Times));
+                if (kind == OutcomeKind.Lesson)
+                {
+                    Update(OutcomeKind.Delivery, lesson, reader, known => known.WithDeliveries(uses.Latest));
+                }
             }
 
             _deferred.Clear();

@@ -53,6 +53,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>The leader's confirmation of the caller's token, or null unless a cluster member serves the request.</summary>
     public AgentPass? Pass { get; init; }
 
+    /// <summary>The name of the caller's review link, or null for any other caller.</summary>
+    public string? ReviewLink { get; init; }
+
     public CallerKind Kind { get; init; }
 
     /// <summary>The working directory, or null if it is unknown.</summary>
@@ -79,7 +82,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
 
     public bool IsOwner => Scope is null;
 
-    public bool IsRemote => Scope == TokenScope.Remote;
+    public bool IsRemote => Scope is TokenScope.Remote or TokenScope.Review;
 
     /// <summary>The only tools that the client may call, or null if it may call all.</summary>
     public IReadOnlyList<string>? Tools => IsRemote || Grant?.Tools.Count > 0 ? Grant?.Tools : null;
@@ -90,7 +93,8 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     public string? ProviderId => Scope == TokenScope.Provider ? TokenId : null;
 
     /// <summary>Returns the holder of a scoped token.</summary>
-    public static ApiCaller For(ScopedToken token) => new(token.Scope, token.Audience, token.Id) { Grant = token.GetGrant() };
+    public static ApiCaller For(ScopedToken token) =>
+        new(token.Scope, token.Audience, token.Id) { Grant = token.GetGrant(), ReviewLink = token.Scope == TokenScope.Review ? token.Name : null };
 
     /// <summary>Returns this token's holder with the kind, place and identity that an HTTP request states.</summary>
     public ApiCaller Identify(HttpRequest http)
@@ -132,6 +136,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
             TokenScope.Dashboard => allowed.HasFlag(Allow.Dashboard),
             TokenScope.Search => allowed.HasFlag(Allow.Search),
             TokenScope.Remote => allowed.HasFlag(Allow.Remote),
+            TokenScope.Review => allowed.HasFlag(Allow.Review),
             _ => false,
         };
 
@@ -149,7 +154,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
                 or
                 (TokenScope.Metrics, "metrics")
                 or
-                (TokenScope.Search or TokenScope.Remote, "rpc");
+                (TokenScope.Search or TokenScope.Remote or TokenScope.Review, "rpc");
 
     private static string? Read(HttpRequest http, string header) =>
         http.Headers[header].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;

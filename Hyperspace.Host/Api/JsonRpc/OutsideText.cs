@@ -131,6 +131,7 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             RunContext context => OfAll(context.Bullets, context.PublicBullets, context.Notes, context.Exemplars),
             PlaybookOverview overview => OfAll(overview.Statistics?.MostUseful ?? []),
             LessonPage page => OfAll(page.Lessons, page.PublicLessons ?? []),
+            ReviewQueue queue => queue.Run is { } run ? OfAll(run with { Steps = [.. run.Steps, .. queue.Earlier.SelectMany(turn => turn.Steps)] }) : null,
             PendingPage page => OfAll(page.Records),
             ExportedMemories(var notes, _) => OfAll(notes),
             IEnumerable<object> items => OfAll(items),

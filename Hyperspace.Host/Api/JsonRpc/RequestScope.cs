@@ -151,7 +151,7 @@ internal static class RequestScope
         }
 
         // These tokens belong to another machine, which has no project here.
-        if (caller.Scope is TokenScope.Search or TokenScope.Remote)
+        if (caller.Scope == TokenScope.Search || caller.IsRemote)
         {
             caller = caller with { Folder = null, Circle = null };
         }

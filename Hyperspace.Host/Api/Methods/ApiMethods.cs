@@ -60,6 +60,7 @@ internal static class ApiMethods
             .. WalletTransferMethods.All(actors),
             .. FetchMethods.All(actors, services.GetRequiredService<TimeProvider>()),
             .. ActivatorUtilities.CreateInstance<ReviewMethods>(services).All(),
+            .. ActivatorUtilities.CreateInstance<ReviewQueueMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
             .. services.GetRequiredService<LessonResults>().All(),
             .. services.GetRequiredService<LessonMethods>().All(),

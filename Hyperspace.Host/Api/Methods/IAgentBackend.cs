@@ -48,7 +48,7 @@ internal sealed class LocalAgentBackend(PeerActors actors, ContextBuilder builde
     public async Task<AgentLessons> AdviseAsync(Occasion.Run run, Conversation? conversation, CancellationToken cancellationToken)
     {
         var built = await builder.BuildAsync(new(Scope), run, conversation, cancellationToken);
-        outcomes.RecordOpening(built.Lessons.Where(lesson => !lesson.IsFromFeedback), Scope);
+        outcomes.RecordOpening(built.Lessons, Scope);
         return built;
     }
 

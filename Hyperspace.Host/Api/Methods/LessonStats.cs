@@ -56,10 +56,7 @@ internal sealed class LessonStats(
         var all = await lessons.GetAllAsync(null, cancellationToken);
         var scope = directory.GetRequestScope();
         var period = Enumerable.Range(1 - length, length).Select(log.Today.AddDays).ToList();
-        var byDay = log.List(OutcomeKind.Lesson)
-            .Where(history => scope.Includes(history.Audience))
-            .SelectMany(history => history.Days)
-            .ToLookup(day => day.Day);
+        var byDay = GetDays(OutcomeKind.Lesson).Concat(GetDays(OutcomeKind.Conventions)).ToLookup(day => day.Day);
         var useful =
             from entry in all
             where entry.Lesson is { IsDelivered: true, Evidence.Observed.IsErrorRarer: true }
@@ -72,8 +69,12 @@ internal sealed class LessonStats(
             FindUnexplained(period[0], scope),
             all.Count(entry => entry.Lesson.ListedStage.Kind == StageKind.Held),
             all.Count(entry => entry.Lesson.Stage.Reason == StageReasons.Ineffective),
-            conflicts.Select(all, scope).Count
+            conflicts.Select(all, scope).Count,
+            Sum(GetDays(OutcomeKind.Reflection).Where(day => period.Contains(day.Day))).Tokens
         );
+
+        IEnumerable<DailyOutcomes> GetDays(OutcomeKind kind) =>
+            log.List(kind).Where(history => scope.Includes(history.Audience)).SelectMany(history => history.Days);
     }
 
     private List<Dto.RecurringFailure> FindUnexplained(DateOnly since, ProjectScope scope)

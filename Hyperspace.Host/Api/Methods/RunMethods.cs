@@ -28,7 +28,7 @@ internal sealed class RunMethods(
     private const int MaxSearchedRuns = 200;
     private const string Reviewer = "reviewer";
 
-    private RunReader Reader => new(actors.Scope, IsReviewer: RequestScope.Caller.MayCall(Dto.Allow.Dashboard));
+    private RunReader Reader => new(actors.Scope, IsReviewer: RequestScope.Caller.MayCall(Dto.Allow.Dashboard)) { IsBlind = RequestScope.Caller.IsPerson };
 
     public IEnumerable<ApiMethod> All() =>
         [
@@ -45,6 +45,10 @@ internal sealed class RunMethods(
             ? throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, Message))
             : by == Reviewer;
     }
+
+    /// <summary>Returns the turns of a run, each of which is stored after its role, or null if it has none.</summary>
+    public static List<Dto.AgentTurn>? ToTurns(ListedRun run) =>
+        run.Turns is { Count: > 0 } turns ? [.. turns.Select(turn => turn.Split(": ", 2)).Select(parts => new Dto.AgentTurn(parts[0], parts[^1]))] : null;
 
     private static double ToReward(JsonElement reward) =>
         reward.ValueKind switch
@@ -67,6 +71,7 @@ internal sealed class RunMethods(
         {
             Exposure = listed.Exposure is { } seen ? new(seen.Lessons, seen.IsHeldOut, seen.Share) : null,
             Feedback = listed.Feedback?.Select(item => ToApi(item, listed.Run.RecordedAt)).ToList(),
+            Turns = ToTurns(listed),
         };
 
     private static Dto.RunFeedback ToApi(Contracts.Wire.Feedback item, DateTimeOffset recordedAt) =>
@@ -76,16 +81,19 @@ internal sealed class RunMethods(
             item.Correction.Length > 0 ? item.Correction : null,
             item.TimeMs == 0
                 ? recordedAt
-                : DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(item.TimeMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+                : DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(item.TimeMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
+            item.Link.Length > 0 ? item.Link : null
         );
 
     /// <summary>Implements <c>learning.feedback</c>.</summary>
     public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, IAgentBackend backend, IPeerDirectory directory)
     {
-        var submitted = new RunFeedback(request.RunId, ToReward(request.Reward), IsReviewer(request.By))
+        var link = RequestScope.Caller.ReviewLink;
+        var submitted = new RunFeedback(request.RunId, ToReward(request.Reward), link is not null || IsReviewer(request.By))
         {
             Correction = ToCorrection(request.Correction),
-            Rater = request.Rater,
+            Rater = link is null ? request.Rater : null,
+            Link = link,
         };
         var saved = await backend.RateAsync(submitted);
         var place = saved.Audience.IsPrivate ? "be recorded here" : $"appear at a member of the circle '{directory.GetAudienceName(saved.Audience)}'";

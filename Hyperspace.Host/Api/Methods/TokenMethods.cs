@@ -33,19 +33,21 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
     private static TokenGrant? ReadGrant(TokenScope scope, Dto.TokenCreate request)
     {
         var grant = new TokenGrant([.. (request.TaskTypes ?? []).Distinct()], [.. (request.Tools ?? []).Distinct()]);
-        if (scope != TokenScope.Remote && grant is { TaskTypes: [], Tools: [] })
+        if (scope is not (TokenScope.Remote or TokenScope.Review) && grant is { TaskTypes: [], Tools: [] })
         {
             return null;
         }
 
-        if (scope is TokenScope.Metrics or TokenScope.Search || (scope == TokenScope.Models && grant.Tools.Count > 0))
+        if (scope is TokenScope.Metrics or TokenScope.Search || (scope is TokenScope.Models or TokenScope.Review && grant.Tools.Count > 0))
         {
             throw JsonRpcException.BadParams("Task types and tools require the scope 'agent', 'provider' or 'remote'.");
         }
 
         if (grant.TaskTypes.Count == 0)
         {
-            throw JsonRpcException.BadParams("A token that is remote or names tools needs a task type. Pass --task-type, such as --task-type support.");
+            throw JsonRpcException.BadParams(
+                "A token that is remote, reviews or names tools needs a task type. Pass --task-type, such as --task-type support."
+            );
         }
 
         return grant.TaskTypes.All(TaskTypes.IsTaskType) ? grant : throw JsonRpcException.FromRefusal(TaskTypes.CreateRefusal());
@@ -54,7 +56,11 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
     // The repository check applies neither to a circle's token nor to a program, which an agent could become with any token of these scopes.
     private static void RequireApproval(TokenScope scope, Audience? audience)
     {
-        if (scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Remote && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false }))
+        var mayShare =
+            scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Remote && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false });
+
+        // A review link acts as a person.
+        if (mayShare || scope == TokenScope.Review)
         {
             RequestScope.Caller.RequirePerson();
         }
@@ -79,7 +85,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request, CancellationToken cancellationToken)
     {
         var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
-        if (request.Limit is not null && scope is TokenScope.Metrics or TokenScope.Search)
+        if (request.Limit is not null && scope is TokenScope.Metrics or TokenScope.Search or TokenScope.Review)
         {
             throw JsonRpcException.BadParams("A limit requires the scope 'agent', 'provider', 'remote' or 'models'. Other tokens cannot spend.");
         }
@@ -88,7 +94,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         var project = directory.GetRequestScope();
 
         // A remote agent has no project, and must keep its lessons when the peer's default circle changes.
-        var isBound = scope == TokenScope.Remote || project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 };
+        var isBound = scope is TokenScope.Remote or TokenScope.Review || project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 };
         Audience? bound = isBound ? project.Audience : null;
         var audience = request.Audience is null ? bound : directory.ResolveAudience(request.Audience);
         if (audience is { IsPublic: true })
@@ -150,6 +156,11 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
                 $"The token may not reach its limit in one day: it can spend half of what other tenants leave of the peer's daily limit of {daily} USDC. "
                     + "To raise that, run 'hyperspace config set daily-limit USDC'."
             );
+        }
+
+        if (token.Scope == "review" && options.RemoteListener is null)
+        {
+            warnings.Add("The link opens only on the remote listener, which is off. Start the peer with --remote-listen.");
         }
 
         if (await FindSharingAsync(token.Name, token.TaskTypes ?? []) is { Count: > 0 } sharing)

@@ -56,6 +56,11 @@ internal static class LessonFormatter
             Chart("  then repeated", counts => counts.Repeated),
             Chart("Tokens spent", counts => counts.Tokens),
         ];
+        if (stats.ReflectionTokens > 0)
+        {
+            lines.Add($"\nReflection spent another {stats.ReflectionTokens:N0} tokens.");
+        }
+
         if (stats.Total.Shown == 0 && !hasFeedback)
         {
             lines.Add("\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'.");

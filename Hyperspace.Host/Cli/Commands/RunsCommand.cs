@@ -105,7 +105,8 @@ internal static class RunsCommand
         static string Shorten(string line) => line.Length <= MaxLineLength ? line : Truncation.ToLength(line, MaxLineLength - 1) + "…";
     }
 
-    private static string FormatFeedback(RunFeedback feedback) => $"{feedback.Reward} {feedback.Correction}".TrimEnd();
+    private static string FormatFeedback(RunFeedback feedback) =>
+        $"{feedback.Reward} {(feedback.Link is { } name ? $"({name}) " : "")}{feedback.Correction}".TrimEnd();
 
     private static string? FormatLessons(LessonExposure? seen) =>
         seen is null ? null : string.Join(' ', seen.Lessons.Select(LessonFormatter.Shorten).Concat(seen.HeldOut ? ["(held out)"] : []).DefaultIfEmpty("none"));

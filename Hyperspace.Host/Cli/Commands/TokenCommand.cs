@@ -2,19 +2,24 @@ using System.CommandLine;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
+using Hyperspace.Host.Endpoints.Dashboard;
 
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>The <c>hyperspace token</c> command.</summary>
 internal static class TokenCommand
 {
+    private static readonly Option<string?> Url = new("--url") { Description = "The remote listener's public URL, for the link of the scope 'review'." };
+
     public static Command Create() =>
-        new("token", "Give other programs limited access to the local API.")
+        new("token", "Give programs and reviewers limited access to the peer.")
         {
-            new ApiCommand<TokenCreate>("create", "Create a token, and print its secret once. In a bound project, it can use only that circle.")
+            new ApiCommand<TokenCreate>("create", "Create a token, and print its secret once. In a bound project, it can use only that circle.") { Url }
                 .With(r => r.Scope, r => r.Limit, r => r.TaskTypes, r => r.Tools)
                 .Option(r => r.ExpiresInSeconds, "--expires", "The token's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
-                .Runs(CreateAsync),
+                .Runs((cli, r) => r.Scope == "review" || cli.Get(Url) is not null ? CreateLinkAsync(cli, r) : CreateAsync(cli, r)),
             new ApiCommand<TokenList>("list", "List the tokens and dashboard sessions, and their spending in USDC.").ShowsTable(
                 new Table<TokenInfo>("There are no tokens. To create one, run 'hyperspace token create NAME'.")
                     .Label("NAME", token => token.Name)
@@ -49,6 +54,36 @@ internal static class TokenCommand
         token.TaskTypes is { } types
             ? [$"Its runs and lessons have the task type {string.Join(" or ", types)}. To choose others, pass --task-type.", .. token.Warnings ?? []]
             : token.Warnings ?? [];
+
+    private static async Task CreateLinkAsync(CommandContext cli, TokenCreate request)
+    {
+        var url = ModelEndpointOption.ParseUrl(cli.Get(Url) ?? "");
+        if (request.Scope != "review" || url is not ({ AbsolutePath: "/" } and ({ Scheme: "https" } or { IsLoopback: true })))
+        {
+            throw CommandException.Usage(
+                "A link needs --scope review, and the remote listener's https URL without a path, such as --url https://peer.example:8443."
+            );
+        }
+
+        // A browser sends no fragment, so the secret stays out of a proxy's log.
+        var (token, secret) = await cli.CallAsync(BindToCircle(cli, request));
+        var link = $"{new Uri(url, DashboardEndpoint.ReviewPath)}#{secret}";
+        await cli.PrintAsync(
+            new
+            {
+                token,
+                secret,
+                link,
+            },
+            _ =>
+            {
+                Print.Notices($"Send this link only to {token.Name}. It opens the runs of {string.Join(", ", token.TaskTypes!)} in '{token.Audience}'.");
+                Print.Notices($"It is valid until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}, or until you run 'hyperspace token revoke {token.Name}'.");
+                Print.Notices(token.Warnings ?? []);
+                Print.Verbatim(link);
+            }
+        );
+    }
 
     private static Task CreateAsync(CommandContext cli, TokenCreate request) => cli.ShowAsync(BindToCircle(cli, request), created =>
         {

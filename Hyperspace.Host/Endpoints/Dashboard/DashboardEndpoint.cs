@@ -14,6 +14,9 @@ namespace Hyperspace.Host.Endpoints.Dashboard;
 /// </summary>
 internal static class DashboardEndpoint
 {
+    /// <summary>The path of a reviewer's page on the remote listener.</summary>
+    public const string ReviewPath = "/review";
+
     private const string LoginPath = "/dashboard/session";
     private const int MaxCodeBytes = 128;
     private static readonly TimeSpan AssetCacheDuration = TimeSpan.FromDays(365);
@@ -32,6 +35,15 @@ internal static class DashboardEndpoint
     /// </summary>
     public static bool AllowsAnonymous(HttpRequest request) =>
         request.Path == "/" || request.Path.StartsWithSegments("/assets") || (request.Path == LoginPath && IsSameOrigin(request));
+
+    /// <summary>Returns the handler of a request for the reviewer's page or an asset, or null for any other request.</summary>
+    public static RequestDelegate? FindReviewFile(HttpRequest request) =>
+        request.Path.Value switch
+        {
+            _ when !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method) => null,
+            ReviewPath => SendPageAsync,
+            var path => DashboardFiles.Find($"{path}") is null ? null : SendAssetAsync,
+        };
 
     // Browsers treat other ports on this machine as the same site, but they are different origins.
     private static bool IsSameOrigin(HttpRequest request) => request.Headers.Origin.ToString() == $"{request.Scheme}://{request.Host}";

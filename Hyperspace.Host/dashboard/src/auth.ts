@@ -1,6 +1,7 @@
 // `hyperspace dashboard` puts a one-time code in the URL fragment. The browser sends the code only in the request that exchanges it for a session.
 
 const keyName = 'hyperspace-key'
+const raterName = 'hyperspace-rater'
 
 const encode = (text: string) => new TextEncoder().encode(text)
 const hex = (bytes: ArrayBuffer) => Array.from(new Uint8Array(bytes), byte => byte.toString(16).padStart(2, '0')).join('')
@@ -26,4 +27,24 @@ export async function signIn(): Promise<boolean | null> {
   if (!response.ok) return false
   localStorage.setItem(keyName, await response.text())
   return true
+}
+
+/** Whether this is a reviewer's page on the remote listener. */
+export const isReviewPage = location.pathname === '/review'
+
+/** Returns the token of a reviewer's link. It moves from the address bar into the tab's storage, so that no shared screen shows it. */
+export function takeReviewToken(): string {
+  const token = /^#(sk-hs-\w+)$/.exec(location.hash)?.[1]
+  if (token) {
+    sessionStorage.setItem(keyName, token)
+    history.replaceState(null, '', location.pathname)
+  }
+  return sessionStorage.getItem(keyName) ?? ''
+}
+
+/** Returns the ID that keeps this browser's ratings apart from those of the dashboard's other users. A reviewer's link has its own name. */
+export function getRater(): string | null {
+  if (isReviewPage) return null
+  if (!localStorage.getItem(raterName)) localStorage.setItem(raterName, crypto.randomUUID())
+  return localStorage.getItem(raterName)
 }

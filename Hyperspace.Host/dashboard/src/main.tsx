@@ -2,13 +2,14 @@ import { signal } from '@preact/signals'
 import { render } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { useQuery, watch } from './data'
-import { signIn } from './auth'
+import { isReviewPage, signIn } from './auth'
 import { connect, connection, peer } from './peer'
 import { Circles } from './views/circles'
 import { Health } from './views/health'
 import { LessonPages } from './views/lesson'
 import { Memory } from './views/memory'
 import { Overview } from './views/overview'
+import { Review } from './views/review'
 import { Runs } from './views/runs'
 import { Sessions } from './views/sessions'
 import { Shared } from './views/shared'
@@ -21,6 +22,7 @@ const views = [
   { name: '', title: 'Overview', icon: 'M3 10a7 7 0 1 0 14 0 7 7 0 0 0-14 0M10 10 5.5 6M10 10l5-2M10 10l2 5.5', View: Overview },
   { name: 'lessons', title: 'Lessons', icon: 'M4 4.5h5a1 1 0 0 1 1 1v10a1 1 0 0 0-1-1H4zM16 4.5h-5a1 1 0 0 0-1 1v10a1 1 0 0 1 1-1h5z', View: LessonPages },
   { name: 'runs', title: 'Runs', icon: 'M6 4.5v11l9-5.5z', View: Runs },
+  { name: 'review', title: 'Review', icon: 'M4 10.5l4 4 8-9', View: Review },
   { name: 'skills', title: 'Skills', icon: 'M3 5.5h5l1.5 2H17v8H3zM7.5 11.5l2 2 3-3.5', View: Skills },
   { name: 'memory', title: 'Memory', icon: 'M9 4a5 5 0 1 0 0 10A5 5 0 0 0 9 4M12.7 12.7 16.5 16.5', View: Memory },
   { name: 'circles', title: 'Circles', icon: 'M2.5 10a5 5 0 1 0 10 0 5 5 0 0 0-10 0M7.5 10a5 5 0 1 0 10 0 5 5 0 0 0-10 0', View: Circles },
@@ -36,7 +38,7 @@ const route = signal(location.hash)
 const isLinkInvalid = signal(false)
 addEventListener('hashchange', async () => {
   // The user may have pasted a new sign-in link into this tab.
-  if (await tryLink()) location.reload()
+  if (isReviewPage || (await tryLink())) location.reload()
   else route.value = location.hash
 })
 
@@ -58,6 +60,19 @@ function Locked() {
 }
 
 const Page = () => (connection.value === 'ended' ? <Locked /> : <App />)
+
+const ReviewPage = () =>
+  connection.value === 'ended' ? (
+    <main class="locked">
+      <h1>This link is not valid</h1>
+      <p role="status">Open the whole link that you received. If it has expired or was revoked, ask its sender for a new one.</p>
+    </main>
+  ) : (
+    <main class="alone">
+      <h1>Review</h1>
+      <Review rest={[]} />
+    </main>
+  )
 
 function App() {
   const [name = '', ...rest] = route.value.replace(/^#\/?/, '').split('/').map(decodeURIComponent)
@@ -111,13 +126,15 @@ function App() {
   )
 }
 
-await tryLink()
-await connect()
-watch()
+if (!isReviewPage) {
+  await tryLink()
+  await connect()
+  watch()
+}
 
 // Signing in from another tab stores a new token.
 addEventListener('storage', () => connection.value === 'ended' && location.reload())
 
 const app = document.getElementById('app')!
 app.textContent = ''
-render(<Page />, app)
+render(isReviewPage ? <ReviewPage /> : <Page />, app)

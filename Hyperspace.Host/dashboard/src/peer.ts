@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 import type { Api, PeerEvents } from '../../../sdk/typescript/src/api'
-import { provenToken } from './auth'
+import { isReviewPage, provenToken, takeReviewToken } from './auth'
 
 /** The connection state. A lost connection is retried automatically. An ended session requires a new sign-in. */
 export type Connection = 'connecting' | 'open' | 'lost' | 'ended'
@@ -61,6 +61,17 @@ function call(method: string, params: unknown = {}): Promise<unknown> {
   return new Promise((resolve, reject) => pending.set(id, { resolve, reject }))
 }
 
+/** Calls the remote listener, which has no WebSocket. */
+async function post(method: string, params: unknown): Promise<unknown> {
+  const headers = { Authorization: `Bearer ${takeReviewToken()}`, 'Content-Type': 'application/json' }
+  const response = await fetch('/rpc', { method: 'POST', headers, body: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }) }).catch(() => undefined)
+  if (response?.status === 401 || response?.status === 403) connection.value = 'ended'
+  if (!response?.ok) throw new CallError('The peer did not respond. Try again in a moment.', 'DISCONNECTED')
+  const { result, error } = (await response.json()) as Reply
+  if (error) throw new CallError(error.message, error.data?.code ?? 'INTERNAL')
+  return result
+}
+
 function handleMessage(reply: Reply): void {
   if (reply.method === 'node.events') {
     for (const listener of listeners) listener(reply.params as PeerEvents)
@@ -83,7 +94,7 @@ function reconnect(): void {
 function createProxy(name: string): unknown {
   return new Proxy(() => undefined, {
     get: (_, member: string) => createProxy(name ? `${name}.${member}` : member),
-    apply: (_, __, [params]: unknown[]) => call(name, params),
+    apply: (_, __, [params]: unknown[]) => (isReviewPage ? post : call)(name, params),
   })
 }
 

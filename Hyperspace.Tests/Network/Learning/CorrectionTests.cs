@@ -41,6 +41,17 @@ public sealed class CorrectionTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    public async Task Overview_counts_the_deliveries_of_conventions_and_the_tokens_of_reflection()
+    {
+        await _desk.WorkAsync(_ada, 3);
+        await _desk.LearnAsync(_ada);
+        await _desk.WorkAsync(_ada, 4);
+
+        var overview = await _ada.CallAsync(new PlaybookList(Days: 30));
+        Assert.True(overview.Statistics is { Total: { Shown: 12, Tokens: > 12 }, ReflectionTokens: > 0 }, $"{overview.Statistics}");
+    }
+
+    [ThoroughFact]
     public async Task End_users_held_lesson_does_not_block_a_reviewers()
     {
         await _desk.WorkAsync(_ada, 3, by: "user", topic: "fees");

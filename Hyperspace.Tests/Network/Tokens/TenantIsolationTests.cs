@@ -56,7 +56,9 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     public async Task Second_token_reads_and_changes_nothing_through_any_method(TokenScope scope)
     {
         var ids = await PlantAsync();
-        var rival = await ConnectAsync(new("rival", $"{scope}".ToLowerInvariant(), TaskTypes: scope == TokenScope.Remote ? ["rival"] : null));
+        var rival = await ConnectAsync(
+            new("rival", $"{scope}".ToLowerInvariant(), TaskTypes: scope is TokenScope.Remote or TokenScope.Review ? ["rival"] : null)
+        );
         var attacks = GetReads(ids).Concat(GetWrites(ids)).Concat(GetPeerWide(ids)).ToLookup(request => ApiClient.GetMethod(request.GetType()));
         var before = await DescribeAsync(ids);
 
@@ -399,6 +401,11 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             new RecursiveRun(ToJson(Order), Plan: Approval, SessionId: ids.Session, IdempotencyKey: Key),
             new RecursiveRun(ToJson(Order), Acme, new([new("a", Tool: ids.Tool, Input: ToJson(new { }))]), Budget: 0.1m, Reward: 1),
             new RecursiveServe(Acme, Order),
+            new ReviewDecide(ids.Lesson, Order),
+            new ReviewDecide(ids.Lesson, Reject: true),
+            new ReviewNext(Acme),
+            new ReviewNext(Acme, RunId),
+            new ReviewNext(Acme, ids.Example),
             new RunsErase("42", TaskType: Acme),
             new RunsErase(Id: RunId),
             new RunsList(Id: RunId),

@@ -33,6 +33,12 @@ public sealed class MemberAgentTests(PostgresServer server)
         await AssertLessonsFollowAsync(owner, agent);
         await AssertRunsTeachAsync(owner, agent);
 
+        var link = await owner.CallAsync(new TokenCreate("dana", "review", TaskTypes: ["acme"]));
+        using var reviewer = new ApiClient(new HttpClient(), agent.Address.Url, link.Secret);
+        await reviewer.CallAsync(new LearningFeedback((await reviewer.CallAsync(new ReviewNext())).Run!.RunId!, JsonElement.Parse("false")));
+        Assert.Single((await reviewer.CallAsync(new ReviewNext())).Corrections);
+        Assert.Equal(ErrorCodes.OperationDenied, (await Assert.ThrowsAsync<CommandException>(() => reviewer.CallAsync(Advice))).Code);
+
         var limited = await agent.CallAsync(new AgentStep(Usage: new("meter", 10, MaxTokens: 10)));
         Assert.False(limited.Allowed);
         Assert.Equal(limited.SessionId, (await agent.CallAsync(new StateGet(limited.SessionId!))).Id);

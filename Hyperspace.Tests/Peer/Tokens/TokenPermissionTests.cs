@@ -97,6 +97,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
             (new LessonsReview(["5f1c0a7b"], "takedown"), "Dashboard"),
             (new LessonsReview(["5f1c0a7b"], "restore"), "Dashboard"),
             (new LessonsReview(["5f1c0a7b"], "confirm", ForBuyers: true), ""),
+            (new LessonsAdd("Be brief.", Convention: true), ""),
             (new LessonsReview(["5f1c0a7b"], "approve", ForBuyers: true), ""),
             (new LessonsReview(["5f1c0a7b"], "takedown", ForBuyers: true), ""),
         ];
@@ -139,7 +140,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
 
         Assert.Equal(
             "Models:v1 Agent:a2a Agent:agent-protocol Agent:mcp Agent:rpc Agent:ws Metrics:metrics Search:rpc Dashboard:ws Remote:rpc "
-                + "Provider:a2a Provider:agent-protocol Provider:mcp Provider:rpc Provider:ws",
+                + "Provider:a2a Provider:agent-protocol Provider:mcp Provider:rpc Provider:ws Review:rpc",
             string.Join(' ', open)
         );
     }

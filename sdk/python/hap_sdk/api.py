@@ -27,14 +27,13 @@ class AgentCall(_AgentCallRequired, total=False):
     """Whether the call succeeded. A result that is a JSON object with an "error", "is_error": true or "success": false is a failure too."""
 
 
-class _AgentTurnRequired(TypedDict):
-    role: Literal["user", "assistant"]
-    text: str
-
-
-class AgentTurn(_AgentTurnRequired, total=False):
+class AgentTurn(Record):
     """A message of a conversation."""
 
+    role: Literal["user", "assistant"]
+    """The message's author."""
+    text: str
+    """The text, with a mark such as [image] for each image or file."""
 
 
 class _AgentUsageRequired(TypedDict):
@@ -79,7 +78,7 @@ class EndedRun(_EndedRunRequired, total=False):
     """An unguessable ID, such as a random UUID. Record a run that went on again with its ID. By default, the peer chooses one."""
     exposure: Union[LessonExposureInput, Record]
     """The exposure that agent.step returned with the run's lessons."""
-    turns: Sequence[Union[AgentTurn, Record]]
+    turns: Sequence[Union[AgentTurnInput, Record]]
     """The conversation's last turns, which end with the user's last message. Omit them if that message is the only turn."""
     crashed: bool
     """Whether an error ended the run. Until it is rated, it counts as a failure in the holdout."""
@@ -1421,6 +1420,8 @@ class LessonStatistics(Record):
     """The number of lessons that were retired because agents kept meeting their errors."""
     conflicting: int
     """The number of lessons that have unresolved conflicts."""
+    reflection_tokens: int
+    """The tokens with which models drew and audited lessons."""
 
 
 class LessonSubscription(Record):
@@ -2147,6 +2148,19 @@ class Retraction(Record):
     """The audiences that receive the retraction."""
 
 
+class ReviewQueue(Record):
+    """A reviewer's work."""
+
+    reviewer: Optional[str]
+    """The name of the caller's link, or null."""
+    run: Optional[Run]
+    """The run to rate, without its lessons and its feedback. Null if none is waiting."""
+    earlier: List[TurnCalls]
+    """The calls of the conversation's earlier runs, if this peer can identify them."""
+    corrections: List[ReviewedCorrection]
+    """The latest 20 runs that the caller corrected or failed, newest first."""
+
+
 class ReviewResult(Record):
     """The result of a review."""
 
@@ -2156,6 +2170,34 @@ class ReviewResult(Record):
     """Whether no other member has received the decision yet. Members receive it when they connect."""
     warnings: Optional[List[str]]
     """The copies of a taken-down lesson in other task types, and the approved lessons that agents still do not receive."""
+
+
+class ReviewedCorrection(Record):
+    """A correction and its result."""
+
+    run_id: str
+    """The run's ID."""
+    task: str
+    """The start of the run's task."""
+    text: str
+    """The correction, which is empty for a bare rating."""
+    lessons: List[ReviewedLesson]
+    """The current versions of the lessons that it made or supports."""
+    explanation: Optional[str]
+    """The reason that it has no lesson, or null."""
+
+
+class ReviewedLesson(Record):
+    """A lesson as a reviewer sees it."""
+
+    id: str
+    """The lesson's ID."""
+    text: str
+    """The advice."""
+    status: str
+    """The stage: "active", "candidate", "held" or "retired"."""
+    explanation: Optional[str]
+    """A clause that completes "because …", or null."""
 
 
 class Run(Record):
@@ -2194,9 +2236,11 @@ class Run(Record):
     run_id: Optional[str]
     """The run's ID, which is the same on all peers. Omitted in a preview."""
     exposure: Optional[LessonExposure]
-    """The lessons that the run received. Only the owner and the dashboard of the run's peer receive them."""
+    """The lessons that the run received, for its peer's owner and dashboard. In the holdout, a person must rate it first."""
     feedback: Optional[List[RunFeedback]]
     """The latest feedback of each rater, newest first. Only the same callers receive it."""
+    turns: Optional[List[AgentTurn]]
+    """The conversation's last turns before the answer, if it has several. Only reviewers receive them."""
 
 
 class RunContext(Record):
@@ -2231,6 +2275,8 @@ class RunFeedback(Record):
     """The correction, or null."""
     at: str
     """The time at which the feedback was given."""
+    link: Optional[str]
+    """The name of the reviewer's link, or null."""
 
 
 class RunPreview(Record):
@@ -2847,6 +2893,15 @@ class TrustSetting(Record):
     """"trusted" or "blocked"."""
 
 
+class TurnCalls(Record):
+    """The calls that followed a user's message."""
+
+    turn: int
+    """The message's index in the run's turns."""
+    steps: List[KnownStep]
+    """The calls."""
+
+
 class WalletChain(Record):
     """The wallet's funds on one chain. All amounts except gas are in the chain's currency."""
 
@@ -2949,6 +3004,16 @@ class TaskPlanInput(_TaskPlanInputRequired, total=False):
 
 
 
+class _AgentTurnInputRequired(TypedDict):
+    role: Literal["user", "assistant"]
+    text: str
+
+
+class AgentTurnInput(_AgentTurnInputRequired, total=False):
+    """A message of a conversation."""
+
+
+
 class _LessonExposureInputRequired(TypedDict):
     lessons: Sequence[str]
 
@@ -3027,7 +3092,9 @@ RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
 RecordedRun._records = {"preview": RunPreview}
 ReflectionResult._records = {"lessons": ReflectedLesson}
-Run._records = {"steps": KnownStep, "exposure": LessonExposure, "feedback": RunFeedback}
+ReviewQueue._records = {"run": Run, "earlier": TurnCalls, "corrections": ReviewedCorrection}
+ReviewedCorrection._records = {"lessons": ReviewedLesson}
+Run._records = {"steps": KnownStep, "exposure": LessonExposure, "feedback": RunFeedback, "turns": AgentTurn}
 RunContext._records = {"bullets": Bullet, "exemplars": Run, "notes": RecalledMemory, "publicBullets": PublicBullet}
 RunPreview._records = {"run": Run, "replacements": Replacement, "outline": Run}
 Session._records = {"budget": Budget, "trace": TraceStep}
@@ -3046,6 +3113,7 @@ TaskStepResult._records = {"history": TaskAttempt}
 Tool._records = {"annotations": DeclaredAnnotations}
 ToolResult._records = {"receipt": Receipt, "step": TraceStep, "budget": Budget}
 TrafficStatus._records = {"protocols": ProtocolTraffic}
+TurnCalls._records = {"steps": KnownStep}
 WalletChain._records = {"channels": ChannelFunds}
 WalletSummary._records = {"chains": WalletChain}
 
@@ -3132,6 +3200,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "recursive.serve",
         "reputation.explain",
         "reputation.get",
+        "review.next",
         "rpc.discover",
         "runs.erase",
         "runs.list",

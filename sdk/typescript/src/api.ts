@@ -165,6 +165,8 @@ export const methods = {
   "reputation.explain": true,
   "reputation.get": true,
   "reputation.rate": false,
+  "review.decide": false,
+  "review.next": true,
   "rpc.discover": true,
   "runs.erase": true,
   "runs.list": true,
@@ -472,6 +474,12 @@ export interface Api {
     get(params: ReputationGetParams, options?: CallOptions): Promise<PeerReputation>
     /** Rates another peer's service. Pass exactly one of peerId, sessionId and requestId. If this peer has a payment receipt from the rated peer, the rating is also shared with other peers. */
     rate(params: ReputationRateParams, options?: CallOptions): Promise<RatedPeers>
+  }
+  review: {
+    /** Rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person. */
+    decide(params: ReviewDecideParams, options?: CallOptions): Promise<ReviewedLesson>
+    /** Returns one of this peer's latest runs that no reviewer has rated, and the results of the caller's corrections. */
+    next(params?: ReviewNextParams, options?: CallOptions): Promise<ReviewQueue>
   }
   rpc: {
     /** Returns an OpenRPC document that describes every method of this API, including JSON Schemas. */
@@ -1091,6 +1099,8 @@ export interface LessonsAddParams {
   before?: LessonTrigger[] | null | undefined
   /** Whether to append the lesson to your own tool's description instead, for every buyer. A tool carries up to four lessons of 240 characters. Requires the owner's token. Default: false. */
   forBuyers?: boolean | null | undefined
+  /** Whether to add an approved lesson from feedback, which reaches only its task type and takes part in the holdout. Requires a person with the owner's token. Default: false. */
+  convention?: boolean | null | undefined
 }
 
 /** The parameters of lessons.delete. */
@@ -1645,6 +1655,28 @@ export interface ReputationRateParams {
   requestId?: string | null | undefined
 }
 
+/** The parameters of review.decide. */
+export interface ReviewDecideParams {
+  /** The lesson's whole ID. */
+  id: string
+  /** The new text. */
+  text?: string | null | undefined
+  /** Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer. Default: false. */
+  reject?: boolean | null | undefined
+}
+
+/** The parameters of review.next. */
+export interface ReviewNextParams {
+  /** The task type. The default is all of the caller's. */
+  taskType?: string | null | undefined
+  /** The ID of a run to return instead, rated or not. */
+  runId?: string | null | undefined
+  /** The IDs of runs to leave out. */
+  skipped?: string[] | null | undefined
+  /** The rater that the caller passes to learning.feedback. A reviewer's link is its own rater. */
+  rater?: string | null | undefined
+}
+
 /** The parameters of runs.erase. */
 export interface RunsEraseParams {
   /** The ID with which the runs named their user, or the feedback its rater. */
@@ -1827,8 +1859,8 @@ export interface StateListParams {
 export interface TokenCreateParams {
   /** The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens. */
   name: string
-  /** The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "provider" (an agent that also serves tools and tasks over its connection), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search". Default: "agent". */
-  scope?: "agent" | "provider" | "remote" | "models" | "metrics" | "search" | null | undefined
+  /** The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "provider" (an agent that also serves tools and tasks over its connection), "remote" (middleware on another machine), "review" (a person's link to rate runs), "models" (/v1), "metrics" or "search". Default: "agent". */
+  scope?: "agent" | "provider" | "remote" | "review" | "models" | "metrics" | "search" | null | undefined
   /** The token's lifetime, in seconds. The default is 90 days. Default: 7776000. */
   expiresInSeconds?: number | null | undefined
   /** The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project. */
@@ -3353,6 +3385,8 @@ export interface LessonStatistics {
   ineffective: number
   /** The number of lessons that have unresolved conflicts. */
   conflicting: number
+  /** The tokens with which models drew and audited lessons. */
+  reflectionTokens: number
 }
 
 /** A subscription to a publisher's public lessons. */
@@ -4025,6 +4059,18 @@ export interface Retraction {
   audiences: string[]
 }
 
+/** A reviewer's work. */
+export interface ReviewQueue {
+  /** The name of the caller's link, or null. */
+  reviewer: string | null
+  /** The run to rate, without its lessons and its feedback. Null if none is waiting. */
+  run: Run | null
+  /** The calls of the conversation's earlier runs, if this peer can identify them. */
+  earlier: TurnCalls[]
+  /** The latest 20 runs that the caller corrected or failed, newest first. */
+  corrections: ReviewedCorrection[]
+}
+
 /** The result of a review. */
 export interface ReviewResult {
   /** The names of the circles to which the decision applies. */
@@ -4033,6 +4079,32 @@ export interface ReviewResult {
   waiting: boolean
   /** The copies of a taken-down lesson in other task types, and the approved lessons that agents still do not receive. */
   warnings?: string[] | null
+}
+
+/** A correction and its result. */
+export interface ReviewedCorrection {
+  /** The run's ID. */
+  runId: string
+  /** The start of the run's task. */
+  task: string
+  /** The correction, which is empty for a bare rating. */
+  text: string
+  /** The current versions of the lessons that it made or supports. */
+  lessons: ReviewedLesson[]
+  /** The reason that it has no lesson, or null. */
+  explanation: string | null
+}
+
+/** A lesson as a reviewer sees it. */
+export interface ReviewedLesson {
+  /** The lesson's ID. */
+  id: string
+  /** The advice. */
+  text: string
+  /** The stage: "active", "candidate", "held" or "retired". */
+  status: string
+  /** A clause that completes "because …", or null. */
+  explanation: string | null
 }
 
 /** A run (trajectory) recorded by this peer or received from another peer. */
@@ -4069,10 +4141,12 @@ export interface Run {
   verdict: string
   /** The run's ID, which is the same on all peers. Omitted in a preview. */
   runId?: string
-  /** The lessons that the run received. Only the owner and the dashboard of the run's peer receive them. */
+  /** The lessons that the run received, for its peer's owner and dashboard. In the holdout, a person must rate it first. */
   exposure?: LessonExposure
   /** The latest feedback of each rater, newest first. Only the same callers receive it. */
   feedback?: RunFeedback[]
+  /** The conversation's last turns before the answer, if it has several. Only reviewers receive them. */
+  turns?: AgentTurn[]
 }
 
 /** The playbook advice, example runs and notes that an agent should use in its next run. */
@@ -4103,6 +4177,8 @@ export interface RunFeedback {
   correction: string | null
   /** The time at which the feedback was given. */
   at: string
+  /** The name of the reviewer's link, or null. */
+  link?: string | null
 }
 
 /** A preview of the data that recording a run would share. */
@@ -4675,6 +4751,14 @@ export interface TrustSetting {
   peerId: string
   /** "trusted" or "blocked". */
   relation: string
+}
+
+/** The calls that followed a user's message. */
+export interface TurnCalls {
+  /** The message's index in the run's turns. */
+  turn: number
+  /** The calls. */
+  steps: KnownStep[]
 }
 
 /** The wallet's funds on one chain. All amounts except gas are in the chain's currency. */

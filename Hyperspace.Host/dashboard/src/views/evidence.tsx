@@ -7,9 +7,7 @@ import { compact, count, day, number } from '../format'
 /** The overview's answer to whether lessons help. */
 export function Evidence({ stats }: { stats: Query<LessonStatistics & { playbooks: PlaybookStatus[] }> }) {
   const { data } = stats
-  if (data?.total.shown === 0 && data.failures.length === 0) {
-    // These figures omit lessons from feedback, which have their own card.
-    if (data.playbooks.some(playbook => playbook.active + playbook.with.rated > 0)) return null
+  if (data?.total.shown === 0 && data.failures.length + data.playbooks.length + data.reflectionTokens === 0) {
     return (
       <Card title="Do lessons help?">
         <Empty title={`No lesson reached an agent in the last ${data.days.length} days`}>
@@ -24,7 +22,7 @@ export function Evidence({ stats }: { stats: Query<LessonStatistics & { playbook
         <Figure title="Lessons delivered" of={stats} detail={s => `in the last ${s.days.length} days`}>{s => <a href="#/lessons/events">{number(s.total.shown)}</a>}</Figure>
         <Figure title="Actions stopped" of={stats} detail={s => `${number(s.total.changed)} changed, ${number(s.total.repeated)} repeated`}>{s => <a href="#/lessons/events/result/stopped">{number(s.total.stopped)}</a>}</Figure>
         <Figure title="Errors met anyway" of={stats} detail={() => 'by agents that had the lesson'}>{s => <a href="#/lessons/events/result/recurred">{number(s.total.recurred)}</a>}</Figure>
-        <Figure title="Tokens spent" of={stats} detail={s => `about ${number(Math.round(s.total.tokens / Math.max(1, s.total.shown)))} per delivery`}>{s => <a href="#/lessons/events">{compact(s.total.tokens)}</a>}</Figure>
+        <Figure title="Tokens spent" of={stats} detail={s => `${compact(s.total.tokens)} on lessons, ${compact(s.reflectionTokens)} on reflection`}>{s => compact(s.total.tokens + s.reflectionTokens)}</Figure>
       </dl>
       {data && (
         <>

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { Run, RunsListParams } from '../../../../sdk/typescript/src/api'
-import { Audience, Card, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status, When } from '../components'
+import type { Run, RunsListParams, TurnCalls } from '../../../../sdk/typescript/src/api'
+import { Audience, Card, Empty, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
 import { count, duration, pretty, toolName } from '../format'
 import { peer } from '../peer'
@@ -43,7 +43,6 @@ const Author = ({ of: run }: { of: Run }) => <><Peer id={run.peerId} /> {!run.tr
 export function RunList({ title, filter, controls }: { title: string; filter: Pick<RunsListParams, 'taskType' | 'lesson'>; controls?: ComponentChildren }) {
   const [verdict, setVerdict] = useState<RunsListParams['verdict']>(null)
   const [offset, setOffset] = useState(0)
-  const [rated, setRated] = useState<Run>()
 
   // The extra run reveals whether there is a next page.
   const params = { ...filter, verdict, offset, limit: pageSize + 1 }
@@ -57,7 +56,7 @@ export function RunList({ title, filter, controls }: { title: string; filter: Pi
     </select>
   )
   return (
-    <Card title={title} note={<span>{controls} {choice}</span>}>
+    <Card title={title} note={<div class="choices">{controls}{choice}</div>}>
       <QueryResult of={query}>
         {runs =>
           runs.length === 0 ? (
@@ -78,7 +77,7 @@ export function RunList({ title, filter, controls }: { title: string; filter: Pi
                       <span>{!run.exposure ? <Author of={run} /> : run.exposure.heldOut ? 'held out' : `received ${count(run.exposure.lessons.length, 'lesson')}`}</span>
                     </small>
                   </div>
-                  <button aria-label={`Rate run ${run.runId!.slice(0, 8)}`} onClick={() => setRated(run)}>Rate</button>
+                  <Rate of={run} />
                 </li>
               ))}
             </ul>
@@ -87,44 +86,16 @@ export function RunList({ title, filter, controls }: { title: string; filter: Pi
       </QueryResult>
       {offset > 0 && <button class="more" onClick={() => setOffset(offset - pageSize)}>Previous</button>}{' '}
       {(query.data?.length ?? 0) > pageSize && <button class="more" onClick={() => setOffset(offset + pageSize)}>Next</button>}
-      {rated && <Rate run={rated} onClose={() => setRated(undefined)} onDone={() => (setRated(undefined), query.refresh())} />}
     </Card>
   )
 }
 
-function Rate({ run, onClose, onDone }: DialogProps & { run: Run }) {
-  const [verdict, setVerdict] = useState(run.verdict === 'unrated' ? '' : run.verdict)
-
-  // Never an end user's correction, which would gain a reviewer's trust with one click.
-  const [correction, setCorrection] = useState(run.feedback?.find(item => item.by === 'reviewer')?.correction ?? '')
-  const isFailed = verdict === 'failed'
-  const submit = () => peer.learning.feedback({ runId: run.runId!, by: 'reviewer', reward: !isFailed, correction: (isFailed && correction.trim()) || null })
-  return (
-    <Dialog title="Rate the run" onClose={onClose}>
-      <Form action="Save" submit={submit} onDone={onDone} onCancel={onClose}>
-        <Transcript of={run} />
-        <Field label="Your verdict" hint="You rate as a reviewer, which overrules end users.">
-          {id => (
-            <select id={id} required autofocus value={verdict} onChange={e => setVerdict(e.currentTarget.value)}>
-              <option value="" disabled>Select a verdict</option>
-              <option value="accepted">Accepted</option>
-              <option value="failed">Failed</option>
-            </select>
-          )}
-        </Field>
-        {isFailed && (
-          <Field label="Correction (optional)" hint="Describe the right outcome. Corrections teach more than bare ratings.">
-            {id => <textarea id={id} rows={3} maxLength={2048} value={correction} onInput={e => setCorrection(e.currentTarget.value)} />}
-          </Field>
-        )}
-      </Form>
-    </Dialog>
-  )
-}
+const Rate = ({ of: run }: { of: Run }) => (
+  <button aria-label={`Rate run ${run.runId!.slice(0, 8)}`} onClick={() => (location.hash = `#/review/${encodeURIComponent(run.taskType)}/${run.runId}`)}>Rate</button>
+)
 
 function RunDetails({ id }: { id: string }) {
   const query = useQuery(() => peer.runs.list({ id }), id, pollInterval)
-  const [isRating, setRating] = useState(false)
   return (
     <Card title={`Run ${id.slice(0, 8)}`} note={query.data?.[0] && <Audience of={query.data[0].sharedWith} />}>
       <QueryResult of={query}>
@@ -135,9 +106,9 @@ function RunDetails({ id }: { id: string }) {
             <>
               <p><Status of={run.verdict} /> Recorded by <Author of={run} />, <When at={run.recordedAt} /></p>
               <Transcript of={run} />
+              <p class="run"><b>Answer:</b> {pretty(run.output ?? '–')}</p>
               <Corrections of={run} />
-              <button onClick={() => setRating(true)}>Rate</button>
-              {isRating && <Rate run={run} onClose={() => setRating(false)} onDone={() => (setRating(false), query.refresh())} />}
+              <Rate of={run} />
             </>
           )
         }
@@ -146,28 +117,36 @@ function RunDetails({ id }: { id: string }) {
   )
 }
 
-const Corrections = ({ of: run }: { of: Run }) => <>{run.feedback?.map((item, i) => item.correction && <p key={i}><b>Correction by a {item.by}:</b> {item.correction}</p>)}</>
+const Corrections = ({ of: run }: { of: Run }) => <>{run.feedback?.map((item, i) => item.correction && <p key={i}><b>Correction by {item.link ?? `a ${item.by}`}:</b> {item.correction}</p>)}</>
 
-const Transcript = ({ of: run }: { of: Run }) => (
+/** A run up to its answer: the conversation, and then the calls. */
+export const Transcript = ({ of: run, earlier = [], isOpen = false }: { of: Run; earlier?: TurnCalls[]; isOpen?: boolean }) => (
   <>
     <dl class="facts run">
-      <dt>Task</dt>
-      <dd><blockquote tabIndex={0}>{pretty(run.input ?? '–')}</blockquote></dd>
-      <dt>Answer</dt>
-      <dd><blockquote tabIndex={0}>{pretty(run.output ?? '–')}</blockquote></dd>
-    </dl>
-    <ol class="trace">
-      {run.steps.map((step, i) => (
-        <li key={i} class={step.ok ? '' : 'failed'}>
-          <details open={!step.ok}>
-            <summary><b>{toolName(step.name)}</b>{step.durationMs > 0 && <span class="muted">{duration(step.durationMs)}</span>}</summary>
-            {step.thought && <p class="muted">{step.thought}</p>}
-            {step.input != null && <pre tabIndex={0}>{pretty(step.input)}</pre>}
-            {step.error && <p class="error">{step.error}</p>}
-            {step.output != null && <pre tabIndex={0}>{pretty(step.output)}</pre>}
-          </details>
-        </li>
+      {(run.turns ?? [{ role: 'user', text: pretty(run.input ?? '–') }]).map((turn, i) => (
+        <div key={i} class={turn.role === 'user' ? 'turn' : 'turn agent'}>
+          <dt>{turn.role === 'user' ? 'User' : 'Agent'}</dt>
+          <dd><blockquote tabIndex={0}>{turn.text}</blockquote></dd>
+          {earlier.map(calls => calls.turn === i && <dd key={i}><Calls of={calls.steps} isOpen={false} /></dd>)}
+        </div>
       ))}
-    </ol>
+    </dl>
+    <Calls of={run.steps} isOpen={isOpen} />
   </>
+)
+
+const Calls = ({ of: steps, isOpen }: { of: Run['steps']; isOpen: boolean }) => (
+  <ol class="trace">
+    {steps.map((step, i) => (
+      <li key={i} class={step.ok ? '' : 'failed'}>
+        <details open={isOpen || !step.ok}>
+          <summary><b>{toolName(step.name)}</b>{step.durationMs > 0 && <span class="muted">{duration(step.durationMs)}</span>}</summary>
+          {step.thought && <p class="muted">{step.thought}</p>}
+          {step.input != null && <pre tabIndex={0}>{pretty(step.input)}</pre>}
+          {step.error && <p class="error">{step.error}</p>}
+          {step.output != null && <pre tabIndex={0}>{pretty(step.output)}</pre>}
+        </details>
+      </li>
+    ))}
+  </ol>
 )

@@ -866,6 +866,7 @@ class LessonsMethods(Methods):
         source: Optional[str] = None,
         before: Optional[Sequence[Union[api.LessonTriggerInput, Record]]] = None,
         for_buyers: Optional[bool] = None,
+        convention: Optional[bool] = None,
     ) -> api.Lesson:
         """Records a lesson and sends it to its audience.
 
@@ -888,6 +889,8 @@ class LessonsMethods(Methods):
             default, a correction keeps the triggers of the replaced lesson.
         for_buyers: Whether to append the lesson to your own tool's description instead, for every buyer. A tool carries up to four
             lessons of 240 characters. Requires the owner's token. Default: False.
+        convention: Whether to add an approved lesson from feedback, which reaches only its task type and takes part in the holdout.
+            Requires a person with the owner's token. Default: False.
         """
         params = {
             "text": text,
@@ -901,6 +904,7 @@ class LessonsMethods(Methods):
             "source": source,
             "before": before,
             "forBuyers": for_buyers,
+            "convention": convention,
         }
         return await self._caller.call("lessons.add", params, api.Lesson)
 
@@ -1813,6 +1817,39 @@ class ReputationMethods(Methods):
         return await self._caller.call("reputation.rate", params, api.RatedPeers)
 
 
+class ReviewMethods(Methods):
+    """review.*"""
+
+    async def decide(self, id: str, *, text: Optional[str] = None, reject: Optional[bool] = None) -> api.ReviewedLesson:
+        """Rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person.
+
+        id: The lesson's whole ID.
+        text: The new text.
+        reject: Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer. Default:
+            False.
+        """
+        params = {"id": id, "text": text, "reject": reject}
+        return await self._caller.call("review.decide", params, api.ReviewedLesson)
+
+    async def next(
+        self,
+        *,
+        task_type: Optional[str] = None,
+        run_id: Optional[str] = None,
+        skipped: Optional[Sequence[str]] = None,
+        rater: Optional[str] = None,
+    ) -> api.ReviewQueue:
+        """Returns one of this peer's latest runs that no reviewer has rated, and the results of the caller's corrections.
+
+        task_type: The task type. The default is all of the caller's.
+        run_id: The ID of a run to return instead, rated or not.
+        skipped: The IDs of runs to leave out.
+        rater: The rater that the caller passes to learning.feedback. A reviewer's link is its own rater.
+        """
+        params = {"taskType": task_type, "runId": run_id, "skipped": skipped, "rater": rater}
+        return await self._caller.call("review.next", params, api.ReviewQueue)
+
+
 class RpcMethods(Methods):
     """rpc.*"""
 
@@ -2109,7 +2146,7 @@ class TokenMethods(Methods):
         self,
         name: str,
         *,
-        scope: Optional[Literal["agent", "provider", "remote", "models", "metrics", "search"]] = None,
+        scope: Optional[Literal["agent", "provider", "remote", "review", "models", "metrics", "search"]] = None,
         expires_in_seconds: Optional[int] = None,
         audience: Optional[str] = None,
         limit: Optional[api.Amount] = None,
@@ -2120,8 +2157,8 @@ class TokenMethods(Methods):
 
         name: The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.
         scope: The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "provider" (an agent that also serves
-            tools and tasks over its connection), "remote" (middleware on another machine), "models" (/v1), "metrics" or "search".
-            Default: agent.
+            tools and tasks over its connection), "remote" (middleware on another machine), "review" (a person's link to rate runs),
+            "models" (/v1), "metrics" or "search". Default: agent.
         expires_in_seconds: The token's lifetime, in seconds. The default is 90 days. Default: 7776000.
         audience: The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.
         limit: The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot
@@ -2537,6 +2574,7 @@ class Api(Methods):
         self.playbook: PlaybookMethods = PlaybookMethods(caller)
         self.recursive: RecursiveMethods = RecursiveMethods(caller)
         self.reputation: ReputationMethods = ReputationMethods(caller)
+        self.review: ReviewMethods = ReviewMethods(caller)
         self.rpc: RpcMethods = RpcMethods(caller)
         self.runs: RunsMethods = RunsMethods(caller)
         self.self_improving: SelfImprovingMethods = SelfImprovingMethods(caller)

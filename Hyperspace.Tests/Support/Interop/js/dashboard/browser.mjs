@@ -6,6 +6,18 @@ import { chromium } from 'playwright-core'
 const names = ['chromium', 'chromium-browser', 'google-chrome']
 const axe = readFileSync(fileURLToPath(import.meta.resolve('axe-core/axe.min.js')), 'utf8')
 
+/** Calls a peer's API as its owner at a terminal. */
+export async function call(peer, token, method, params) {
+  const response = await fetch(new URL('rpc', peer), {
+    method: 'POST',
+    headers: { authorization: `Bearer ${token}`, 'Hyperspace-User': 'person' },
+    body: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }),
+  })
+  const { result, error } = await response.json()
+  if (error) throw new Error(`${method}: ${error.message}`)
+  return result
+}
+
 /** Launches the Chromium installed on this machine. */
 export const launch = (args = []) =>
   chromium.launch({

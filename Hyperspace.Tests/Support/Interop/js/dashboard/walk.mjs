@@ -2,7 +2,7 @@
 // Runs a seller's workflow in the dashboard while the peer at BUYER buys a call and shares lessons. Prints the values that the page displayed.
 import { createServer, request } from 'node:http'
 import { join } from 'node:path'
-import { findings, launch } from './browser.mjs'
+import { call, findings, launch } from './browser.mjs'
 
 const [link, buyer, buyerToken, sellerToken, socketPath] = process.argv.slice(2)
 const screenshots = process.env.SCREENSHOTS
@@ -13,17 +13,6 @@ const firstDay = getUtcDay()
 
 const buy = (method, params) => call(buyer, buyerToken, method, params)
 const sell = (method, params) => call(link, sellerToken, method, params)
-
-async function call(peer, token, method, params) {
-  const response = await fetch(new URL('rpc', peer), {
-    method: 'POST',
-    headers: { authorization: `Bearer ${token}`, 'Hyperspace-User': 'person' },
-    body: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }),
-  })
-  const { result, error } = await response.json()
-  if (error) throw new Error(`${method}: ${error.message}`)
-  return result
-}
 
 /** Sends the seller a coding agent's event about a shell command. */
 const hook = (name, command) =>
@@ -249,14 +238,14 @@ try {
   await page.getByRole('link', { name: '#triage' }).first().click()
   await page.getByRole('region', { name: 'Runs of triage' }).waitFor()
   await page.getByLabel('Verdict', { exact: true }).selectOption('unrated')
-  for (const [i, task] of messages.entries()) {
-    await lesson(task).getByRole('button', { name: 'Rate run' }).click()
-    await page.getByLabel('Your verdict').selectOption(i === 0 ? 'failed' : 'accepted')
-    if (i === 0) await page.getByLabel('Correction').fill('Use payment-operations.')
-    await inspect('Rating')
-    await page.getByRole('button', { name: 'Save' }).click()
-    await lesson(task).waitFor({ state: 'detached' })
-  }
+  await lesson(messages[0]).getByRole('button', { name: 'Rate run' }).click()
+  await page.getByLabel('Answer').fill('Use payment-operations.')
+  await inspect('Rating')
+  await page.getByRole('button', { name: 'Save correction' }).click()
+  await page.getByText(messages[1]).waitFor()
+  await page.keyboard.press('a')
+  await page.getByText('No run is waiting').waitFor()
+  await page.goBack()
   await page.getByLabel('Verdict', { exact: true }).selectOption('failed')
   await lesson(messages[0]).getByText('Use payment-operations.').waitFor()
   seen.feedback = (await sell('runs.list', { taskType: 'triage' })).flatMap(run => run.feedback.map(f => `${f.by} ${f.reward} ${f.correction ?? ''}`.trim())).sort()

@@ -1,0 +1,111 @@
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>A person who rates runs.</summary>
+/// <param name="Scope">The runs that the person may see.</param>
+/// <param name="Link">The name of their review link, or an empty string.</param>
+/// <param name="Rater">The rater's ID of their feedback, or null.</param>
+public sealed record Reviewer(ProjectScope Scope, string Link, string? Rater)
+{
+    private readonly byte[] _hash = Rater is null ? [] : RunKeys.HashUser(Rater);
+
+    internal bool Wrote(Feedback feedback) =>
+        feedback is { IsReviewer: true, TimeMs: not 0 } && feedback.Link == Link && feedback.Rater.Span.SequenceEqual(_hash);
+}
+
+/// <summary>A reviewer's correction, with the IDs of the lessons that it supports. The explanation applies if none of those exists.</summary>
+public sealed record TracedCorrection(string RunId, string Task, string Text, IReadOnlyList<string> Lessons, string Explanation);
+
+/// <summary>Finds the runs that await a reviewer, and the results of their corrections. This type is thread-safe.</summary>
+public sealed class ReviewDesk
+{
+    private const int MaxSearchedRuns = 20_000;
+    private const int MaxPrecedingRuns = 5_000;
+    private const int MaxCandidates = 50;
+    private const int MaxCorrections = 20;
+
+    private readonly IRunStore _store;
+    private readonly RunInventory _runs;
+
+    internal ReviewDesk(IRunStore store, RunInventory runs)
+    {
+        _store = store;
+        _runs = runs;
+    }
+
+    /// <summary>Returns the locator of one of the latest runs that no reviewer has rated, or null.</summary>
+    public string? FindNext(Reviewer reviewer, IEnumerable<string> skippedIds)
+    {
+        var skipped = skippedIds.Select(RunKeys.GetLocator).ToHashSet();
+        IEnumerable<string?> taskTypes = reviewer.Scope.TaskTypes ?? Enumerable.Repeat<string?>(null, 1);
+        var candidates = taskTypes.SelectMany(type => _runs.ListOwn(type).Take(MaxSearchedRuns).Where(IsWaiting).Take(MaxCandidates)).ToList();
+
+        // In one order, colleagues who work at the same time would all rate the same runs.
+        var draw = RunKeys.HashToNumber(reviewer.Link, $"{reviewer.Rater}", $"{candidates.Sum(run => run.Number)}");
+        return candidates.Count == 0 ? null : candidates[(int)(draw % candidates.Count)].Locator;
+
+        bool IsWaiting(LoggedRun run) =>
+            run is { AwaitsReview: true, Playbook.TaskType: not TaskTypes.Default } && run.IsIn(reviewer.Scope) && !skipped.Contains(run.Locator);
+    }
+
+    /// <summary>Returns the IDs of the runs that answered a conversation's earlier turns, by the index of the user's turn.</summary>
+    public Dictionary<int, string> FindEarlier(string runId)
+    {
+        if (_store.Find(RunKeys.GetLocator(runId)) is not { } run || _store.FindContent(run.Number) is not { Turns.Count: > 1 } content)
+        {
+            return [];
+        }
+
+        var matches =
+            from other in _store.ListPreceding(run, MaxPrecedingRuns).Where(other => other.Source == run.Source).Take(MaxCandidates)
+            let earlier = _store.FindContent(other.Number)
+            where earlier is not null && content.Run.Input.StartsWith($"{earlier.Run.Input}\n", StringComparison.Ordinal)
+            where content.Turns.Contains($"assistant: {earlier.Run.Output}")
+            let asked = earlier.Turns.DefaultIfEmpty($"user: {earlier.Run.Input}").Reverse()
+            from index in Enumerable.Range(0, content.Turns.Count - 1)
+            where content.Turns.Take(index + 1).Reverse().Zip(asked).All(pair => pair.First == pair.Second)
+            group earlier.Id by index;
+
+        // Two unnamed users can have the same words, and the other one's calls would mislead.
+        return matches.Where(ids => ids.Count() == 1).ToDictionary(ids => ids.Key, ids => ids.First());
+    }
+
+    /// <summary>Returns the latest runs that a reviewer corrected or failed, newest first.</summary>
+    public List<TracedCorrection> ListCorrections(Reviewer reviewer)
+    {
+        var own =
+            from key in reviewer.Scope.TaskTypes?.SelectMany(type => _store.ListPlaybooks(type)) ?? _store.ListPlaybooks()
+            where reviewer.Scope.Includes(key.Audience)
+            let progress = _store.GetReflection(key)
+            from reading in (Reading[])[Reading.Correction, Reading.Failure, Reading.Done]
+            from run in _store.ListRated(key, model: null, reading, RunLogLimits.MaxReadRuns)
+            from feedback in run.Feedback
+            where reviewer.Wrote(feedback) && (feedback.Correction.Length > 0 || Verdict.Accepts(feedback.Reward) is false)
+            orderby feedback.TimeMs descending
+            select (Run: run, feedback.Correction, Progress: progress);
+        return
+        [
+            .. from item in own.DistinctBy(item => item.Run.Number).Take(MaxCorrections)
+            let content = _store.FindContent(item.Run.Number)
+            where content is not null
+            let read = item.Progress.Runs.FirstOrDefault(read => read.Number == item.Run.Number && item.Run.Reading == Reading.Done)
+            select new TracedCorrection(content.Id, content.Run.Input, item.Correction, read?.Lessons ?? [], Explain(item.Run, read, item.Progress)),
+        ];
+    }
+
+    private static string Explain(LoggedRun run, Journal.ReadRun? read, Journal.ReflectionProgress progress) =>
+        (run.Reading, read) switch
+        {
+            (Reading.Done, null) => "The model has read it. The result is no longer stored.",
+            (Reading.Done, { Lessons.Count: > 0 }) => "Its lesson was deleted.",
+            (Reading.Done, { Reason.Length: > 0 }) => read.Reason,
+            (Reading.Done, _) => "The model found no convention in it. Say when the correction applies, and why.",
+            _ when progress.Remedy.Length > 0 => $"Not read yet. {progress.Result}",
+            (Reading.Correction, _) => "Not read yet. That usually takes a minute, while the agent is running and its playbook is not paused.",
+            _ => "Not read yet. Without a correction, a lesson needs two failed runs.",
+        };
+}

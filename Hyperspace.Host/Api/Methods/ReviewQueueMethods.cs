@@ -1,0 +1,118 @@
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>review.*</c> API methods. With <c>learning.feedback</c>, they are all that a reviewer's link allows.</summary>
+internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, RunInventory runs, LessonInventory inventory, IPeerDirectory directory)
+{
+    private const int MaxTaskLength = 200;
+    private const int MaxReplacements = 32;
+
+    // A reviewer is a person, who also reads and changes the lessons that are hidden from a tenant. FindLessonAsync confines this scope.
+    private ProjectScope PersonScope => actors.Scope with { TaskTypes = null, Origin = TextOrigin.Person };
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.ReviewNext request, CancellationToken ct) => GetNextAsync(request, ct)),
+            ApiMethod.Create((Dto.ReviewDecide request, CancellationToken ct) => DecideAsync(request, ct)),
+        ];
+
+    private static Dto.ReviewedLesson ToApi(BulletView lesson) => new(lesson.Id, lesson.Text, lesson.ListedStage.Status, lesson.Stage.Explanation);
+
+    private async Task<Dto.ReviewQueue> GetNextAsync(Dto.ReviewNext request, CancellationToken cancellationToken)
+    {
+        var link = RequestScope.Caller.ReviewLink;
+        var scope = request.TaskType is { } taskType ? actors.Scope with { TaskTypes = actors.Scope.Allows(taskType) ? [taskType] : [] } : actors.Scope;
+        var reviewer = new Reviewer(scope, link ?? "", link is null ? request.Rater : null);
+        List<Dto.ReviewedCorrection> corrections = [];
+        foreach (var traced in desk.ListCorrections(reviewer))
+        {
+            var found = await Task.WhenAll(traced.Lessons.Select(id => FindCurrentAsync(id, cancellationToken)));
+            var lessons = found.OfType<BulletView>().Select(ToApi).Distinct().ToList();
+            corrections.Add(
+                new(traced.RunId, Truncation.ToLength(traced.Task, MaxTaskLength), traced.Text, lessons, lessons is [] ? traced.Explanation : null)
+            );
+        }
+
+        var id = request.RunId ?? desk.FindNext(reviewer, request.Skipped ?? []);
+        var run = id is null ? null : await FindRunAsync(id, scope);
+        List<Dto.TurnCalls> earlier = [];
+        foreach (var (turn, earlierId) in run is null ? [] : desk.FindEarlier(run.RunId!))
+        {
+            earlier.Add(new(turn, (await FindRunAsync(earlierId, scope))?.Steps ?? []));
+        }
+
+        return new(link, run, earlier, corrections);
+    }
+
+    private async Task<Dto.Run?> FindRunAsync(string id, ProjectScope scope) =>
+        await runs.FindAsync(id, new(scope, IsReviewer: true)) is { } found
+            ? ApiResults.From(found.Run, directory) with
+            {
+                Turns = RunMethods.ToTurns(found),
+            }
+            : null;
+
+    private async Task<Dto.ReviewedLesson> DecideAsync(Dto.ReviewDecide request, CancellationToken cancellationToken)
+    {
+        if (RequestScope.Caller.ReviewLink is null)
+        {
+            RequestScope.Caller.RequirePerson();
+        }
+
+        if (request.Reject == (request.Text is not null))
+        {
+            throw JsonRpcException.BadParams("Nothing was changed. Pass either the new 'text', or 'reject'.");
+        }
+
+        if (
+            await FindLessonAsync(request.Id, cancellationToken)
+            is not { Evidence.Check: not null, Stage.Kind: not StageKind.Retired, Audience.IsPublic: false } old
+        )
+        {
+            const string Message =
+                "Nothing was changed: a reviewer changes only current, unpublished lessons from feedback on their task types. Ask the operator.";
+            throw JsonRpcException.FromRefusal(new(ErrorCodes.NotFound, Message));
+        }
+
+        if (request.Text is not { } text)
+        {
+            await actors.AskAsync<ActorKeys.Learning, Retracted>(new LessonCommands.Reject(old.TaskType, old.Id), null, cancellationToken, PersonScope);
+            return ToApi(await FindLessonAsync(old.Id, cancellationToken) ?? old);
+        }
+
+        // As a convention, the text reaches no other task type and no coding agent's hook.
+        var add = new LessonCommands.Add(old.TaskType, text)
+        {
+            Replaces = old.Id,
+            Project = old.Project,
+            IsConvention = true,
+        };
+        return ToApi(await actors.AskAsync<ActorKeys.Learning, BulletView>(add, null, cancellationToken, PersonScope));
+    }
+
+    private async Task<BulletView?> FindCurrentAsync(string id, CancellationToken cancellationToken)
+    {
+        var lesson = await FindLessonAsync(id, cancellationToken);
+        for (var i = 0; i < MaxReplacements && lesson?.ReplacedBy is { } next; i++)
+        {
+            lesson = await FindLessonAsync(next, cancellationToken);
+        }
+
+        return lesson;
+    }
+
+    private async Task<BulletView?> FindLessonAsync(string id, CancellationToken cancellationToken) =>
+        (await inventory.FindAsync(PersonScope, id, cancellationToken)).Find(entry => entry.Id == id && actors.Scope.Allows(entry.TaskType))?.Lesson;
+}

@@ -1,0 +1,99 @@
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Tests.Learning;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
+using static Hyperspace.Tests.Learning.TriageDesk;
+using ErrorCodes = Hyperspace.Contracts.ErrorCodes;
+
+namespace Hyperspace.Tests.Tokens;
+
+/// <summary>Reviews runs through links. <see cref="TenantIsolationTests"/> attacks every method with one.</summary>
+public sealed class ReviewLinkTests : VirtualTimeTest
+{
+    private readonly TriageDesk _desk = new();
+    private TestPeer _peer = null!;
+    private TestPeer _mate = null!;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        var peers = await Network.StartCircleAsync(2);
+        _peer = peers[0];
+        _mate = peers[1];
+    }
+
+    [Fact]
+    public async Task Queue_shows_the_conversation_but_not_its_group_and_each_rating_is_its_reviewers_own()
+    {
+        Assert.Equal(
+            ErrorCodes.OperationDenied,
+            await _peer.CallAsync(new TokenCreate("bot", "review", Audience: "private", TaskTypes: [TaskType])).ErrorCodeAsync()
+        );
+        using var dana = await ConnectAsync("dana");
+        using var eve = await ConnectAsync("eve");
+        using var agent = await ConnectAsync("shop", "remote");
+        AgentTurn[] turns = [new("user", "Cancel an order."), new("assistant", "Which: one or two?"), new("user", "The second one.")];
+        var ended = new EndedRun([new("cancel")], "Done.", Exposure: new([], HeldOut: true, Share: 0.1), Turns: turns);
+        var step = new AgentStep(TaskType, Task: turns[0].Text, Run: new([new("list")], turns[1].Text), Conversation: "chat");
+        await CallAsync(dana, new LearningFeedback((await CallAsync(agent, step)).RunId!, ToJson(true)));
+        var id = (await CallAsync(agent, step with { Task = $"{turns[0].Text}\n{turns[2].Text}", Run = ended })).RunId!;
+
+        var (_, run, earlier, _) = await CallAsync(dana, new ReviewNext());
+        Assert.True(earlier is [{ Turn: 0, Steps: [{ Name: "list" }] }]);
+        Assert.Equal(turns, run!.Turns);
+        Assert.True(run is { Exposure: null, Steps: [{ Name: "cancel" }] });
+        Assert.Null((await _peer.CallAsPersonAsync(new RunsList()))[0].Exposure);
+        Assert.Null((await CallAsync(dana, new ReviewNext(Skipped: [id]))).Run);
+
+        await CallAsync(dana, new LearningFeedback(id, ToJson(true), Rater: "another"));
+        await CallAsync(dana, new LearningFeedback(id, ToJson(false), "Ask first."));
+        await CallAsync(eve, new LearningFeedback(id, ToJson(true), By: "reviewer", Rater: "dana"));
+        await CallAsync(agent, new LearningFeedback(id, ToJson(true), By: "reviewer"));
+
+        var rated = (await _peer.CallAsPersonAsync(new RunsList()))[0];
+        Assert.Equal([(null, null), ("eve", null), ("dana", "Ask first.")], rated.Feedback!.Select(item => (item.Link, item.Correction)));
+        Assert.True(rated.Exposure!.HeldOut);
+        Assert.True(await CallAsync(eve, new ReviewNext()) is { Run: null, Corrections: [] });
+    }
+
+    [Fact]
+    public async Task Reviewer_sees_each_corrections_result_and_rewords_and_rejects_only_within_the_task_type()
+    {
+        const string Reworded = "Never run `git push`. Fees go to accounts.";
+        using var dana = await ConnectAsync("dana");
+        using var rival = await ConnectAsync("rival", taskType: "other");
+        await CallAsync(dana, (await _desk.AskAsync(_peer, "pins")).Rate());
+        Assert.StartsWith("Not read yet", (await GetLatestAsync()).Explanation, StringComparison.Ordinal);
+        _desk.Finding = "personal";
+        await _desk.LearnAsync(_peer);
+        Assert.Contains("private person", (await GetLatestAsync()).Explanation, StringComparison.Ordinal);
+
+        _desk.Finding = "none";
+        await CallAsync(dana, (await _desk.AskAsync(_peer, "fees")).Rate());
+        await _desk.LearnAsync(_peer);
+        var lesson = Assert.Single((await GetLatestAsync()).Lessons);
+        var written = await _peer.CallAsPersonAsync(new LessonsAdd("Be brief.", TaskType));
+        Assert.Equal(ErrorCodes.NotFound, await CallAsync(rival, new ReviewDecide(lesson.Id, Reject: true)).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.NotFound, await CallAsync(dana, new ReviewDecide(written.Id, Reject: true)).ErrorCodeAsync());
+
+        var reworded = await CallAsync(dana, new ReviewDecide(lesson.Id, Reworded));
+        Assert.Equal([new(reworded.Id, Reworded, "active", null)], (await GetLatestAsync()).Lessons);
+        await Network.PollAsync(
+            () => _mate.CallAsync(new PlaybookShow(TaskType)),
+            text => text.Lessons.Contains(reworded.Id) && !text.Lessons.Contains(lesson.Id)
+        );
+        Assert.Empty(await _mate.CallAsync(new LearningRecall(Reworded, Mode: RecallModes.Prompt)));
+
+        Assert.Equal("retired", (await CallAsync(dana, new ReviewDecide(reworded.Id, Reject: true))).Status);
+        await Network.PollAsync(() => _mate.CallAsync(new PlaybookShow(TaskType)), text => !text.Lessons.Intersect([lesson.Id, reworded.Id]).Any());
+        Assert.Equal(ErrorCodes.NotFound, await CallAsync(dana, new ReviewDecide(reworded.Id, "Again.")).ErrorCodeAsync());
+
+        async Task<ReviewedCorrection> GetLatestAsync() => (await CallAsync(dana, new ReviewNext())).Corrections[0];
+    }
+
+    private async Task<ApiClient> ConnectAsync(string name, string scope = "review", string taskType = TaskType) =>
+        new(_peer.CreateHttpClient(), _peer.Api.Address.Url, (await _peer.CallAsPersonAsync(new TokenCreate(name, scope, TaskTypes: [taskType]))).Secret);
+
+    private Task<T> CallAsync<T>(ApiClient token, IRequest<T> request) => Network.RunAsync(token.CallAsync(request));
+}
