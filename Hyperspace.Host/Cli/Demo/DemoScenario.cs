@@ -21,8 +21,6 @@ namespace Hyperspace.Host.Cli.Demo;
 internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, CancellationToken cancellationToken)
 {
     private const decimal Price = 0.002m;
-    private const int TrainingQuestions = 90;
-    private const int TestQuestions = 12;
     private const string CircleName = "team";
     private const string Mistake = "make reset-db";
     private const string Schema = """
@@ -82,28 +80,18 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
 
     private async Task LearnFromFeedbackAsync(DemoPeer a, DemoPeer c)
     {
+        const string Question = "Why did you raise my fees";
+        const string Queue = "billing";
         var triage = new TriageDemo(cancellationToken);
-        var before = await AnswerAsync(a, TrainingQuestions);
-        Report("feedback", $"A's triage agent routes {before.Count(isRight => isRight)} of {before.Count} questions correctly; a reviewer corrects the rest");
+        var (_, before) = await triage.AnswerAsync(c.Api, Question);
+        var (runId, wrong) = await triage.AnswerAsync(a.Api, "Please explain these fees");
+        await CallAsync(a, new LearningFeedback(runId, JsonSerializer.SerializeToElement(false), $"Use {Queue}.", By: "reviewer"));
+        Report("feedback", $"A's and C's agents route questions about fees to '{wrong}'; a reviewer corrects one run at A", before == wrong && wrong != Queue);
         await triage.LendModelAsync(a.Api);
         var page = await PollAsync(c, new LessonsList(TriageDemo.TaskType, Status: "active"), found => found.Total > 0, "receive the lesson");
-        Report("reflect", $"a scripted model proposes and audits a lesson: {page.Lessons[0].Text}");
-        var after = await AnswerAsync(c, TestQuestions);
-        Report("improved", $"C's agent, which nobody corrected, routes {after.Count(isRight => isRight)} of {after.Count} correctly", !after.Contains(false));
-
-        async Task<List<bool>> AnswerAsync(DemoPeer peer, int count)
-        {
-            List<bool> results = [];
-            while (results.Count < count)
-            {
-                if (await triage.AnswerAsync(peer.Api) is { } isRight)
-                {
-                    results.Add(isRight);
-                }
-            }
-
-            return results;
-        }
+        Report("reflect", $"a scripted model turns it into a lesson: {page.Lessons[0].Text}");
+        var (_, after) = await triage.AnswerAsync(c.Api, Question);
+        Report("improved", $"the lesson reaches C, whose agent nobody corrected: '{Question}' goes to '{after}'", after == Queue);
     }
 
     private async Task StopMistakeAsync(DemoPeer a, DemoPeer c)

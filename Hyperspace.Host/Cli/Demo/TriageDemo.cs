@@ -4,7 +4,7 @@ using Hyperspace.Host.Api;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary>A scripted agent that routes questions to queues, its reviewer, and a scripted model. They know only what the peer shows them.</summary>
+/// <summary>A scripted agent that routes questions to queues, and a scripted model. They know only what the peer shows them.</summary>
 internal sealed class TriageDemo(CancellationToken cancellationToken)
 {
     /// <summary>The task type of the agent's runs.</summary>
@@ -13,22 +13,14 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
     private const string Model = "scripted";
     private const string DefaultQueue = "general";
 
-    // The team's convention, which only the reviewer knows.
-    private static readonly (string Topic, string Queue)[] Queues = [("fees", "billing"), ("cards", DefaultQueue), ("hours", DefaultQueue)];
-
-    private int _questions;
-
-    /// <summary>Answers a question, has it reviewed, and returns whether the answer was right. Returns null if the conversation was held out.</summary>
-    public async Task<bool?> AnswerAsync(ApiClient peer)
+    /// <summary>Routes a question by its last word, and records the run.</summary>
+    public async Task<(string RunId, string Queue)> AnswerAsync(ApiClient peer, string question)
     {
-        var (topic, right) = Queues[_questions % Queues.Length];
-        var step = new AgentStep(TaskType, Model, [], $"Question {++_questions} about {topic}");
+        var step = new AgentStep(TaskType, Model, [], question);
         var guidance = await peer.CallAsync(step, cancellationToken);
-        var answer = guidance.Instructions.Split('\n').Select(line => FindQueue(line, topic)).FirstOrDefault(queue => queue is not null) ?? DefaultQueue;
-        var run = await peer.CallAsync(step with { Run = new([], answer, Guid.NewGuid().ToString(), guidance.Exposure) }, cancellationToken);
-        var reward = JsonSerializer.SerializeToElement(answer == right);
-        await peer.CallAsync(new LearningFeedback(run.RunId!, reward, answer == right ? null : $"Use {right}.", By: "reviewer"), cancellationToken);
-        return guidance.Exposure is { HeldOut: true } ? null : answer == right;
+        var queue = guidance.Instructions.Split('\n').Select(line => FindQueue(line, GetTopic(question))).OfType<string>().FirstOrDefault(DefaultQueue);
+        var run = await peer.CallAsync(step with { Run = new([], queue, Exposure: guidance.Exposure) }, cancellationToken);
+        return (run.RunId!, queue);
     }
 
     /// <summary>Answers the peer's prompts until it has none, as the middleware does with the agent's model.</summary>
@@ -45,28 +37,24 @@ internal sealed class TriageDemo(CancellationToken cancellationToken)
     private static string Complete(string prompt)
     {
         var lines = prompt.Split("\n\n")[1].Split('\n').Select(line => JsonSerializer.Deserialize<PromptLine>(line, JsonSerializerOptions.Web)!).ToList();
-        var lessons = lines.FindAll(line => line.Lesson > 0);
-        var runs = lines.FindAll(line => line.Run > 0);
         var proposals =
-            from run in runs
-            where run.Correction is not null && !lessons.Exists(lesson => Changes(lesson, run))
-            group run.Run by (Topic: GetTopic(run), run.Correction) into same
+            from line in lines
+            where line is { Run: > 0, Correction: not null }
             select new
             {
-                when = $"a question is about {same.Key.Topic}",
-                @do = same.Key.Correction,
-                @for = same,
+                when = $"a question is about {GetTopic(line.Task)}",
+                @do = line.Correction,
+                @for = new[] { line.Run },
             };
-        var judgements = from lesson in lessons select new { lesson = lesson.Lesson, finding = "none" };
+        var judgements = from line in lines where line.Lesson > 0 select new { lesson = line.Lesson, finding = "none" };
 
         // An audit sees no runs.
-        IEnumerable<object> entries = runs.Count > 0 ? proposals : judgements;
+        IEnumerable<object> entries = lines.Exists(line => line.Run > 0) ? proposals : judgements;
         return JsonSerializer.Serialize(new { lessons = entries });
-
-        static string GetTopic(PromptLine run) => run.Task.Split(' ')[^1];
-        static bool Changes(PromptLine lesson, PromptLine run) => FindQueue(lesson.Text, GetTopic(run)) is { } queue && queue != run.Answer;
     }
 
+    private static string GetTopic(string question) => question.Split(' ')[^1];
+
     /// <summary>A numbered lesson or run in a prompt.</summary>
-    private sealed record PromptLine(int Lesson, int Run, string? Correction, string Text = "", string Task = "", string Answer = "");
+    private sealed record PromptLine(int Lesson, int Run, string? Correction, string Task = "");
 }
