@@ -311,9 +311,12 @@ internal sealed partial record SessionState
     private static bool ReplacesLostFreeCall(SessionCommands.Reserve reserve, IdempotentOperation earlier) =>
         earlier is { Step: not null, Answer: null, Reserved.ChannelKey: null } && earlier.Reserved.ReservationId == reserve.Replaces;
 
-    // A task's budget is no payment: the task's own session counts each of its purchases.
+    // A task's budget is no payment: the task's own session counts each of its purchases. A model request reserves its own token's limit.
     private string? GetPayingToken(SessionCommands.Reserve reserve) =>
-        reserve.Amount.IsZero || reserve.ChannelKey is null || reserve.ChannelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
+        reserve is { Operation: SessionCommands.ModelOperation, Scope.TokenId: not null }
+        || reserve.Amount.IsZero
+        || reserve.ChannelKey is null
+        || reserve.ChannelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
             ? null
             : reserve.Scope.TokenId ?? Begun.TokenId;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.ObjectModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Encodings.Web;
@@ -32,6 +33,7 @@ public sealed record ChatRequest
         "metadata",
         "safety_identifier",
         "prompt_cache_key",
+        "prompt_cache_retention",
         "store",
     ];
 
@@ -47,6 +49,9 @@ public sealed record ChatRequest
 
     /// <summary>The maximum number of output tokens, or null if the client set none. A request to a backend always has a positive value.</summary>
     public int? MaxTokens { get; init; }
+
+    /// <summary>The fields for a provider's account, such as <c>user</c> and <c>store</c>. Only this peer's own backends receive them.</summary>
+    public IReadOnlyDictionary<string, JsonElement> AccountFields { get; init; } = ReadOnlyDictionary<string, JsonElement>.Empty;
 
     /// <summary>The features that a model needs to serve the request.</summary>
     public ModelFeatures Needs { get; private init; }

@@ -26,6 +26,7 @@ internal static class ChatBodies
         "top_logprobs",
         "logit_bias",
         "reasoning_effort",
+        "verbosity",
     ];
 
     // Some servers fetch a URL from a field that others ignore, such as audio_url.
@@ -51,7 +52,14 @@ internal static class ChatBodies
         body["stream"] = true;
         if (kind == BackendKind.Ollama)
         {
-            return (ToOllama(body, request.MaxTokens!.Value), null);
+            return body["logit_bias"] is JsonObject { Count: > 0 }
+                ? (null, ModelError.Invalid("Invalid logit_bias: this model's server does not support it. Remove it."))
+                : (ToOllama(body, request.MaxTokens!.Value), null);
+        }
+
+        foreach (var (name, value) in request.AccountFields)
+        {
+            body[name] = JsonSerializer.SerializeToNode(value);
         }
 
         body["max_tokens"] = request.MaxTokens!.Value;

@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.IO.Pipelines;
+using System.Net;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -33,6 +35,9 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         MaxResponseContentBufferSize = BackendLimits.MaxResponseBytes,
     };
 
+    // The models that reject max_tokens, such as OpenAI's reasoning models. Other servers ignore its successor, and would then have no limit.
+    private readonly ConcurrentDictionary<string, bool> _needsCompletionLimit = new();
+
     private bool IsOllama => address.Kind == BackendKind.Ollama;
 
     public Task<Reply<IReadOnlyList<BackendModel>>> ListAsync(CancellationToken cancellationToken) => ModelBackends.ListAsync(this, address, cancellationToken);
@@ -65,14 +70,13 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         PipeReader? reader = null;
         try
         {
-            var path = IsOllama ? "api/chat" : "v1/chat/completions";
             var hasMore = error is null;
             while (hasMore)
             {
                 events.Clear();
                 try
                 {
-                    response ??= await SendAsync(path, body, idle.Token).ConfigureAwait(false);
+                    response ??= await SendChatAsync(request.Model, body!, idle.Token).ConfigureAwait(false);
                     if (!response.IsSuccessStatusCode)
                     {
                         error = BackendErrors.From((int)response.StatusCode, await ReadJsonAsync(response, idle.Token).ConfigureAwait(false), address);
@@ -207,6 +211,26 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         {
             return default;
         }
+    }
+
+    private async Task<HttpResponseMessage> SendChatAsync(string model, JsonObject body, CancellationToken cancellationToken)
+    {
+        if (_needsCompletionLimit.ContainsKey(model) && body.Remove("max_tokens", out var limit))
+        {
+            body["max_completion_tokens"] = limit;
+        }
+
+        var response = await SendAsync(IsOllama ? "api/chat" : "v1/chat/completions", body, cancellationToken).ConfigureAwait(false);
+        var mayRejectLimit = response.StatusCode == HttpStatusCode.BadRequest && body.ContainsKey("max_tokens");
+        var error = mayRejectLimit ? (await ReadJsonAsync(response, cancellationToken).ConfigureAwait(false)).At("error") : default;
+        if (error.At("code").Text() != "unsupported_parameter" || error.At("param").Text() != "max_tokens")
+        {
+            return response;
+        }
+
+        response.Dispose();
+        _needsCompletionLimit[model] = true;
+        return await SendChatAsync(model, body, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task<HttpResponseMessage> SendAsync(string path, JsonObject? body, CancellationToken cancellationToken)

@@ -57,9 +57,10 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     public async IAsyncEnumerable<ChatEvent> RunOwnAsync(ModelHost host, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var model = host.Find(seller.Offer.Name);
-        ChatEvent? last = model is null
-            ? new ChatEvent.Failed(new(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'."))
-            : await ReserveAsync(GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
+        var isBilled = model?.Backend.ApiKey is not null;
+        ChatEvent? last = model is null ? new ChatEvent.Failed(new(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'.")) : null;
+        last ??= isBilled ? await ReserveHighestCostAsync().ConfigureAwait(false) : null;
+        last ??= await ReserveAsync(GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
         if (last is not null)
         {
             yield return last;
@@ -68,7 +69,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
         try
         {
-            await foreach (var evt in host.RunAsync(model!, job, buyer: null, cancellationToken).ConfigureAwait(false))
+            await foreach (var evt in host.RunAsync(model!, job with { TokenId = options.TokenId }, buyer: null, cancellationToken).ConfigureAwait(false))
             {
                 last = evt is ChatEvent.Output output ? await OnOwnOutputAsync(output).ConfigureAwait(false) : evt;
                 yield return last;
@@ -80,7 +81,16 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         }
         finally
         {
-            var cost = Price.GetCost(GetFinalUsage(last));
+            // A provider charges for the prompt of a canceled request.
+            var cost = Price.GetCost(isBilled && last is null ? job.Estimate(default) : GetFinalUsage(last));
+
+            // The final usage can exceed the estimates, and a session that it overdraws must not lower the token's charge.
+            if (cost > _approved)
+            {
+                await ApproveAsync(cost).ConfigureAwait(false);
+            }
+
+            ChargeToken(cost);
             await CommitAsync(cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
         }
     }
@@ -188,6 +198,33 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         request.Voucher = purchase.First?.Voucher;
         request.Opening = purchase.First?.Opening;
         return failed;
+    }
+
+    /// <summary>
+    /// Reserves the token's limit for a provider that bills the operator. Hidden reasoning is reported only at the end, so the reservation cannot follow the
+    /// output. A request without an output limit gets one that the token can pay for.
+    /// </summary>
+    private async Task<ChatEvent.Failed?> ReserveHighestCostAsync()
+    {
+        if (Price.IsZero && options.TokenId is { } id && tokens.Find(id) is { Grant: not null })
+        {
+            var cause = $"Model '{seller.Offer.Name}' has an API key but no price, so the token's limit cannot apply. Nothing was sent.";
+            return Fail(new(ErrorCodes.OperationDenied, $"{cause} The operator can repeat 'hyperspace models sell' with --price-in and --price-out."));
+        }
+
+        var unlimited = job is ChatJob { Request.MaxTokens: null } chat ? chat.Request : null;
+        while (await ApproveAsync(Price.GetCost(job.GetMaxUsage(seller.Offer))).ConfigureAwait(false) is { } refusal)
+        {
+            var lower = (int)job.GetMaxUsage(seller.Offer).Output / 2;
+            if (unlimited is null || refusal.Code != ErrorCodes.BudgetExceeded || lower < ModelRequestLimits.BatchTokens)
+            {
+                return Fail(refusal);
+            }
+
+            job = new ChatJob(unlimited with { MaxTokens = lower });
+        }
+
+        return null;
     }
 
     private async Task<ChatEvent.Failed?> ReserveAsync(Amount first, string? channel)

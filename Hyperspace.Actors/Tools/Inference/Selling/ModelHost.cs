@@ -33,7 +33,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
     {
         var (backend, slots) = GetOrCreateQueue(model);
         var offer = model.Offer;
-        using var slot = await EnterAsync(slots, buyer, cancellationToken).ConfigureAwait(false);
+        using var slot = await EnterAsync(slots, buyer, job.TokenId, cancellationToken).ConfigureAwait(false);
         if (slot is null)
         {
             yield return new ChatEvent.Failed(ModelError.From(new Refusal(ErrorCodes.RateLimited, "The model is busy. Nothing was paid. Retry later.")));
@@ -91,13 +91,13 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         return [.. vectors, new ChatEvent.Finished("stop", usage)];
     }
 
-    private async Task<IDisposable?> EnterAsync(FairQueue slots, string? buyer, CancellationToken cancellationToken)
+    private async Task<IDisposable?> EnterAsync(FairQueue slots, string? buyer, string? tokenId, CancellationToken cancellationToken)
     {
         using var timeout = new TimedCancellation(ModelRequestLimits.QueueTimeout, time, cancellationToken);
         try
         {
             var isStranger = buyer is not null && runtime.Components.Seller.IsStranger(buyer);
-            return await slots.EnterAsync(buyer ?? "", isStranger, timeout.Token).ConfigureAwait(false);
+            return await slots.EnterAsync(buyer ?? tokenId ?? "", isStranger, timeout.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
