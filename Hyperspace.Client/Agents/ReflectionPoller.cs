@@ -6,29 +6,31 @@ namespace Hyperspace.Client.Agents;
 /// <summary>Answers the peer's reflection prompts with the agent's models, one at a time. This type is thread-safe.</summary>
 internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions options)
 {
+    private const int MaxModels = 32;
     private const int MaxErrorLength = 900;
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(2);
 
     private readonly Lock _gate = new();
-    private readonly ConcurrentDictionary<string, Turn> _latestTurns = new();
+    private readonly ConcurrentDictionary<string, Func<ReflectionRequest, Task<LearningEndReflection>>> _models = new();
 
     // The models whose background round has not started yet.
     private readonly ConcurrentDictionary<string, bool> _queued = new();
     private Task _rounds = Task.CompletedTask;
     private volatile Task _request = Task.CompletedTask;
     private volatile bool _sharesContext;
+    private volatile bool _isStopped;
     private ITimer? _timer;
 
     /// <summary>Sets the turn whose options a model's reflections use. Polls from now on, because its runs can be rated elsewhere.</summary>
     public void Remember(Turn turn)
     {
-        if (!options.Reflect)
+        if (!options.Reflect || _isStopped || (_models.Count >= MaxModels && !_models.ContainsKey(turn.Model)))
         {
             return;
         }
 
-        _latestTurns[turn.Model] = turn;
+        _models[turn.Model] = turn.Complete;
         lock (_gate)
         {
             // The timer must keep neither an abandoned middleware nor the first call's context alive.
@@ -40,16 +42,20 @@ internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions opti
     /// <summary>Polls in the background for one model, or for all. The peer lends a model only the runs that it served.</summary>
     public void Poll(string? model = null)
     {
-        foreach (var due in _latestTurns.Keys.Where(known => known == (model ?? known) && _queued.TryAdd(known, true)))
+        foreach (var due in _models.Keys.Where(known => known == (model ?? known) && _queued.TryAdd(known, true)))
         {
             _ = EnqueueAsync(due, isBackground: true);
         }
     }
 
     /// <summary>Waits for a round that starts after this call, and for which the peer holds nothing back.</summary>
-    public Task FlushAsync() => Task.WhenAll(_latestTurns.Keys.Select(model => EnqueueAsync(model, isBackground: false)));
+    public Task FlushAsync() => Task.WhenAll(_models.Keys.Select(model => EnqueueAsync(model, isBackground: false)));
 
-    public void Stop() => _timer?.Dispose();
+    public void Stop()
+    {
+        _isStopped = true;
+        _timer?.Dispose();
+    }
 
     /// <summary>Sends a call of the agent. If a reflection made it fail by filling the server's context, it is repeated, and both then take turns.</summary>
     public async Task<T> ProtectAsync<T>(Func<Task<T>> send, CancellationToken cancellationToken)
@@ -120,7 +126,7 @@ internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions opti
             _request = inFlight.Task;
             try
             {
-                end = await _latestTurns[model].Complete(request).ConfigureAwait(false);
+                end = await _models[model](request).ConfigureAwait(false);
             }
             catch (Exception e) when (e is not HyperspaceException)
             {

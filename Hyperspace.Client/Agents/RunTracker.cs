@@ -78,7 +78,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     private const int MaxSystemLength = 200_000;
     private const int MaxRunLength = 500_000;
     private const int MaxCorrectionLength = 1000;
-    private static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<TrackedRun, long> _suspended = [];
@@ -174,6 +174,14 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
     }
 
+    public long MeasureSuspended(Func<TrackedRun, long> measure)
+    {
+        lock (_gate)
+        {
+            return _suspended.Keys.Sum(measure);
+        }
+    }
+
     /// <summary>Rates a run. A later flush waits for the rating, even if its caller does not.</summary>
     public Task<FeedbackReceipt> SendFeedbackAsync(string runId, RunRating rating)
     {
@@ -229,7 +237,8 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             return isSame && next.Options == run.Last.Options && next.SystemPrompt == run.Last.SystemPrompt && next.Messages.SequenceEqual(run.Last.Messages);
         }
 
-        return run.Requested.Exists(call => (isSame || call.HasUniqueId) && next.Calls.Any(result => result.Id == call.Id));
+        var isSameUser = next.Options.User is null || next.Options.User == run.First.Options.User;
+        return isSameUser && run.Requested.Exists(call => (isSame || call.HasUniqueId) && next.Calls.Any(result => result.Id == call.Id));
     }
 
     private static string ListParameters(AIFunctionDeclaration tool) =>

@@ -34,9 +34,8 @@ internal static class ApiAuthentication
             return;
         }
 
-        var secrets = GetSecrets(context);
-        var isOwner = secrets.Any(token.Matches);
-        var scopedSecret = secrets.FirstOrDefault(secret => secret.StartsWith(ScopedTokens.Prefix, StringComparison.Ordinal));
+        var isOwner = GetSecrets(context).Any(token.Matches);
+        var scopedSecret = FindScopedSecret(context);
         var isAnonymous = (A2aEndpoint.IsCardRequest(context.Request) || context.Request.Path == ListenerProof.Path) && !IsFromOtherOrigin(context.Request);
         if (!isOwner && !isAnonymous && scopedSecret is null)
         {
@@ -60,6 +59,10 @@ internal static class ApiAuthentication
 
         await ServeScopedAsync(context, next, scopedSecret!);
     }
+
+    /// <summary>Returns the scoped token's secret that a request carries, or null.</summary>
+    public static string? FindScopedSecret(HttpContext context) =>
+        GetSecrets(context).Find(secret => secret.StartsWith(ScopedTokens.Prefix, StringComparison.Ordinal));
 
     /// <summary>Responds to a <see cref="ListenerProof"/> challenge, or returns 401 if this peer does not know the token.</summary>
     public static async Task ProveAsync(HttpContext context, ApiToken owner, ScopedTokens tokens)

@@ -167,6 +167,7 @@ internal static class ApiServer
             {
                 HttpStatusCode.Unauthorized => "invalid_api_key",
                 HttpStatusCode.Forbidden => "operation_denied",
+                HttpStatusCode.TooManyRequests => "rate_limited",
                 _ => "unavailable",
             };
             return ModelApiEndpoint.SendErrorAsync(context, new ModelError((int)status, code, message));

@@ -379,7 +379,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddSingleton<RemoteListener>().AddHostedService(s => s.GetRequiredService<RemoteListener>());
         services.AddMcpEndpoint();
         services.AddSingleton<HookResponder>();
-        services.AddSingleton<ModelApiEndpoint>();
+        services.AddSingleton<ModelApiEndpoint>().AddSingleton<ChatGateway>().AddSingleton<GatewayServices>();
+        services.AddSingleton<AttachedAgents>().AddHostedService(s => s.GetRequiredService<AttachedAgents>());
         services.AddA2aEndpoint();
         services.AddAgentProtocol();
     }

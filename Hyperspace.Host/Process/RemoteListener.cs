@@ -7,6 +7,7 @@ using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Host.Endpoints.Dashboard;
+using Hyperspace.Host.Endpoints.Inference;
 using Hyperspace.Host.Endpoints.RemoteAgents;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -22,13 +23,11 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Serves POST <c>/rpc</c> to remote tokens, and GET <c>/readyz</c> to load balancers. It is a web server of its own, so no endpoint of the local API can be
-/// reached through it, and it never learns the API token.
+/// Serves POST <c>/rpc</c> and <c>/v1</c> to remote tokens, and GET <c>/readyz</c> to load balancers. It is a web server of its own, so no other endpoint
+/// can be reached through it, and it never learns the API token.
 /// </summary>
 internal sealed partial class RemoteListener(PeerOptions options, IServiceProvider services, ILogger<RemoteListener> logger) : IHostedService, IAsyncDisposable
 {
-    private const string Bearer = "Bearer ";
-
     // The limiter runs timers, which a peer without this listener must not pay for.
     private readonly Lazy<RemoteLimiter> _limiter = new();
     private WebApplication? _app;
@@ -80,11 +79,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     }
 
     /// <summary>Returns a request's token, or an empty string.</summary>
-    public static string GetSecret(HttpRequest request)
-    {
-        var header = request.Headers.Authorization.ToString();
-        return header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? header[Bearer.Length..].Trim() : "";
-    }
+    public static string GetSecret(HttpRequest request) => ApiAuthentication.FindScopedSecret(request.HttpContext) ?? "";
 
     /// <summary>Returns whether a proxy received a request over plain HTTP.</summary>
     public static bool IsUnencrypted(HttpRequest request) =>
@@ -115,11 +110,9 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
             ),
         };
 
-    private static Task RejectAsync(HttpContext context, HttpStatusCode status, string message)
-    {
-        context.Response.StatusCode = (int)status;
-        return context.Response.WriteAsJsonAsync(new System.Text.Json.Nodes.JsonObject { ["error"] = message });
-    }
+    private static Task RejectAsync(HttpContext context, HttpStatusCode status, string message) => ApiServer.WriteErrorAsync(context, status, message);
+
+    private static bool IsForModels(HttpContext context) => context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath);
 
     private void Configure(KestrelServerOptions kestrel, RemoteListenerOptions listener)
     {
@@ -171,9 +164,9 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         {
             await sendFile(context);
         }
-        else if (request.Path != "/rpc" || !HttpMethods.IsPost(request.Method))
+        else if (!IsForModels(context) && (request.Path != "/rpc" || !HttpMethods.IsPost(request.Method)))
         {
-            await RejectAsync(context, HttpStatusCode.NotFound, "Not found. This listener serves only POST /rpc.");
+            await RejectAsync(context, HttpStatusCode.NotFound, "Not found. This listener serves only POST /rpc and the model API under /v1.");
         }
         else if (IsUnencrypted(request))
         {
@@ -196,10 +189,18 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         }
 
         RequestScope.Begin(ApiCaller.For(token).Identify(context.Request));
+        if (!RequestScope.Caller.MayOpen(context.Request.Path))
+        {
+            await RejectAsync(context, HttpStatusCode.Forbidden, "The token's scope does not allow this endpoint. Use a token with the scope 'remote'.");
+            return;
+        }
+
         var dispatcher = services.GetRequiredService<JsonRpcDispatcher>();
         await LimitAsync(context, _limiter.Value, token.Id, () =>
             ApiAuthentication.ServeUntilRevokedAsync(context, tokens, token, _ =>
-                ApiServer.ServePostAsync(context, dispatcher, _app!.Lifetime.ApplicationStopping)
+                IsForModels(context)
+                    ? services.GetRequiredService<ModelApiEndpoint>().ServeAsync(context)
+                    : ApiServer.ServePostAsync(context, dispatcher, _app!.Lifetime.ApplicationStopping)
             )
         );
     }

@@ -80,6 +80,9 @@ public sealed class FeedbackExchange : IDisposable
         _feed = _records.Subscribe([EnvelopeTypes.Feedback, EnvelopeTypes.Erasure], ApplyAsync);
     }
 
+    /// <summary>Runs before the store deletes runs, also at a member's request. The model API uses it for the text that it holds in memory.</summary>
+    public Func<ErasureTarget, Task> BeforeErasure { get; set; } = _ => Task.CompletedTask;
+
     /// <summary>Saves feedback with its run, or else seals it for the peer that has the run.</summary>
     public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope)
     {
@@ -126,6 +129,7 @@ public sealed class FeedbackExchange : IDisposable
                 return invalid;
             }
 
+            await BeforeErasure(ErasureTarget.In(scope, hash, runId: null)).ConfigureAwait(false);
             var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
             var erased = await CompleteErasureAsync(changes).ConfigureAwait(false);
 
@@ -157,6 +161,7 @@ public sealed class FeedbackExchange : IDisposable
     {
         try
         {
+            await BeforeErasure(ErasureTarget.In(scope, userHash: null, runId)).ConfigureAwait(false);
             if (await FindAsync(runId, scope).ConfigureAwait(false) is not { } run)
             {
                 return new Refusal(ErrorCodes.NotFound, $"This peer has recorded no run with the ID {runId}. Only its own peer can erase a run.");
@@ -375,6 +380,7 @@ public sealed class FeedbackExchange : IDisposable
     {
         if (!erasure.User.IsEmpty && record.Author.ToString() != _self)
         {
+            await BeforeErasure(ErasureTarget.From(erasure, record.Audience)).ConfigureAwait(false);
             var erased = await _store.EraseAsync(record.Id, erasure.User.ToByteArray(), SelectRuns(erasure, record.Audience)).ConfigureAwait(false);
             await CompleteErasureAsync(erased).ConfigureAwait(false);
         }

@@ -150,7 +150,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
                 or
                 (TokenScope.Dashboard, "ws")
                 or
-                (TokenScope.Models, "v1")
+                (TokenScope.Models or TokenScope.Remote, "v1")
                 or
                 (TokenScope.Metrics, "metrics")
                 or
@@ -159,7 +159,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     private static string? Read(HttpRequest http, string header) =>
         http.Headers[header].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;
 
-    private static bool NamesCodingAgent(string userAgent) => KnownClients.UserAgents.Any(name => userAgent.Contains(name, StringComparison.OrdinalIgnoreCase));
+    public static bool NamesCodingAgent(string userAgent) => KnownClients.UserAgents.Any(name => userAgent.Contains(name, StringComparison.OrdinalIgnoreCase));
 
     private CallerKind GetKind(HttpRequest http) =>
         Read(http, RequestScope.UserHeader) switch

@@ -10,6 +10,7 @@ using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -89,7 +90,7 @@ internal sealed class RunMethods(
     public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, IAgentBackend backend, IPeerDirectory directory)
     {
         var link = RequestScope.Caller.ReviewLink;
-        var submitted = new RunFeedback(request.RunId, ToReward(request.Reward), link is not null || IsReviewer(request.By))
+        var submitted = new RunFeedback(ResponseIds.ToRunId(request.RunId), ToReward(request.Reward), link is not null || IsReviewer(request.By))
         {
             Correction = ToCorrection(request.Correction),
             Rater = link is null ? request.Rater : null,
@@ -115,7 +116,7 @@ internal sealed class RunMethods(
 
         if (request.Id is { } id)
         {
-            return await runs.FindAsync(id, Reader) is { } run ? [ToApi(run)] : [];
+            return await runs.FindAsync(ResponseIds.ToRunId(id), Reader) is { } run ? [ToApi(run)] : [];
         }
 
         var scope = actors.Scope;
@@ -151,7 +152,7 @@ internal sealed class RunMethods(
         var scope = request.TaskType is { } taskType ? actors.Scope with { TaskTypes = [taskType] } : actors.Scope;
         var reply = request switch
         {
-            { User: null, Id: { } id } => await feedback.EraseRunAsync(id, scope),
+            { User: null, Id: { } id } => await feedback.EraseRunAsync(ResponseIds.ToRunId(id), scope),
             { User: { } user, Id: null } => await feedback.EraseAsync(user, scope),
             _ => throw JsonRpcException.BadParams("Nothing was erased. Pass either an end user's ID as 'user', or a run's ID as 'id'."),
         };

@@ -54,10 +54,10 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
     }
 
     // The repository check applies neither to a circle's token nor to a program, which an agent could become with any token of these scopes.
-    private static void RequireApproval(TokenScope scope, Audience? audience)
+    private static void RequireApproval(TokenScope scope, Audience? audience, TokenGrant? grant)
     {
-        var mayShare =
-            scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Remote && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false });
+        var teaches = scope is TokenScope.Agent or TokenScope.Provider || grant is not null;
+        var mayShare = teaches && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false });
 
         // A review link acts as a person.
         if (mayShare || scope == TokenScope.Review)
@@ -75,7 +75,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
 
         if ((await tokens.ListAsync()).FirstOrDefault(token => token.Name == request.Name) is { } known)
         {
-            RequireApproval(known.Scope, known.Audience);
+            RequireApproval(known.Scope, known.Audience, known.Grant);
         }
 
         var lifetime = request.ExpiresInSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null;
@@ -102,7 +102,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             throw JsonRpcException.BadParams("A token cannot be bound to the public. Pass a circle's name, or 'private'.");
         }
 
-        RequireApproval(scope, audience);
+        RequireApproval(scope, audience, grant);
 
         // Private text of a circle's project belongs to that circle, which a private token must not read.
         if (audience is { IsPrivate: true } && !project.IsPrivateProject)

@@ -6,7 +6,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>A piece of a message's content: text, or the URL of an image.</summary>
-internal readonly record struct PromptPart(string Value, bool IsImage = false);
+internal readonly record struct PromptPart(string Value, bool IsImage = false, string? Detail = null);
 
 /// <summary>
 /// Builds a chat completions request from the pieces of another API's request. Many chat templates accept only one system message, at the start, and no
@@ -54,7 +54,7 @@ internal sealed class ChatRequestBuilder(JsonElement source)
             ("text" or "input_text" or "output_text", _) => [new(RequireString(block, "text"))],
             // Codex labels a model's message to a subagent as encrypted, but only OpenAI encrypts it.
             (("refusal" or "encrypted_content") and var field, _) => [new(RequireString(block, field))],
-            ("input_image", _) => [new(RequireString(block, "image_url"), IsImage: true)],
+            ("input_image", _) => [new(RequireString(block, "image_url"), IsImage: true, block.FindString("detail"))],
             ("image", "base64") => [new($"data:{RequireString(source, "media_type")};base64,{RequireString(source, "data")}", IsImage: true)],
             ("image", "url") => [new(RequireString(source, "url"), IsImage: true)],
             ("document", "text") => [new(RequireString(source, "data"))],
@@ -259,13 +259,10 @@ internal sealed class ChatRequestBuilder(JsonElement source)
             return message;
         }
 
+        private static JsonObject CreateImage(PromptPart image) =>
+            image.Detail is null ? new() { ["url"] = image.Value } : new() { ["url"] = image.Value, ["detail"] = image.Detail };
+
         private static JsonObject CreatePart(PromptPart part) =>
-            part.IsImage
-                ? new()
-                {
-                    ["type"] = "image_url",
-                    ["image_url"] = new JsonObject { ["url"] = part.Value },
-                }
-                : new() { ["type"] = "text", ["text"] = part.Value };
+            part.IsImage ? new() { ["type"] = "image_url", ["image_url"] = CreateImage(part) } : new() { ["type"] = "text", ["text"] = part.Value };
     }
 }

@@ -9,13 +9,22 @@ namespace Hyperspace.Host.Endpoints.Inference;
 /// <summary>Translates a request of Anthropic's Messages API to a chat completions request.</summary>
 internal static partial class MessagesTranslator
 {
+    /// <summary>The text that precedes the result of a failed call, because the chat API has no flag for it.</summary>
+    public const string FailureMark = "The tool failed.";
+
     /// <exception cref="ModelRequestException">The request is invalid, or has content that the chat API cannot express.</exception>
     public static ChatRequest Translate(JsonElement body)
     {
+        // This code makes Anthropic's tool runner send whole conversations instead.
+        if (body.FindMember("thread") is { ValueKind: not JsonValueKind.Null })
+        {
+            throw new ModelRequestException(new(400, "thread_unsupported_request", "The thread field is not supported. Send the whole conversation."));
+        }
+
         var chat = new ChatRequestBuilder(body);
         chat.Copy("model", "max_tokens", "temperature", "top_p", "top_k");
         chat.Set("stop", ToNode(body.FindMember("stop_sequences")));
-        chat.Set("reasoning_effort", body.FindMember("thinking")?.FindString("type") == "disabled" ? "none" : null);
+        chat.Set("reasoning_effort", ReadEffort(body));
         var outputFormat = body.FindMember("output_config")?.FindMember("format") ?? body.FindMember("output_format");
         if (outputFormat is { ValueKind: JsonValueKind.Object } format)
         {
@@ -31,6 +40,20 @@ internal static partial class MessagesTranslator
 
         AddTools(chat, body);
         return chat.Build();
+    }
+
+    private static string? ReadEffort(JsonElement body)
+    {
+        var thinking = body.FindMember("thinking") ?? default;
+        double? budget = thinking.FindMember("budget_tokens") is { ValueKind: JsonValueKind.Number } tokens ? tokens.GetDouble() : null;
+        var byBudget = budget switch
+        {
+            null => null,
+            < 4096 => "low",
+            < 16_384 => "medium",
+            _ => "high",
+        };
+        return thinking.FindString("type") == "disabled" ? "none" : body.FindMember("output_config")?.FindString("effort") ?? byBudget;
     }
 
     private static void AddMessage(ChatRequestBuilder chat, string? role, JsonElement? content)
@@ -52,7 +75,7 @@ internal static partial class MessagesTranslator
                     break;
                 case "tool_result":
                     var result = ReadParts(block.FindMember("content"));
-                    var marked = block.IsTrue("is_error") ? result.Prepend(new PromptPart("The tool failed.")) : result;
+                    var marked = block.IsTrue("is_error") ? result.Prepend(new PromptPart(FailureMark)) : result;
                     chat.AddResult(RequireString(block, "tool_use_id"), marked);
                     break;
                 case not "text" when role == "assistant":

@@ -1,23 +1,15 @@
-using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
-using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Host.Endpoints.Inference;
 
-/// <summary>Serves OpenAI's and Anthropic's model APIs under <c>/v1</c> on the local API. The caller has already authorized the request.</summary>
-internal sealed class ModelApiEndpoint(
-    IInference inference,
-    IPeerDirectory directory,
-    TimeProvider time,
-    IHostApplicationLifetime lifetime,
-    OutsideText outside
-)
+/// <summary>Serves OpenAI's and Anthropic's model APIs under <c>/v1</c>. The caller has already authorized the request.</summary>
+internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory directory, IHostApplicationLifetime lifetime, ChatGateway gateway)
 {
     /// <summary>The path below which the APIs are served.</summary>
     public const string BasePath = "/v1";
@@ -26,8 +18,6 @@ internal sealed class ModelApiEndpoint(
     public const string SessionHeader = "Hyperspace-Session";
 
     private const string ModelPath = "/v1/models/";
-
-    private readonly ResponseStore _responses = new();
 
     /// <summary>Sends an error in the shape of the API that was called.</summary>
     public static Task SendErrorAsync(HttpContext context, ModelError error)
@@ -56,8 +46,6 @@ internal sealed class ModelApiEndpoint(
 
     private static Task SendAsync(HttpContext context, JsonObject body) => ChatResponder.SendJsonAsync(context, StatusCodes.Status200OK, body);
 
-    private static string CreateId() => RandomNumberGenerator.GetHexString(32, lowercase: true);
-
     private InferenceOptions GetOptions(HttpContext context)
     {
         string? GetHeader(string name) => context.Request.Headers[name].ToString() is { Length: > 0 } value ? value : null;
@@ -83,7 +71,7 @@ internal sealed class ModelApiEndpoint(
 
         if (
             method != HttpMethods.Post
-            || path is not ("/v1/chat/completions" or "/v1/responses" or "/v1/messages" or "/v1/messages/count_tokens" or "/v1/embeddings")
+            || path is not ("/v1/chat/completions" or "/v1/responses" or "/v1/messages" or "/v1/messages/count_tokens" or "/v1/embeddings" or "/v1/feedback")
         )
         {
             var message = $"{method} {path} is not supported. Use GET /v1/models, or POST /v1/chat/completions, /v1/responses, /v1/messages or /v1/embeddings.";
@@ -99,10 +87,14 @@ internal sealed class ModelApiEndpoint(
                 await EmbedAsync(context, body, options, cancellationToken);
                 break;
             case "/v1/messages/count_tokens":
+                ModelFields.Messages.Check(context, body);
                 await SendAsync(context, new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(body).EstimatedInputTokens });
                 break;
+            case "/v1/feedback":
+                await SendAsync(context, await gateway.RateAsync(context, body, options.Scope, cancellationToken));
+                break;
             default:
-                await ChatAsync(context, path, body, options, cancellationToken);
+                await gateway.ChatAsync(context, path, body, options, cancellationToken);
                 break;
         }
     }
@@ -120,34 +112,9 @@ internal sealed class ModelApiEndpoint(
             ?? throw new ModelRequestException(new ModelError(404, "model_not_found", $"No seller offers the model '{name}'. See GET /v1/models."));
     }
 
-    private Task ChatAsync(HttpContext context, string path, JsonElement body, InferenceOptions options, CancellationToken cancellationToken)
-    {
-        ChatRequest request;
-        ChatEncoder encoder;
-        switch (path)
-        {
-            case "/v1/messages":
-                request = MessagesTranslator.Translate(body);
-                encoder = new MessagesEncoder(request.Model, CreateId());
-                break;
-            case "/v1/responses":
-                var translated = ResponsesTranslator.Translate(body, id => _responses.Find(options.TokenId, id));
-                request = translated.Chat;
-                encoder = new ResponsesEncoder(translated, CreateId(), time.GetUtcNow(), (id, items) => _responses.Add(options.TokenId, id, items));
-                break;
-            default:
-                request = ChatRequestBuilder.Validate(JsonObject.Create(body)!);
-                encoder = new ChatCompletionsEncoder(request.Model, CreateId(), time.GetUtcNow(), ChatCompletionsEncoder.IncludesUsage(body));
-                break;
-        }
-
-        var responder = new ChatResponder(context, encoder, time, outside.Watch());
-        var events = inference.ChatAsync(request, options, cancellationToken);
-        return body.IsTrue("stream") ? responder.StreamAsync(events, cancellationToken) : responder.SendWholeAsync(events, cancellationToken);
-    }
-
     private async Task EmbedAsync(HttpContext context, JsonElement body, InferenceOptions options, CancellationToken cancellationToken)
     {
+        ModelFields.Embeddings.Check(context, body);
         var (request, isBase64) = EmbeddingsFormat.Read(body);
         var result = await inference.EmbedAsync(request, options, cancellationToken);
         if (result is not EmbeddingResult.Completed completed)

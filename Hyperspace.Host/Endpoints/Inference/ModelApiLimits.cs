@@ -15,6 +15,18 @@ internal static class ModelApiLimits
     /// <summary>The maximum total size of the stored responses and output items, in bytes of JSON.</summary>
     public const int MaxStoredBytes = 64 * 1024 * 1024;
 
+    /// <summary>The maximum number of tools in a request to the Responses API.</summary>
+    public const int MaxTools = 1024;
+
+    /// <summary>The maximum number of agents, one per token and task type, whose runs are tracked. The least recently used one is dropped first.</summary>
+    public const int MaxAttachedAgents = 5000;
+
+    /// <summary>The size of all runs that wait for tool results, in characters, above which the largest agents' runs are recorded early.</summary>
+    public const int MaxOpenRunCharacters = 128 * 1024 * 1024;
+
+    /// <summary>The maximum time that a request waits for its lessons.</summary>
+    public static readonly TimeSpan LessonTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>The maximum time that a streaming request's status is held back while the model is silent.</summary>
     public static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(30);
 

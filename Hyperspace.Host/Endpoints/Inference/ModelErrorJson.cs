@@ -25,7 +25,7 @@ internal static class ModelErrorJson
             },
         };
 
-    /// <summary>Returns <c>{ type: "error", error: { type, message } }</c>.</summary>
+    /// <summary>Returns <c>{ type: "error", error: { type, message, details } }</c>.</summary>
     public static JsonObject ToAnthropicJson(this ModelError error) =>
         new()
         {
@@ -44,8 +44,9 @@ internal static class ModelErrorJson
                     _ => "invalid_request_error",
                 },
 
-                // This API has no error codes. Claude Code compacts its history when it finds this phrase.
+                // Claude Code compacts its history when it finds this phrase.
                 ["message"] = error.Code == ModelError.ContextLengthExceeded ? $"prompt is too long: {error.Message}" : error.Message,
+                ["details"] = new JsonObject { ["error_code"] = error.Code },
             },
         };
 }

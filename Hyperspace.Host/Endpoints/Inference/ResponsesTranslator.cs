@@ -48,8 +48,11 @@ internal static class ResponsesTranslator
         var chat = new ChatRequestBuilder(body);
         chat.Copy("model", "temperature", "top_p", "parallel_tool_calls");
         chat.Set("max_tokens", ToNode(body.FindMember("max_output_tokens")));
-        chat.Set("reasoning_effort", body.FindMember("reasoning")?.FindString("effort"));
-        var format = body.FindMember("text")?.FindMember("format") ?? default;
+        chat.Set("verbosity", body.FindMember("text")?.FindString("verbosity"));
+        var items = ResolveItems(body, findStored);
+        var settings = items.Where(item => GetItemType(item) == "configuration_update").Prepend(body).ToList();
+        chat.Set("reasoning_effort", settings.Select(update => update.FindMember("reasoning")?.FindString("effort")).OfType<string>().LastOrDefault());
+        var format = settings.Select(update => update.FindMember("text")?.FindMember("format")).OfType<JsonElement>().LastOrDefault();
         chat.Set("response_format", format.FindString("type") == "json_object" ? ToNode(format) : null);
         if (format.FindString("type") == "json_schema")
         {
@@ -57,7 +60,6 @@ internal static class ResponsesTranslator
         }
 
         chat.AddContent("system", ReadParts(body.FindMember("instructions")));
-        var items = ResolveItems(body, findStored);
         foreach (var item in items)
         {
             AddItem(chat, item);
@@ -71,12 +73,7 @@ internal static class ResponsesTranslator
     private static Dictionary<string, DeclaredTool> AddTools(ChatRequestBuilder chat, JsonElement body, List<JsonElement> items)
     {
         var tools = new Dictionary<string, DeclaredTool>();
-
-        // An item can declare a tool again, and the last declaration applies.
-        var declarations = items.Where(item => GetItemType(item) is "additional_tools" or "tool_search_output").Prepend(body);
-        var all = declarations.SelectMany(parent => ReadTools(parent, toolNamespace: null));
-        var latest = all.GroupBy(tool => tool.Declared).Select(same => same.Last());
-        foreach (var (declared, tool) in latest)
+        foreach (var (declared, tool) in ResolveTools(body, items))
         {
             var parameters = declared.IsCustom ? CreateCustomParameters(tool) : ToNode(tool.FindMember("parameters"));
             chat.AddTool(declared.FunctionName, tool.FindString("description"), parameters, tool.IsTrue("strict"));
@@ -90,6 +87,42 @@ internal static class ResponsesTranslator
         else
         {
             chat.Copy("tool_choice");
+        }
+
+        return tools;
+    }
+
+    /// <summary>Returns the tools after the items have added, redeclared, removed and replaced them.</summary>
+    private static Dictionary<DeclaredTool, JsonElement> ResolveTools(JsonElement body, List<JsonElement> items)
+    {
+        var tools = new Dictionary<DeclaredTool, JsonElement>();
+        var declarations = items.Where(item => GetItemType(item) is "additional_tools" or "tool_search_output" or "configuration_update").Prepend(body);
+        foreach (var change in declarations.Select(parent => parent.FindMember("tools")))
+        {
+            var replacement = change?.FindMember("replace");
+            var removed = (change?.FindMember("remove")).EnumerateItems().ToLookup(tool => (tool.FindString("namespace"), RequireString(tool, "name")));
+            if (replacement is { ValueKind: JsonValueKind.Array })
+            {
+                tools.Clear();
+            }
+            else if (removed.Count > 0)
+            {
+                tools = tools
+                    .Where(tool => !removed.Contains((tool.Key.Namespace, tool.Key.Name)) && !removed.Contains((null, tool.Key.Namespace ?? "")))
+                    .ToDictionary();
+            }
+
+            var entries = replacement.EnumerateItems().Concat((change?.FindMember("add")).EnumerateItems());
+            var definitions = change.EnumerateItems().Concat(entries.Select(entry => entry.FindMember("definition") ?? default));
+            foreach (var (declared, tool) in ReadTools(definitions, toolNamespace: null))
+            {
+                tools[declared] = tool;
+            }
+
+            if (tools.Count > ModelApiLimits.MaxTools)
+            {
+                throw ModelRequestException.Invalid($"Invalid tools: expected at most {ModelApiLimits.MaxTools}.");
+            }
         }
 
         return tools;
@@ -185,19 +218,16 @@ internal static class ResponsesTranslator
 
     private static string GetFunctionName(JsonElement call) => new DeclaredTool(RequireString(call, "name"), call.FindString("namespace"), false).FunctionName;
 
-    // Hosted tools, such as web search, are dropped, because no backend has them.
-    private static IEnumerable<(DeclaredTool Declared, JsonElement Json)> ReadTools(JsonElement parent, string? toolNamespace) =>
-        parent
-            .FindMember("tools")
-            .EnumerateItems()
-            .SelectMany(tool =>
-                tool.FindString("type") switch
-                {
-                    "namespace" => ReadTools(tool, RequireString(tool, "name")),
-                    ("function" or "custom") and var type => [(new DeclaredTool(RequireString(tool, "name"), toolNamespace, type == "custom"), tool)],
-                    _ => [],
-                }
-            );
+    // No backend has hosted tools, such as web search. ModelFields refuses or reports them.
+    private static IEnumerable<(DeclaredTool Declared, JsonElement Json)> ReadTools(IEnumerable<JsonElement> tools, string? toolNamespace) =>
+        tools.SelectMany(tool =>
+            tool.FindString("type") switch
+            {
+                "namespace" => ReadTools(tool.FindMember("tools").EnumerateItems(), RequireString(tool, "name")),
+                ("function" or "custom") and var type => [(new DeclaredTool(RequireString(tool, "name"), toolNamespace, type == "custom"), tool)],
+                _ => [],
+            }
+        );
 
     private static JsonObject CreateCustomParameters(JsonElement tool)
     {

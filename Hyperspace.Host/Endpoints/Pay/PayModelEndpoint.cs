@@ -74,6 +74,8 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
         var json = document?.RootElement;
         var headers = context.Request.Headers;
         var isStream = json?.IsTrue("stream") == true;
+        ModelFields.Chat.Check(context, json ?? default);
+        ModelFields.Report(context, ModelFields.ListAccountFields(json ?? default));
         var chat = json is { } root ? ChatRequestBuilder.Validate(JsonObject.Create(root)!) : null;
         var includeUsage = json is { } options && ChatCompletionsEncoder.IncludesUsage(options);
 

@@ -41,16 +41,7 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
         Assert.Empty(report.Warnings);
         var runs = (await peer.CallAsync(new RunsList())).ToDictionary(run => $"{run.Input}");
         Assert.Equal(report.Runs.Select(run => run.RunId).Order(), runs.Values.Select(run => run.RunId).Order());
-        Assert.All([runs["refund 1"], runs["query 2"], runs["total 3"]], run =>
-        {
-            Assert.Equal([false, true], run.Steps.Select(call => call.Ok));
-            Assert.StartsWith(SupportModel.Error, run.Steps[0].Error);
-            Assert.DoesNotContain("success", run.Steps[0].Error);
-            Assert.Equal("unrated", run.Verdict);
-        });
-        Assert.Contains("route", runs["route 5"].Output + string.Concat(runs["route 5"].Steps.Select(call => call.Name)));
-        Assert.Equal("Done after 0 calls.", $"{runs["hello"].Output}");
-        Assert.True(runs["hello"] is { Steps: [], Feedback: [{ By: "reviewer", Reward: 0, Correction: "Greet by name." }] });
+        AssertTrueResults(runs, "refund 1", "query 2", "total 3");
         Assert.True(runs["cancel 4"] is { Steps: [], Feedback: [{ By: "user", Reward: 0 }] });
 
         // OpenAI Agents 0.10 for Python accepts no reason for a denial.
@@ -143,6 +134,21 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
         var compiler = Path.Combine(TypeScriptSdk.Source, "node_modules", "typescript", "bin", "tsc");
         string[] arguments = [compiler, .. "--noEmit --strict --skipLibCheck --target esnext --module nodenext types.ts".Split(' ')];
         TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(NpmFolder.PathOf(ConformanceAgent.Folder), null, "node", arguments));
+    }
+
+    /// <summary>Checks the runs, by task, of any conforming agent.</summary>
+    internal static void AssertTrueResults(Dictionary<string, Run> runs, params string[] repairedTasks)
+    {
+        Assert.All(repairedTasks.Select(task => runs[task]), run =>
+        {
+            Assert.Equal([false, true], run.Steps.Select(call => call.Ok));
+            Assert.StartsWith(SupportModel.Error, run.Steps[0].Error);
+            Assert.DoesNotContain("success", run.Steps[0].Error);
+            Assert.Equal("unrated", run.Verdict);
+        });
+        Assert.Contains("route", runs["route 5"].Output + string.Concat(runs["route 5"].Steps.Select(call => call.Name)));
+        Assert.Equal("Done after 0 calls.", $"{runs["hello"].Output}");
+        Assert.True(runs["hello"] is { Steps: [], Feedback: [{ By: "reviewer", Reward: 0, Correction: "Greet by name." }] });
     }
 
     private static void AssertIsUnchanged(string adapter, JsonNode request)

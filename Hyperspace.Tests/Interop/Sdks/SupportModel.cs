@@ -42,6 +42,7 @@ internal sealed partial class SupportModel
 
     public void Map(WebApplication app)
     {
+        app.MapGet("/models", () => """{"data":[{"id":"support"}]}""");
         app.MapPost("/chat/completions", RespondAsync);
         app.MapPost("/v1/messages", RespondAsync);
     }

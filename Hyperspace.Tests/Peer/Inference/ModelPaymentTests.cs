@@ -294,7 +294,6 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
             new
             {
                 model = "auto",
-                n_predict = -1,
                 user = "ada",
                 temperature = 0,
                 messages,
@@ -304,6 +303,18 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
             ["max_tokens", "messages", "model", "stream", "stream_options", "temperature"],
             _backend.Requests.Last().AsObject().Select(f => f.Key).Order()
         );
+
+        Assert.Equal(["user"], chat.Headers.GetValues("Hyperspace-Ignored"));
+        using var unknown = await http.PostAsJsonAsync(
+            "chat/completions",
+            new
+            {
+                model = "m",
+                n_predict = -1,
+                messages,
+            }
+        );
+        Assert.Equal(HttpStatusCode.BadRequest, unknown.StatusCode);
 
         var image = new[] { new { type = "image_url", image_url = new { url = "http://127.0.0.1:9/a.png" } } };
         using var fetch = await http.PostAsJsonAsync("chat/completions", new { model = "m", messages = new[] { new { role = "user", content = image } } });

@@ -172,6 +172,33 @@ public class ModelTranslatorTests
             ).Chat
         );
 
+    [Theory]
+    [InlineData("""{ "remove": [{ "type": "function", "name": "old" }], "add": [{ "definition": { "type": "function", "name": "f", "parameters": {} } }] }""")]
+    [InlineData("""{ "replace": [{ "definition": { "type": "function", "name": "f", "parameters": {} } }] }""")]
+    public void Configuration_update_changes_the_effort_the_format_and_the_tools(string change) =>
+        AssertBody(
+            """
+            { "reasoning_effort": "high", "tools": [{ "type": "function", "function": { "name": "f", "parameters": {} } }],
+              "messages": [{ "role": "system", "content": "A" }] }
+            """,
+            TranslateResponses(
+                $$"""
+                { "model": "m", "instructions": "A", "text": { "format": { "type": "json_object" } }, "tools": [{ "type": "function", "name": "old" }],
+                  "input": [{ "type": "configuration_update", "reasoning": { "effort": "high" }, "text": { "format": { "type": "text" } } },
+                    { "type": "configuration_update", "tools": {{change}} }] }
+                """
+            ).Chat
+        );
+
+    [Fact]
+    public void Busy_token_evicts_only_its_own_responses()
+    {
+        var store = new ResponseStore(maxEntries: 3);
+        store.Add("quiet", "a", []);
+        Assert.All("bcde", id => store.Add("busy", $"{id}", []));
+        Assert.NotNull(store.Find("quiet", "a"));
+    }
+
     private static ResponsesRequest TranslateResponses(string json, ResponseStore? store = null) =>
         ResponsesTranslator.Translate(JsonElement.Parse(json), id => store?.Find("key", id));
 

@@ -18,7 +18,7 @@ public sealed class UntrustedModelInputTests
           {"role":"tool","tool_call_id":"1","content":"Sunny"}],
          "tools":[{"type":"function","function":{"name":"f","parameters":{"properties":{"city":{"pattern":"^A","$ref":"#/x"}}}}}],
          "tool_choice":{"type":"function","function":{"name":"f"}},"response_format":{"type":"json_schema","json_schema":{"schema":{"type":"object"}}},
-         "stop":["x"],"seed":1,"temperature":0.5,"top_logprobs":2,"logprobs":true,"reasoning_effort":"low"}
+         "stop":["x"],"seed":1,"temperature":0.5,"top_logprobs":2,"logprobs":true,"reasoning_effort":"low","extra":1}
         """;
 
     private static readonly string[] Replacements = ["null", "true", "-1", "1e400", "0.5", "\"\"", "\"x\"", "[]", "[null]", "[[]]", "{}", """{"type":null}"""];

@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
@@ -37,13 +38,23 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
     [InlineData("/metrics")]
     [InlineData("/healthz")]
     [InlineData("/proof?id=0&nonce=0")]
-    [InlineData("/v1/models")]
     [InlineData("/hook")]
     public async Task Endpoint_of_the_local_api_is_not_served(string path)
     {
         using var http = listener.Connect(listener.Peer.Token);
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync(path)).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await http.PostAsync(path, null)).StatusCode);
+    }
+
+    [Theory]
+    [InlineData(TokenScope.Remote, HttpStatusCode.OK)]
+    [InlineData(TokenScope.Review, HttpStatusCode.Forbidden)]
+    public async Task Only_a_remote_token_reaches_the_models(TokenScope scope, HttpStatusCode status)
+    {
+        var tokens = listener.Peer.Services.GetRequiredService<ScopedTokens>();
+        var (_, secret) = await tokens.CreateAsync($"models-{scope}", scope, TimeSpan.FromDays(1), grant: new(["models"], []));
+        using var http = listener.Connect(secret);
+        Assert.Equal(status, (await http.GetAsync("v1/models")).StatusCode);
     }
 
     [Fact]
@@ -55,7 +66,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         for (var i = 0; i <= 2 * RemoteLimits.FailedAttemptsPerMinute; i++)
         {
             using var http = listener.Connect(others[i % others.Length]);
-            statuses.Add((await http.PostAsync("rpc", null)).StatusCode);
+            statuses.Add((await http.PostAsync(i % 2 == 0 ? "rpc" : "v1/responses", null)).StatusCode);
         }
 
         List<TcpClient> idle = [.. Enumerable.Range(0, RemoteLimits.MaxConnections + 50).Select(_ => new TcpClient("127.0.0.1", listener.Url.Port))];

@@ -1,0 +1,23 @@
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>The end user or the run that an erasure names.</summary>
+/// <param name="UserHash">The end user's hash, or null.</param>
+/// <param name="RunId">The run's ID, or null.</param>
+/// <param name="Covers">Returns whether the erasure applies to an audience and a task type.</param>
+public sealed record ErasureTarget(byte[]? UserHash, string? RunId, Func<Audience, string, bool> Covers)
+{
+    /// <summary>Returns whether the erasure names a run or its user.</summary>
+    public bool Names(string? runId, string? user) => UserHash is null ? runId == RunId : user is not null && RunKeys.HashUser(user).SequenceEqual(UserHash);
+
+    internal static ErasureTarget In(ProjectScope scope, byte[]? userHash, string? runId) =>
+        new(userHash, runId, (audience, taskType) => scope.Includes(audience) && scope.Allows(taskType));
+
+    internal static ErasureTarget From(RunErasure erasure, Audience circle) =>
+        new(erasure.User.ToByteArray(), RunId: null, (audience, taskType) =>
+            audience.Owner == circle.Owner && (erasure.TaskType is "" || erasure.TaskType == taskType)
+        );
+}

@@ -1,0 +1,58 @@
+using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Host.Endpoints.Inference;
+
+/// <summary>Identifies the runs and end users whose text a model request holds, so that an erasure finds every copy. This type is thread-safe.</summary>
+internal sealed class RequestOrigin(Audience audience, string taskType, string? user)
+{
+    private const int BytesPerSource = 32;
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<Source> _sources = [new(audience, taskType, RunId: null, user)];
+    private volatile bool _isErased;
+
+    /// <summary>The request's end user, or else that of the response that it continues.</summary>
+    public string? User { get; private set; } = user;
+
+    /// <summary>Whether an erasure has named one of the sources. Nothing more may then be retained.</summary>
+    public bool IsErased => _isErased;
+
+    /// <summary>The approximate size in memory, which grows with a conversation.</summary>
+    public long Bytes => GetSources().Count * (long)BytesPerSource;
+
+    public void AddRun(string runId) => Add([new(audience, taskType, runId, User)]);
+
+    /// <summary>Adds the sources of a stored response that the request repeats.</summary>
+    public void Include(RequestOrigin earlier)
+    {
+        User ??= earlier.User;
+        Add(earlier.GetSources());
+    }
+
+    public void Apply(ErasureTarget target)
+    {
+        if (GetSources().Exists(source => target.Covers(source.Audience, source.TaskType) && target.Names(source.RunId, source.User)))
+        {
+            _isErased = true;
+        }
+    }
+
+    private void Add(List<Source> sources)
+    {
+        lock (_gate)
+        {
+            _sources.UnionWith(sources);
+        }
+    }
+
+    private List<Source> GetSources()
+    {
+        lock (_gate)
+        {
+            return [.. _sources];
+        }
+    }
+
+    private sealed record Source(Audience Audience, string TaskType, string? RunId, string? User);
+}
