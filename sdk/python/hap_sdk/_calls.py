@@ -15,6 +15,7 @@ from ._rpc import new_key
 _MAX_ENTRIES = 1000
 _MAX_UNCLAIMED = 10_000
 _MIN_UNIQUE_ID_LENGTH = 16
+_BUILT_IN_CALLS = ("web_search_call", "file_search_call", "code_interpreter_call", "image_generation_call")
 
 
 @dataclass(eq=False)
@@ -63,6 +64,16 @@ class CallLog:
             with self._lock:
                 if call.status == "pending" and call in self._entries:
                     self._entries.remove(call)
+
+    def reject(self, call: ToolCall, reason: str) -> None:
+        """Mark a call as failed, and drop its result if it has one."""
+        self.take(call)
+        with self._lock:
+            self._entries = [*self._entries[1 - _MAX_ENTRIES :], replace(call, output=reason, status="failed")]
+
+    def is_completed(self, call: ToolCall) -> bool:
+        with self._lock:
+            return any(entry.status != "pending" and _matches(entry, call) for entry in self._entries)
 
     def is_running(self, call: ToolCall) -> bool:
         with self._lock:
@@ -114,13 +125,17 @@ def parse_input(text: Optional[str]) -> Any:
 
 
 def read_hosted_calls(items: Iterable[Mapping[str, Any]]) -> List[ToolCall]:
-    """Return the calls that a hosted MCP server ran, from the output items of OpenAI's Responses API."""
-    return [
-        ToolCall(item.get("id"), item["name"], parse_input(item.get("arguments")), error or item.get("output"), "failed" if error else "ok")
-        for item in items
-        if item.get("type") == "mcp_call"
-        for error in [item.get("error")]
-    ]
+    """Return the calls that the provider or a hosted MCP server ran, from the output items of OpenAI's Responses API."""
+    calls: List[ToolCall] = []
+    for item in items:
+        if item.get("type") == "mcp_call":
+            error = item.get("error")
+            calls.append(ToolCall(item.get("id"), item["name"], parse_input(item.get("arguments")), error or item.get("output"), "failed" if error else "ok"))
+        elif item.get("type") in _BUILT_IN_CALLS:
+            arguments = item.get("action") or item.get("queries") or item.get("code")
+            status = item.get("status")
+            calls.append(ToolCall(item.get("id"), item["type"].removesuffix("_call"), arguments, status, "failed" if status == "failed" else "ok"))
+    return calls
 
 
 def read_hosted_tools(server: Mapping[str, Any]) -> List[str]:

@@ -18,7 +18,7 @@ from .errors import HAPError
 # The most that a model writes in a call without a limit.
 _MAX_MODEL_OUTPUT = 128_000
 # Providers reject a limit above the model's own, which is unknown.
-_SAFE_MAX_OUTPUT = 4096
+SAFE_MAX_OUTPUT = 4096
 # An estimate assumes four characters per token, but each character can be a token.
 _INPUT_MARGIN = 4
 _MAX_WAIT = 120.0
@@ -95,7 +95,7 @@ class Meter:
             raise self._create_error(f"The budget is spent, and the next call needs about {input_tokens} tokens before its answer")
         if affordable >= requested:
             return self._estimate(input_tokens, choices * requested)
-        limit = int(min(max_output or _SAFE_MAX_OUTPUT, affordable))
+        limit = int(min(max_output or SAFE_MAX_OUTPUT, affordable))
         return replace(self._estimate(input_tokens, choices * limit), max_output=limit)
 
     def can_afford(self, input_tokens: int, max_output: int) -> bool:

@@ -95,7 +95,7 @@ class Turn:
     handoffs: Sequence[str] = ()
     """The names of the tools that hand the run to another agent."""
     hides_errors: bool = False
-    """Whether the framework can raise between two model calls, which only watch reveals."""
+    """Whether the framework can raise after a model call, which only watch reveals."""
 
 
 @dataclass(eq=False)
@@ -121,10 +121,6 @@ class Run:
     is_recorded: bool = False
     has_failed: bool = False
     """Whether the last model call failed."""
-
-    @property
-    def is_handed_off(self) -> bool:
-        return bool(self.awaited) and all(call.name in self.turn.handoffs for call in self.awaited)
 
     @property
     def is_compared(self) -> bool:
@@ -209,6 +205,21 @@ class RunTracker:
             self._end(run)
             raise
 
+    def begin_side_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
+        """Reserve a model call outside any run, whose limit cannot be lowered. Return the function that ends it. Raises BUDGET_EXCEEDED."""
+        self._step_briefly({})
+        reservation = self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, choices))
+
+        def end(reply: Optional[Reply]) -> None:
+            if reply:
+                self.count(input_tokens, reply)
+            self._meter.release(reservation)
+
+        if reservation.max_output:
+            end(None)
+            raise HAPError("BUDGET_EXCEEDED", f"The budget does not cover a wrapped model's {max_output} output tokens. Set a larger budget.")
+        return end
+
     def send(self, request: Callable[[], _T]) -> _T:
         """Send a model call, and repeat it if a reflection made it fail."""
         started = time.monotonic()
@@ -232,7 +243,7 @@ class RunTracker:
 
     def finish(self, call: ModelCall, reply: Reply) -> RunInfo:
         run, limit = call.run, call.reservation.max_output
-        self._count(call.input_tokens, reply)
+        self.count(call.input_tokens, reply)
         self._meter.release(call.reservation)
         if limit and (reply.output_tokens or 0) >= limit * run.turn.choices:
             self.warn("An answer reached the budget's limit of output tokens. Set the request's own limit, or a larger budget.")
@@ -401,7 +412,7 @@ class RunTracker:
         with self._lock:
             run = next(filter(continues, self._suspended), None)
             # A handoff can filter its own result out of the history.
-            run = run or next((run for run in self._watched.get() or () if run.is_handed_off), None)
+            run = run or next((run for run in self._watched.get() or () if self._list_beside_handoff(run) == []), None)
             if run is None:
                 return None
             self._release(run)
@@ -409,8 +420,25 @@ class RunTracker:
             # A person can edit a call, and a service that stores the conversation receives only the result.
             if result := results.get(call.id):
                 run.calls.append(self._verify(result if result.name else replace(result, name=call.name, input=call.input)))
+            elif executed := self.log.take(call):
+                run.calls.append(executed)
         run.awaited = ()
         return run
+
+    def _list_beside_handoff(self, run: Run) -> Optional[List[ToolCall]]:
+        """Return None without a handoff. A call that is not known to be completed can be another agent, whose model calls do not continue the run."""
+        others = [call for call in run.awaited if call.name not in run.turn.handoffs]
+        return [call for call in others if not self.log.is_completed(call)] if len(others) < len(run.awaited) else None
+
+    def _warn_of_hidden_end(self, run: Run) -> None:
+        remedy = "Run the agent in 'with hyperspace.watch():'."
+        if run.is_watched:
+            if unseen := self._list_beside_handoff(run):
+                self.warn(f"A handoff hid the result of '{unseen[0].name}', so its run ended there. Pass the tool through hyperspace.wrap_tools().")
+        elif run.awaited:
+            self.warn(f"A run stopped at a tool call, and the framework hides whether it ended, raised or was handed off. {remedy}", remedy)
+        elif run.is_compared:
+            self.warn(f"The framework hides whether a guardrail rejects an answer, so the measured effect omits such crashes. {remedy}", remedy)
 
     def _verify(self, call: ToolCall) -> ToolCall:
         executed = self.log.take(call)
@@ -432,9 +460,8 @@ class RunTracker:
     def _close(self, run: Run, answer: Optional[str]) -> Optional[Dict[str, Any]]:
         """Return the request that records a run, if there is anything to record. If a run ends on tool calls, they are its answer."""
         self._release(run)
-        if run.turn.hides_errors and run.awaited and not (run.has_failed or run.is_watched):
-            remedy = "Run the agent in 'with hyperspace.watch():'."
-            self.warn(f"A run stopped at a tool call, and the framework hides whether it ended, raised or was handed off. {remedy}")
+        if run.turn.hides_errors and not run.has_failed:
+            self._warn_of_hidden_end(run)
         results = {call: self.log.take(call) for call in run.awaited}
         run.calls += filter(None, results.values())
         run.awaited = [call for call, result in results.items() if not result]
@@ -479,7 +506,7 @@ class RunTracker:
                 self._poller.start()
         self._start(lambda: recorded.result() and self._learn(run_id, request["model"], denied))
 
-    def _count(self, estimated_input: int, reply: Reply) -> int:
+    def count(self, estimated_input: int, reply: Reply) -> int:
         if not reply.input_tokens and self._meter.usage:
             self.warn("The model reports no usage, so its tokens are estimated. Turn on the provider's usage in streams.")
         input_tokens = reply.input_tokens or estimated_input
@@ -593,7 +620,7 @@ class RunTracker:
         reservation = self._meter.reserve(lambda: self._meter.plan(input_tokens, max_tokens))
         try:
             reply = self._latest_turns[model].complete(prompt, max_tokens)
-            return {"answer": reply.text, "tokens": self._count(input_tokens, reply), "inputTokens": reply.input_tokens or None}
+            return {"answer": reply.text, "tokens": self.count(input_tokens, reply), "inputTokens": reply.input_tokens or None}
         finally:
             self._meter.release(reservation)
 

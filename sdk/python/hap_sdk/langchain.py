@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import weakref
 from base64 import b64encode
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -24,6 +26,7 @@ from langgraph.prebuilt.tool_node import ToolCallRequest
 from . import api
 from ._calls import ToolCall, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
+from ._meter import SAFE_MAX_OUTPUT
 from ._middleware import Middleware, for_reflection, lower_limits, read_choices, read_limit
 from ._rpc import to_recordable
 from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, read_run_options
@@ -50,6 +53,19 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     conversation is the thread. The only error that the middleware adds to a model call is a HAPError with the code BUDGET_EXCEEDED.
     """
 
+    _has_wrapped_model = False
+
+    def wrap(self, model: BaseChatModel) -> BaseChatModel:
+        """Return a copy of another middleware's model, such as that of summaries, whose calls the budget covers. Its default limit is 4,096 output tokens."""
+        if not isinstance(model, BaseChatModel):
+            raise TypeError("Expected a provider's chat model, such as ChatOpenAI().")
+        if not self._runs.has_limit:
+            return model
+        self._has_wrapped_model = True
+        limit = read_limit(vars(model)) or SAFE_MAX_OUTPUT
+        handlers = getattr(model.callbacks, "handlers", model.callbacks) or []
+        return _limit_model(model, limit).model_copy(update={"callbacks": [*handlers, _SideCalls(self._runs, limit, read_choices(vars(model)))]})
+
     def get_tools(self, *include: str) -> list[BaseTool]:
         """Return the circle's tools. Paid tools are included only with a budget.
 
@@ -59,13 +75,13 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
 
     def wrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], ModelResponse]) -> ModelResponse:
         call = self._runs.begin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
-        with self._watch(call):
+        with self._watch(call, request):
             response = self._runs.send(lambda: handler(_prepare(request, call)))
         return self._finish(call, response)
 
     async def awrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], Awaitable[ModelResponse]]) -> ModelResponse:
         call = await self._runs.abegin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
-        with self._watch(call):
+        with self._watch(call, request):
             response = await self._runs.asend(lambda: handler(_prepare(request, call)))
         return self._finish(call, response)
 
@@ -88,8 +104,8 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         return runs
 
     @contextmanager
-    def _watch(self, call: ModelCall) -> Iterator[None]:
-        token = _request_check.set(_RequestCheck(self._runs, call))
+    def _watch(self, call: ModelCall, request: ModelRequest) -> Iterator[None]:
+        token = _request_check.set(_RequestCheck(self._runs, call, call.reservation.max_output or _read_limit(request) or math.inf))
         try:
             yield
         except StructuredOutputError as error:
@@ -115,8 +131,8 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     def _estimate_input(self, request: ModelRequest) -> int:
         if not self._runs.has_limit:
             return 0
-        if any(message.additional_kwargs.get("lc_source") == "summarization" for message in request.messages):
-            self._runs.warn("The budget does not cover the calls that summarize a conversation. Set a limit on the summaries' model.")
+        if not self._has_wrapped_model and any(message.additional_kwargs.get("lc_source") == "summarization" for message in request.messages):
+            raise HAPError("BUDGET_EXCEEDED", "The budget cannot limit summaries. Pass their model through hyperspace.wrap().")
         tools = [(tool.name, tool.description, tool.args) if isinstance(tool, BaseTool) else tool for tool in request.tools]
         return count_tokens_approximately([request.system_message or "", *request.messages, str(tools)])
 
@@ -141,22 +157,59 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         return StructuredTool(name=tool.name, description=tool.description, args_schema=schema, func=call, handle_tool_error=True)
 
 
+class _SideCalls(BaseCallbackHandler):
+    """Reserves and counts the calls of a wrapped model."""
+
+    raise_error = True
+
+    def __init__(self, runs: RunTracker, limit: int, choices: int) -> None:
+        self._begin = lambda prompt: runs.begin_side_call(count_tokens_approximately(prompt), limit, choices)
+        self._calls: dict[Any, Callable[[Reply | None], None]] = {}
+
+    def on_chat_model_start(self, serialized: Any, messages: Any, *, run_id: Any, **_: Any) -> None:
+        # The agent's own call has its reservation.
+        if _request_check.get() is None:
+            self._calls[run_id] = self._begin(messages[0])
+            # LangChain reports no end of a canceled call.
+            weakref.finalize(messages[0][-1], self._end, run_id, Reply(""))
+
+    def on_llm_end(self, response: Any, *, run_id: Any, **_: Any) -> None:
+        self._end(run_id, _read_reply(response.generations[0][0].message))
+
+    def on_llm_error(self, error: BaseException, *, run_id: Any, **_: Any) -> None:
+        self._end(run_id, None)
+
+    def _end(self, run_id: Any, reply: Reply | None) -> None:
+        if end := self._calls.pop(run_id, None):
+            end(reply)
+
+
 class _RequestCheck(BaseCallbackHandler):
-    """Warns if a later middleware replaces the prompt that has the lessons, or the model that has the budget's limit."""
+    """Warns if a later middleware replaces the prompt that has the lessons, and rejects a call that the budget has not reserved."""
 
     run_inline = True
+    raise_error = True
 
-    def __init__(self, runs: RunTracker, call: ModelCall) -> None:
+    def __init__(self, runs: RunTracker, call: ModelCall, reserved: float) -> None:
         self._runs = runs
         self._call = call
+        self._reserved = reserved
+        self._paid: list[AIMessage] = []
+
+    def on_llm_end(self, response: Any, **_: Any) -> None:
+        self._paid = [choice.message for choice in response.generations[0][:1] if hasattr(choice, "message")]
+        self._reserved = 0
 
     def on_chat_model_start(self, serialized: Any, messages: Any, *, invocation_params: Any = None, metadata: Any = None, **_: Any) -> None:
-        options, limit = invocation_params or {}, self._call.reservation.max_output
+        options = invocation_params or {}
         texts = [options.get("instructions") or "", *(message.text for message in messages[0])]
         if not any((self._call.run.instructions or "") in text for text in texts):
             self._runs.warn("A model call lacks the lessons. List HyperspaceMiddleware last, after any middleware that replaces the prompt.")
-        if limit and not 0 < (read_limit(options) or (metadata or {}).get("ls_max_tokens") or 0) <= limit:
-            self._runs.warn("A model call lacks the budget's limit. List HyperspaceMiddleware last, after any middleware that replaces the model.")
+        if self._paid:
+            self._runs.count(self._call.input_tokens, _read_reply(self._paid.pop()))
+        limit = read_limit(options) or (metadata or {}).get("ls_max_tokens") or read_limit(serialized.get("kwargs", {}))
+        if self._runs.has_limit and (limit if limit > 0 else math.inf) > self._reserved:
+            raise HAPError("BUDGET_EXCEEDED", "A model call lacks the budget's limit. List HyperspaceMiddleware last, after fallbacks and retries.")
 
 
 _request_check: ContextVar[BaseCallbackHandler | None] = ContextVar("hyperspace", default=None)

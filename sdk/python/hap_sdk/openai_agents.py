@@ -97,7 +97,27 @@ class HyperspaceMiddleware(Middleware):
 
         wrapped = copy.copy(tool)
         wrapped.on_invoke_tool = invoke
+        wrapped.tool_input_guardrails = [_ObservedGuardrail(guardrail, self._runs) for guardrail in tool.tool_input_guardrails or ()]
+        wrapped.tool_output_guardrails = [_ObservedGuardrail(guardrail, self._runs) for guardrail in tool.tool_output_guardrails or ()]
         return wrapped
+
+
+class _ObservedGuardrail:
+    """A model receives a guardrail's message in place of the result, without a flag."""
+
+    def __init__(self, guardrail: Any, runs: RunTracker) -> None:
+        self.name = guardrail.name
+        self.get_name = guardrail.get_name
+        self.guardrail_function = guardrail.guardrail_function
+        self._run = guardrail.run
+        self._runs = runs
+
+    async def run(self, data: Any) -> Any:
+        verdict = await self._run(data)
+        if verdict.behavior["type"] != "allow":
+            call = ToolCall(data.context.tool_call_id, data.context.tool_name, parse_input(data.context.tool_arguments))
+            self._runs.log.reject(call, verdict.behavior.get("message", f"The guardrail '{self.get_name()}' blocked the call."))
+        return verdict
 
 
 class _LearningProvider(ModelProvider):
@@ -160,6 +180,9 @@ class _LearningModel(Model):
         settings = replace(settings, extra_args=extra_args or None)
         items = ItemHelpers.input_to_new_input_list(input)
         functions = [tool for tool in tools if isinstance(tool, FunctionTool)]
+        for tool in functions:
+            if not all(isinstance(guardrail, _ObservedGuardrail) for guardrail in (*(tool.tool_input_guardrails or ()), *(tool.tool_output_guardrails or ()))):
+                self._runs.warn(f"The framework hides whether a guardrail rejects a call of '{tool.name}'. Pass the tool through hyperspace.wrap_tools().")
         others = [name for tool in tools for name in read_hosted_tools(getattr(tool, "tool_config", {}))]
         others += [tool.name for tool in tools if not isinstance(tool, FunctionTool)]
         schemas = {tool.name: tool.params_json_schema for tool in functions} | {handoff.tool_name: handoff.input_json_schema for handoff in handoffs}

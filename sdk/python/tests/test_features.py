@@ -76,6 +76,7 @@ class LangChainTests(FeatureTest):
         self.hyperspace = HyperspaceMiddleware(client=self.client, task_type="triage", max_wait=30, max_tokens=9000)
         self.addCleanup(self.hyperspace.close)
         model = ChatOpenAI(model="m", api_key="none", use_responses_api=True, http_client=httpx.Client(transport=self.transport), **fields)
+        later = later(model) if callable(later) else later
         tools = tools() if callable(tools) else tools
         agent = create_agent(model, list(tools), system_prompt="Route it.", middleware=[self.hyperspace, *later], response_format=response_format)
         return lambda *messages: agent.invoke({"messages": list(messages)})["messages"]
@@ -134,6 +135,27 @@ class LangChainTests(FeatureTest):
         with self.assertLogs("hap_sdk") as logs:
             self.create(later=[dynamic_prompt(lambda _: "Replaced.")])("Hi.")
         self.assertIn("lacks the lessons", logs.output[0])
+
+    def test_later_fallback_without_the_limit_is_not_called(self):
+        from langchain.agents.middleware import ModelFallbackMiddleware
+
+        self.outputs = ["Down."]
+        self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.create(later=lambda model: [ModelFallbackMiddleware(model)]), "Hi.")
+        self.assertEqual(len(self.requests), 1)
+
+    def test_budget_covers_the_summaries_of_a_wrapped_model_and_rejects_others(self):
+        from langchain.agents.middleware import SummarizationMiddleware
+        from langchain_openai import ChatOpenAI
+
+        def summarize(wrap):
+            self.create(later=lambda model: [SummarizationMiddleware(wrap(model), trigger=("messages", 2), keep=("messages", 1))])("One.", "Two.", "Three.")
+
+        self.assertRaisesRegex(Exception, "hyperspace.wrap", summarize, lambda model: model)
+        summarize(lambda model: self.hyperspace.wrap(model))
+        self.hyperspace.flush()
+        self.assertEqual((self.requests[1]["max_output_tokens"], self.sent("usage")[-1]["tokens"]), (4096, 180))
+        verbose = ChatOpenAI(api_key="none", max_tokens=9000, http_client=httpx.Client(transport=self.transport))
+        self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.hyperspace.wrap(verbose).invoke, "Summarize.")
 
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]
@@ -250,6 +272,43 @@ class OpenAIAgentsTests(FeatureTest):
                 await self.runner.run(agent.clone(handoffs=[handoff(agent.clone(name="billing"), **options)]), "Hi.")
         await hyperspace.aflush()
         self.assertEqual([run["answer"] for run in self.sent("run")], ["Done.", "Done."])
+
+    async def test_filtered_handoff_beside_a_wrapped_tool_continues_its_run(self):
+        from agents import function_tool, handoff
+        from agents.extensions.handoff_filters import remove_all_tools
+
+        hyperspace, agent = self.create("triage")
+        handoffs = [handoff(agent.clone(name="billing"), input_filter=remove_all_tools)]
+        self.outputs = [[call_of("route", '{"queue": "fraud"}'), call_of("transfer_to_billing", "{}")]]
+        with hyperspace.watch():
+            await self.runner.run(agent.clone(tools=hyperspace.wrap_tools([function_tool(route)]), handoffs=handoffs), "Hi.")
+        await hyperspace.aflush()
+        self.assertEqual([(len(run["calls"]), run["answer"]) for run in self.sent("run")], [(1, "Done.")])
+
+    async def test_guardrail_fails_the_call_of_a_wrapped_tool_and_hidden_guardrails_cause_warnings(self):
+        from agents import ToolGuardrailFunctionOutput, ToolInputGuardrail, ToolOutputGuardrail, function_tool
+
+        logging.disable(logging.NOTSET)
+        for name, kind in {"tool_input_guardrails": ToolInputGuardrail, "tool_output_guardrails": ToolOutputGuardrail}.items():
+            guardrail = kind(lambda _: ToolGuardrailFunctionOutput.reject_content("No."))
+            hyperspace, agent = self.create("triage", tools=[function_tool(route, **{name: [guardrail]})])
+            self.outputs = [[call_of("route", '{"queue": "fraud"}')]]
+            with hyperspace.watch():
+                await self.runner.run(agent.clone(tools=hyperspace.wrap_tools(agent.tools)), "Hi.")
+            with self.assertLogs("hap_sdk") as logs:
+                await self.runner.run(agent, "Hi.")
+            await hyperspace.aflush()
+            self.assertRegex(" ".join(logs.output), "wrap_tools.*watch")
+        self.assertEqual([(call["output"], call["ok"]) for run in self.sent("run") for call in run["calls"]], [("No.", False)] * 2)
+
+    async def test_failed_web_search_is_recorded(self):
+        from agents import WebSearchTool
+
+        self.outputs = [[{"type": "web_search_call", "id": "ws_1", "status": "failed", "action": {"type": "search", "query": "fees"}}, ANSWER]]
+        hyperspace, agent = self.create("triage", tools=[WebSearchTool()])
+        await self.runner.run(agent, "Hi.")
+        await hyperspace.aflush()
+        self.assertEqual([(call["name"], call["ok"]) for call in self.sent("run")[0]["calls"]], [("web_search", False)])
 
     async def test_feedback_after_a_handoff_rates_the_agent_of_its_middleware(self):
         self.outputs = [[{"type": "function_call", "call_id": "call_1", "name": "transfer_to_billing", "arguments": "{}"}]]

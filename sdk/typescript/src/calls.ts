@@ -39,8 +39,6 @@ const minUniqueIdLength = 16
 
 /** Holds the true results of wrapped tools until their runs read them. */
 export class CallLog {
-  /** Whether the agent has wrapped tools. */
-  isUsed = false
   readonly #entries = new Set<Entry>()
 
   /** Runs a tool, and returns or throws what it does. The result of a tool that streams is its last value. */
@@ -82,6 +80,10 @@ export class CallLog {
 
   isRunning(call: RequestedCall): boolean {
     return [...this.#entries].some(entry => !entry.outcome && matches(entry, call))
+  }
+
+  isCompleted(call: RequestedCall): boolean {
+    return [...this.#entries].some(entry => entry.outcome && matches(entry, call))
   }
 
   /** Removes and returns the calls that a call's code made. Their IDs begin with its ID. */

@@ -1,6 +1,8 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
 import { type ToolCall, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent } from './conversations.js'
+import { HyperspaceError } from './errors.js'
+import { safeMaxOutput } from './meter.js'
 import { Middleware, copyOptions, copySettings, lowerLimits, readChoices, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
 
@@ -34,6 +36,10 @@ interface Model extends Record<string, unknown> {
   invoke(prompt: string, options: object): Promise<Message>
 }
 
+interface ModelResult {
+  generations: { message: Message }[][]
+}
+
 interface Request {
   model: Model
   responseFormat?: unknown
@@ -46,6 +52,8 @@ interface Request {
 
 // LangChain has no common name for a model's limit of output tokens.
 const outputLimits = ['maxTokens', 'maxCompletionTokens', 'maxOutputTokens', 'numPredict']
+// The prompts of the agents' own calls. LangChain runs a step's callbacks before those of its model.
+const observedPrompts = new WeakSet<object>()
 
 /**
  * Middleware for LangChain's `createAgent` that records the agent's runs, adds its lessons to its instructions, and enforces a budget. A call passes its
@@ -53,9 +61,36 @@ const outputLimits = ['maxTokens', 'maxCompletionTokens', 'maxOutputTokens', 'nu
  */
 export class HyperspaceMiddleware extends Middleware<AgentResult> {
   readonly name = 'HyperspaceMiddleware'
+  #hasWrappedModel = false
 
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options, true))
+  }
+
+  /** Returns a copy of another middleware's model, such as that of summaries, whose calls the budget covers. Its default limit is 4,096 output tokens. */
+  wrap<M extends { invoke: unknown }>(model: M): M {
+    const inner = model as unknown as Model
+    if (!inner.invoke || inner._getModelInstance) throw new TypeError("Expected a provider's chat model, such as new ChatOpenAI().")
+    if (!this.runs.meter.usage) return model
+    this.#hasWrappedModel = true
+    const limit = readLimit(inner) ?? safeMaxOutput
+    const calls = new Map<string, (reply?: Reply) => void>()
+    const end = (id: string, reply?: Reply) => {
+      calls.get(id)?.(reply)
+      calls.delete(id)
+    }
+    const callbacks = addHandler(inner.callbacks, {
+      name: 'hyperspace-budget',
+      awaitHandlers: true,
+      raiseError: true,
+      handleChatModelStart: async (_: unknown, [prompt]: Message[][], id: string) => {
+        // The agent's own call has its reservation.
+        if (!observedPrompts.has(prompt!)) calls.set(id, await this.runs.beginSideCall(prompt!.map(({ content }) => content), limit, readChoices(inner)))
+      },
+      handleLLMEnd: (result: ModelResult, id: string) => end(id, readResult(result)),
+      handleLLMError: (_: unknown, id: string) => end(id),
+    })
+    return copyModel(inner, limit, false, { callbacks }) as unknown as M
   }
 
   // A wrapToolCall hook would make the exceptions of tools fatal, so the results are read from the messages.
@@ -64,8 +99,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const model = (await request.model._getModelInstance?.()) ?? request.model
     const content = [request.systemMessage.content, request.messages.map(message => [message.content, message.tool_calls])]
     const tools = request.tools.map(tool => [tool.name, tool.description])
-    if (this.runs.meter.usage && request.messages.some(message => message.additional_kwargs.lc_source === 'summarization')) {
-      this.runs.warn("The budget does not cover the calls that summarize a conversation. Set a limit on the summaries' model.")
+    if (this.runs.meter.usage && !this.#hasWrappedModel && request.messages.some(message => message.additional_kwargs.lc_source === 'summarization')) {
+      throw new HyperspaceError('BUDGET_EXCEEDED', 'The budget cannot limit summaries. Pass their model through hyperspace.wrap().')
     }
     const call = await this.runs.beginCall(readTurn(model, request), [content, tools], readLimit(model), request.runtime.signal)
     const changed = {
@@ -74,7 +109,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       ...(call.instructions && { systemMessage: request.systemMessage.concat(`${request.systemMessage.text && '\n\n'}${call.instructions}`) }),
     }
     const countsRejected = this.runs.meter.usage && request.responseFormat && 'clientConfig' in model
-    const observer = new ModelObserver()
+    const observer = new ModelObserver(call, this.runs.meter.usage ? (call.maxOutput ?? readLimit(model) ?? Infinity) : undefined)
     let response: Response
     try {
       const fields = countsRejected ? this.#countRejectedAnswers(model, call) : undefined
@@ -135,18 +170,25 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   }
 }
 
-/** A callback handler that sees the last model call below all later middleware. */
+/** A callback handler that sees the model calls below all later middleware, and rejects those that the budget has not reserved. */
 class ModelObserver {
   readonly name = `hyperspace-${crypto.randomUUID()}`
   readonly awaitHandlers = true
   prompt: Message[] | undefined
   hasFailed = false
+  readonly raiseError = true
+  #paid: Reply | undefined
 
-  // A middleware does not receive its step's callbacks. All copies of LangChain share them through these symbols.
+  /** @param reserved The reserved output tokens, or undefined without a budget. */
+  constructor(
+    private readonly call: ModelCall,
+    private reserved: number | undefined,
+  ) {}
+
   async observe<T>(callModel: () => T | Promise<T>): Promise<T> {
-    const config = Object(globalThis)[Symbol.for('ls:tracing_async_local_storage')]?.getStore()?.extra?.[Symbol.for('lc:child_config')] ?? {}
+    const config = getStepConfig()
     const { callbacks } = config
-    config.callbacks = callbacks?.copy?.([this]) ?? [...(callbacks ?? []), this]
+    config.callbacks = addHandler(callbacks, this)
     try {
       return await callModel()
     } finally {
@@ -154,14 +196,39 @@ class ModelObserver {
     }
   }
 
-  handleChatModelStart(_model: unknown, [prompt]: Message[][]): void {
+  handleChatModelStart(model: { kwargs?: object }, [prompt]: Message[][], _id: string, _parent: string, extra?: { invocation_params?: object }): void {
     this.prompt = prompt
-    this.hasFailed = false
+    observedPrompts.add(prompt!)
+    if (this.#paid) this.call.count(this.#paid)
+    this.#paid = undefined
+    this.hasFailed = (readLimit(extra?.invocation_params) ?? readLimit(model.kwargs) ?? Infinity) > (this.reserved ?? Infinity)
+    if (this.hasFailed) {
+      throw new HyperspaceError('BUDGET_EXCEEDED', 'A model call is outside the budget. List HyperspaceMiddleware last, after fallbacks and retries.')
+    }
+  }
+
+  handleLLMEnd(result: ModelResult): void {
+    this.#paid = readResult(result)
+    this.reserved &&= 0
   }
 
   handleLLMError(): void {
     this.hasFailed = true
   }
+}
+
+// A middleware does not receive its step's callbacks. All copies of LangChain share them through these symbols.
+function getStepConfig(): { callbacks?: unknown } {
+  return Object(globalThis)[Symbol.for('ls:tracing_async_local_storage')]?.getStore()?.extra?.[Symbol.for('lc:child_config')] ?? {}
+}
+
+function addHandler(callbacks: unknown, handler: object): unknown {
+  return Object(callbacks).copy?.([handler]) ?? [...((callbacks ?? []) as object[]), handler]
+}
+
+function readResult({ generations }: ModelResult): Reply {
+  const message = generations[0]?.[0]?.message
+  return message ? readReply(message) : { text: '' }
 }
 
 function readTurn(model: Model, { systemMessage, messages, tools, modelSettings, runtime: { configurable } }: Request): Turn {

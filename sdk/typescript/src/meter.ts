@@ -36,7 +36,7 @@ export interface CallSize {
 // The most that a model writes in a call without a limit.
 const maxModelOutput = 128_000
 // Providers reject a limit above the model's own, which is unknown.
-const safeMaxOutput = 4096
+export const safeMaxOutput = 4096
 // An estimate assumes four characters per token, but each character can be a token.
 const inputMargin = 4
 const maxWaitMs = 120_000

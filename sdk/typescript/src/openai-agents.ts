@@ -82,6 +82,7 @@ interface Server {
 
 const hiddenError = 'An error occurred while running the tool.'
 const timeoutError = /^Tool '.+' timed out after \d+ms\.$/
+const handoffResult = '{"assistant":'
 const builtInCall = /^(web_search|file_search|code_interpreter|image_generation)_call$/
 const defaultDenial = 'Tool execution was not approved.'
 const maxDenials = 1000
@@ -96,6 +97,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   readonly #denials = new Set<string>()
   // The runs by request ID, because the result of a stream has no provider data.
   readonly #streamed = new Map<string, RunInfo>()
+  readonly #wrappedTools = new Set<string>()
 
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options))
@@ -124,8 +126,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
 
   /** Returns the options for `tool`, with an `execute` whose true results the middleware observes. The framework hides a tool's error from everything else. */
   wrapTool<Options extends { execute: (...args: never[]) => unknown }>(options: Options): Options {
-    this.runs.log.isUsed = true
     const { execute, needsApproval, inputGuardrails, outputGuardrails, isEnabled = true, name = execute.name } = options as unknown as ToolOptions
+    this.#wrappedTools.add(name.replace(/\W/g, '_'))
     const wrapped: ToolOptions = {
       name,
       inputGuardrails: inputGuardrails?.map(guardrail => this.#wrapGuardrail(guardrail)),
@@ -144,7 +146,6 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
 
   /** Observes the true results of an MCP server's tools, and returns the server. The framework drops their `isError`. */
   wrapServer<S extends { callTool: unknown }>(server: S): S {
-    this.runs.log.isUsed = true
     const target = server as unknown as Server
     const { callTool, callToolResult } = target
     const observe = <T>(name: string, input: unknown, call: () => T) => this.runs.log.observe({ id: undefined, name, input }, call)
@@ -242,6 +243,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       calls: this.#readCalls(items),
       handoffs: handoffs.map(({ toolName }) => toolName),
       hidesErrors: true,
+      hidesGuardrails: true,
       answerSchema: typeof outputType === 'string' ? undefined : outputType.schema,
       ...readRunOptions(hyperspace),
       storedIn: request.conversationId,
@@ -269,15 +271,16 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       if (output === defaultDenial || this.#denials.has(output)) calls.push({ ...call, status: 'denied' })
       else if (type === 'shell_call_output') calls.push({ ...call, ...readShellOutput(item.output) })
       else if (item.status === 'failed' || timeoutError.test(output)) calls.push({ ...call, status: 'failed' })
-      else if (output.startsWith(hiddenError)) calls.push({ ...call, status: 'failed', ...this.#remedy('Pass its options through hyperspace.wrapTool().') })
-      else calls.push({ ...call, status: 'ok', ...(isMcpContent(item.output) && { remedy: 'Pass its MCP server through hyperspace.wrapServer().' }) })
+      else if (type !== 'function_call_result' || output.startsWith(handoffResult)) calls.push({ ...call, status: 'ok' })
+      else calls.push({ ...call, status: output.startsWith(hiddenError) ? 'failed' : 'ok', remedy: this.#findRemedy(name, item.output) })
     }
     return calls
   }
 
-  // Invalid arguments fail in the same words, before a wrapped tool runs.
-  #remedy(remedy: string): { remedy?: string } {
-    return this.runs.log.isUsed ? {} : { remedy }
+  // Any result of a tool that is not wrapped can be a guardrail's rejection.
+  #findRemedy(name: string, output: Content | undefined): string | undefined {
+    if (this.#wrappedTools.has(name)) return undefined
+    return isMcpContent(output) ? 'Pass its MCP server through hyperspace.wrapServer().' : 'Pass its options through hyperspace.wrapTool().'
   }
 }
 

@@ -81,6 +81,8 @@ export interface Turn extends RunOptions, Transcript {
   handoffs?: string[]
   /** Whether the framework can throw between two model calls, which only `watch` reveals. */
   hidesErrors?: boolean
+  /** Whether a guardrail can reject the answer, which only `watch` reveals. */
+  hidesGuardrails?: boolean
   /** Sends a prompt to the model with the agent's retention options and credentials, but without its tools, its IDs or the middleware. */
   complete(prompt: string, maxTokens: number): Promise<Reply>
   /** The reasoning tokens that the provider allows beyond a request's limit. */
@@ -299,6 +301,21 @@ export class RunTracker {
     }
   }
 
+  /** Reserves a model call outside any run, whose limit cannot be lowered. Returns the function that ends it. Throws BUDGET_EXCEEDED. */
+  async beginSideCall(content: unknown, maxOutput: number, choices: number | undefined): Promise<(reply?: Reply) => void> {
+    const size = { input: estimateTokens(content), maxOutput, choices }
+    await this.#stepBriefly({})
+    const reservation = await this.meter.reserve(size)
+    if (reservation.maxOutput) {
+      this.meter.release(reservation)
+      throw new HyperspaceError('BUDGET_EXCEEDED', `The budget does not cover a wrapped model's ${maxOutput} output tokens. Set a larger budget.`)
+    }
+    return reply => {
+      if (reply) this.#count(size, reply)
+      this.meter.release(reservation)
+    }
+  }
+
   /** Returns the description of a run for its result. */
   describeRun({ id, exposure }: Run): RunInfo {
     return { runId: id, lessons: exposure?.lessons ?? [], heldOut: exposure?.heldOut ?? false, taskType: this.taskType }
@@ -315,9 +332,7 @@ export class RunTracker {
     this.#release(run)
     const structured = run.exposure?.share ? findStructured(run, answer) : undefined
     if (structured?.json.startsWith('```')) this.warn('JSON in a code block counts as a crash. If a middleware extracts it, wrap the model that has it.')
-    if (run.turn.hidesErrors && run.awaited.length > 0 && !run.hasFailed && !run.isWatched) {
-      this.warn(`A run stopped at a tool call, and the framework hides whether it ended, threw or was handed off. ${watchRemedy}`)
-    }
+    if (!run.hasFailed) this.#warnOfHiddenEnd(run)
     const answered = run.calls.length
     if (run.awaited.length > 0) answer ??= describeCalls(run.requested)
     this.#collect(run, call => this.log.take(call))
@@ -434,6 +449,23 @@ export class RunTracker {
     log(`Hyperspace: ${message}`)
   }
 
+  #warnOfHiddenEnd({ turn, awaited, isWatched, exposure }: Run): void {
+    if (isWatched) {
+      const unseen = this.#listBesideHandoff({ turn, awaited })?.[0]
+      if (unseen) this.warn(`A handoff hid the result of '${unseen.name}', so its run ended there. Pass the tool's options through hyperspace.wrapTool().`)
+    } else if (turn.hidesErrors && awaited.length > 0) {
+      this.warn(`A run stopped at a tool call, and the framework hides whether it ended, threw or was handed off. ${watchRemedy}`, watchRemedy)
+    } else if (turn.hidesGuardrails && exposure?.share) {
+      this.warn(`The framework hides whether a guardrail rejects an answer, so the measured effect omits such crashes. ${watchRemedy}`, watchRemedy)
+    }
+  }
+
+  // Returns undefined without a handoff. A call that is not known to be completed can be another agent, whose model calls do not continue the run.
+  #listBesideHandoff({ turn, awaited }: Pick<Run, 'turn' | 'awaited'>): RequestedCall[] | undefined {
+    const others = awaited.filter(({ name }) => !turn.handoffs?.includes(name))
+    return others.length < awaited.length ? others.filter(call => !this.log.isCompleted(call)) : undefined
+  }
+
   #start(turn: Turn): Run {
     const calls = turn.calls.map(call => this.#verify(call))
     const conversation = this.#conversations.find(turn)
@@ -476,14 +508,14 @@ export class RunTracker {
     const task = readTask(messages)
     const continues = (run: Run) => run.requested.some(({ id }) => results.has(id) && (isUniqueId(id) || run.task === task))
     // A handoff can filter its own result out of the history.
-    const isHandedOff = ({ awaited, turn }: Run) => awaited.length > 0 && awaited.every(({ name }) => turn.handoffs?.includes(name))
+    const isHandedOff = (run: Run) => this.#listBesideHandoff(run)?.length === 0
     const run = [...this.#suspended.keys()].find(continues) ?? [...(this.#watched?.getStore() ?? [])].find(isHandedOff)
     if (!run) return undefined
     this.#release(run)
     this.#collect(run, ({ id, name, input }) => {
       // A person can edit a call, and a service that stores the conversation receives only the result.
       const result = results.get(id)
-      return result && this.#verify({ ...result, name: result.name || name, input: result.input ?? input })
+      return result ? this.#verify({ ...result, name: result.name || name, input: result.input ?? input }) : this.log.take({ id, name, input })
     })
     run.awaited = []
     return run

@@ -7,6 +7,7 @@ import { ChatOpenAI } from '@langchain/openai'
 import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
 import { Output, generateText, stepCountIs, tool } from 'ai'
 import { createAgent, dynamicSystemPromptMiddleware, modelRetryMiddleware, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
+import { modelFallbackMiddleware, summarizationMiddleware } from 'langchain'
 import { z } from 'zod'
 
 const answer = { type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Done.', annotations: [] }] }
@@ -52,7 +53,7 @@ const agents = {
   },
   async 'openai-agents'(hyperspace, prompt, previousResponseId) {
     const agent = new Agent({ name: 'triage', model: hyperspace.wrap(agentsModel, 'm'), instructions: 'Route it.', tools: [hostedMcpTool(server)] })
-    return (await runner.run(agent, prompt, { previousResponseId })).lastResponseId
+    return (await hyperspace.watch(() => runner.run(agent, prompt, { previousResponseId }))).lastResponseId
   },
   async langchain(hyperspace, prompt, id) {
     const model = createChat()
@@ -151,6 +152,7 @@ for (const [adapter, feature, script, agent, expected] of [
   ['ai', 'a wrapped patch', [[patchCall]], hyperspace => ({ tools: hyperspace.wrapTools(patching), stopWhen: stepCountIs(2) }), { failed: ['apply_patch'] }],
   ['openai-agents', "a tool's input guardrail", [route('fraud')], guarded('inputGuardrails'), { failed: ['route'] }],
   ['openai-agents', "a tool's output guardrail", [route('fraud')], guarded('outputGuardrails'), { failed: ['route'] }],
+  ['openai-agents', 'a hidden guardrail', [route('fraud')], { tools: [agentsTool({ ...routeTool, inputGuardrails: [guardrail] })] }, { warnings: 1 }],
   ['openai-agents', 'a web search', [[builtIn('web_search_call', { status: 'failed' }), answer]], { tools: [webSearchTool()] }, { failed: ['web_search'] }],
   ['openai-agents', 'a refusal', [[{ ...answer, content: [{ type: 'refusal', refusal: 'No.' }] }]], {}, { crashed: true }],
   ['openai-agents', 'an unknown tool', [route('fraud')], {}, { crashed: true }],
@@ -172,7 +174,8 @@ for (const [adapter, feature, script, agent, expected] of [
     const { sent, warnings, hyperspace } = await attach(adapter, 'triage', 3000)
     outputs.push(...script)
     requests.length = 0
-    await Promise.allSettled([start[adapter](hyperspace, typeof agent === 'function' ? agent(hyperspace) : agent)])
+    // The error is caught inside watch(), so that only the adapter can have recorded a crash.
+    await hyperspace.watch(() => Promise.allSettled([start[adapter](hyperspace, typeof agent === 'function' ? agent(hyperspace) : agent)]))
     await hyperspace.close()
     const [{ run, usage }, ...others] = sent.filter(step => step.run)
     const failed = run.calls.filter(call => !call.ok).map(call => call.name)
@@ -191,6 +194,30 @@ test('langchain warns if a later middleware drops the lessons', async () => {
   }
 })
 
+test('langchain limits an earlier fallback, and rejects a later fallback or repetition', async () => {
+  const fallback = modelFallbackMiddleware(createChat())
+  const repeating = { name: 'repeating', wrapModelCall: (request, handler) => handler(request).then(() => handler(request)) }
+  const { hyperspace } = await attach('langchain', 'triage', 3000)
+  requests.length = 0
+  outputs.push(Response.json({}, { status: 500 }), [answer], Response.json({}, { status: 500 }))
+  await start.langchain(hyperspace, { middleware: [fallback, hyperspace] })
+  for (const later of [fallback, repeating]) await assert.rejects(start.langchain(hyperspace, { middleware: [hyperspace, later] }), /BUDGET_EXCEEDED/)
+  assert.deepEqual(requests.map(request => request.max_output_tokens < 3000), [true, true, true, true])
+})
+
+test('langchain keeps the summaries of a wrapped model within the budget, and rejects others', async () => {
+  const { sent, hyperspace } = await attach('langchain', 'triage', 3000)
+  const summarize = model => {
+    const middleware = [summarizationMiddleware({ model, trigger: { messages: 2 }, keep: { messages: 1 } }), hyperspace]
+    return createAgent({ model, middleware }).invoke({ messages: ['One.', 'Two.', 'Three.'] })
+  }
+  await assert.rejects(summarize(createChat()), /hyperspace.wrap/)
+  await summarize(hyperspace.wrap(createChat({ maxTokens: 100 })))
+  await hyperspace.flush()
+  assert.equal(sent.at(-1).usage.tokens, 2 * usage.total_tokens)
+  await assert.rejects(hyperspace.wrap(createChat()).invoke('Summarize.'), /BUDGET_EXCEEDED/)
+})
+
 const limited = stream => () => ({ tools: [agentsTool(routeTool)], options: { maxTurns: 1, stream } })
 const blocked = () => ({ outputGuardrails: [{ name: 'check', execute: async () => ({ tripwireTriggered: true }) }] })
 const inputFilter = () => ({ inputHistory: 'A summary.', preHandoffItems: [], newItems: [] })
@@ -205,7 +232,7 @@ const inserting = hyperspace => ({
 for (const [adapter, feature, output, createOptions, watched, unwatched] of [
   ['openai-agents', 'the turn limit', route('fraud'), limited(false), [true], [false]],
   ['openai-agents', "a stream's turn limit", route('fraud'), limited(true), [true], [false]],
-  ['openai-agents', 'an output guardrail', [answer], blocked, [true]],
+  ['openai-agents', 'an output guardrail', [answer], blocked, [true], [false]],
   ['openai-agents', 'a filtered handoff', [callOf('transfer_to_billing', {})], filtering, [false], [false, false]],
   ['ai', 'an inserted user message', route('fraud'), inserting, [false], [false, false]],
 ]) {
@@ -224,3 +251,14 @@ for (const [adapter, feature, output, createOptions, watched, unwatched] of [
   test(`${adapter} follows ${feature} in watch()`, async () => assert.deepEqual(await run(true), [watched, []]))
   if (unwatched) test(`${adapter} warns of ${feature} outside watch()`, async () => assert.deepEqual(await run(false), [unwatched, [true]]))
 }
+
+test('openai-agents follows a filtered handoff beside a wrapped tool, and otherwise warns', async () => {
+  for (const isWrapped of [true, false]) {
+    const { sent, warnings, hyperspace } = await attach('openai-agents')
+    const tools = [agentsTool(isWrapped ? hyperspace.wrapTool(routeTool) : routeTool)]
+    outputs.push([...route('fraud'), { ...callOf('transfer_to_billing', {}), id: 'fc_2' }])
+    await hyperspace.watch(() => start['openai-agents'](hyperspace, { ...filtering(hyperspace), tools }))
+    await hyperspace.close()
+    assert.deepEqual([sent.flatMap(step => step.run?.calls.length ?? []), warnings.length], isWrapped ? [[1], 0] : [[0, 0], 1])
+  }
+})
