@@ -51,6 +51,7 @@ public sealed record AgentTools([MaxLength(32), MaxItemLength(256)] IReadOnlyLis
 /// <param name="Crashed">Whether an error ended the run. Until it is rated, it counts as a failure in the holdout.</param>
 /// <param name="Structured">The answer that the application parses. If it violates its schema, the run counts as crashed.</param>
 /// <param name="CallKeys">The random idempotency keys of the run's tool.invoke calls. Erasing the run deletes their stored results.</param>
+/// <param name="StartedAt">The time at which the run began. If its user has been erased since, the run is erased too.</param>
 public sealed record EndedRun(
     [MaxLength(RunStep.MaxCount)] IReadOnlyList<AgentCall> Calls,
     [MaxLength(RunStep.MaxTextLength)] string? Answer = null,
@@ -59,7 +60,8 @@ public sealed record EndedRun(
     [MaxLength(AgentTurn.MaxCount)] IReadOnlyList<AgentTurn>? Turns = null,
     bool Crashed = false,
     StructuredAnswer? Structured = null,
-    [MaxLength(RunStep.MaxCount)] IReadOnlyList<string>? CallKeys = null
+    [MaxLength(RunStep.MaxCount)] IReadOnlyList<string>? CallKeys = null,
+    DateTimeOffset? StartedAt = null
 );
 
 /// <summary>An answer that must match a schema.</summary>
@@ -122,6 +124,7 @@ public sealed record AgentUsage(
 /// <param name="SessionId">The session that counted the usage, or null if none did. Pass it to tool.invoke.</param>
 /// <param name="RunId">The ID of the recorded run, or null if none was stored.</param>
 /// <param name="Exposure">The lessons in the instructions, or null if none were requested. Pass it back with the run.</param>
+/// <param name="Retry">Whether a temporary failure kept the run from being stored. Send it again with the same ID.</param>
 public sealed record AgentGuidance(
     string Instructions,
     bool Allowed,
@@ -130,5 +133,6 @@ public sealed record AgentGuidance(
     long? MaxTokens = null,
     string? SessionId = null,
     string? RunId = null,
-    LessonExposure? Exposure = null
+    LessonExposure? Exposure = null,
+    bool Retry = false
 );

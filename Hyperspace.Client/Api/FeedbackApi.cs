@@ -14,13 +14,15 @@ namespace Hyperspace.Client.Api;
 /// "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a person's approval.
 /// </param>
 /// <param name="Rater">The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.</param>
+/// <param name="RatedAt">The time of the rating. If its rater has been erased since, the feedback is rejected.</param>
 [Method("learning.feedback", Allow.Agent | Allow.Remote | Allow.Dashboard | Allow.Review, ResultText.Trusted), Repeatable]
 public sealed record LearningFeedback(
     [RunId] string RunId,
     JsonElement Reward,
     [MaxLength(200_000)] object? Correction = null,
     [AllowedValues("user", "reviewer")] string By = "user",
-    [MaxLength(256)] string? Rater = null
+    [MaxLength(256)] string? Rater = null,
+    DateTimeOffset? RatedAt = null
 ) : IRequest<FeedbackReceipt>;
 
 /// <summary>
@@ -131,8 +133,8 @@ public sealed record PlaybookFreeze(string TaskType, DateTimeOffset? At = null) 
 public sealed record PlaybookResume(string TaskType) : IRequest<PlaybookStatus>;
 
 /// <summary>Confirms that feedback is stored.</summary>
-/// <param name="Status">"recorded" if the run is on this peer, or "waiting" if the feedback waits for the run.</param>
-/// <param name="Hint">An explanation of the status "waiting", or null.</param>
+/// <param name="Status">"recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage.</param>
+/// <param name="Hint">An explanation of a status other than "recorded", or null.</param>
 public sealed record FeedbackReceipt(string Status, string? Hint = null);
 
 /// <summary>One rater's feedback on a run.</summary>

@@ -14,6 +14,9 @@ public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
     /// <summary>A description of the right outcome, or null.</summary>
     public string? Correction { get; init; }
 
+    /// <summary>The time of the rating by the application's clock, or null.</summary>
+    public DateTimeOffset? RatedAt { get; init; }
+
     /// <summary>The rater's name in the application, or null.</summary>
     public string? Rater { get; init; }
 

@@ -11,6 +11,9 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
     /// <summary>The ID that the application chose for the run, or null for a random one.</summary>
     public string? RunId { get; init; }
 
+    /// <summary>The time at which the run began by the application's clock, or null.</summary>
+    public DateTimeOffset? StartedAt { get; init; }
+
     /// <summary>Whether an error ended the run.</summary>
     public bool HasCrashed { get; init; }
 

@@ -126,4 +126,5 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: { storage: 2Gi }
+          # The run log can reach 2 GiB, and an erasure rebuilds its file beside the other databases.
+          requests: { storage: 10Gi }

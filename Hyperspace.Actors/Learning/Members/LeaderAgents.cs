@@ -121,6 +121,8 @@ internal sealed class LeaderAgents(
                     .Select(entry => entry.Lesson.Origins.Count == 0 ? entry : entry.In(delivered.Scope, Directory, view.Catalog));
                 outcomes.RecordOpening([.. SelectedLesson.From(entries.OfType<LessonEntry>())], delivered.Scope);
                 break;
+            case AgentMessages.CheckErasure check:
+                return await feedback.CheckErasureAsync(check.User, check.Since, new(check.TaskType, check.Audience), check.RunId).ConfigureAwait(false);
             case AgentMessages.Recorded recorded:
                 await ApplyAsync(recorded).ConfigureAwait(false);
                 break;

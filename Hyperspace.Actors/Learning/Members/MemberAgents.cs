@@ -175,7 +175,9 @@ public sealed class MemberAgents : IDisposable
             call.Error = masked.Value.Error;
         }
 
-        if (await _store.AddAsync(added).ConfigureAwait(false) is { } run)
+        var run = await _store.AddAsync(added).ConfigureAwait(false);
+        var erasure = CheckErasureAsync(command.User, command.Adapter.StartedAt, added.Run.Playbook, id);
+        if (run is not null)
         {
             var hasEffects = run.Feedback.Count > 0 || command.Steps.Any(step => !step.Ok);
             await _leader
@@ -185,7 +187,18 @@ public sealed class MemberAgents : IDisposable
                 .ConfigureAwait(false);
         }
 
-        return new TrajectoryRecorded(id, Audience.Private, HasOutline: false);
+        return await erasure.ConfigureAwait(false) is { } refusal ? refusal : new TrajectoryRecorded(id, Audience.Private, HasOutline: false);
+    }
+
+    private async Task<Refusal?> CheckErasureAsync(string? user, DateTimeOffset? since, PlaybookKey playbook, string? runId)
+    {
+        if (user is null || since is null)
+        {
+            return null;
+        }
+
+        var check = new AgentMessages.CheckErasure(user, since.Value, playbook.TaskType, playbook.Audience, runId);
+        return (await _leader.EnqueueAsync<AgentMessages.Noted>(check).ConfigureAwait(false)).Refusal;
     }
 
     // Only the leader rates a run again, because that can withdraw a lesson's evidence.
@@ -195,6 +208,11 @@ public sealed class MemberAgents : IDisposable
         var run = _store.Find(RunKeys.GetLocator(submitted.RunId));
         var feedback = FeedbackExchange.ToWire(submitted, scope, pass.TimeMs);
         var isFirst = run is { IsConversation: true, Feedback: [] } && run.IsIn(scope) && FeedbackExchange.MayRate(feedback, run);
+        if (isFirst && await CheckErasureAsync(submitted.Rater, submitted.RatedAt, run!.Playbook, runId: null).ConfigureAwait(false) is { } refusal)
+        {
+            return refusal;
+        }
+
         if (!isFirst || await _store.RateAsync(run!.Locator, [feedback]).ConfigureAwait(false) is not [var change])
         {
             return await _leader.AskAsync<FeedbackSaved>(new AgentMessages.SubmitFeedback(submitted, scope)).ConfigureAwait(false);

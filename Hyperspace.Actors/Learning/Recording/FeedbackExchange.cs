@@ -54,6 +54,8 @@ public sealed class FeedbackExchange : IDisposable
         $"The feedback was not saved, because the run's corrections exceed {MaxSealedBytes} bytes. Shorten it, or send it to the run's own peer."
     );
 
+    private static readonly Refusal UserErased = new(ErrorCodes.NotFound, "Nothing was saved, because the user was erased meanwhile. Do not send it again.");
+
     private readonly Lock _sealing = new();
     private readonly Dictionary<string, (long Day, long Bytes)> _sealedByTenant = [];
     private readonly string _self;
@@ -101,6 +103,11 @@ public sealed class FeedbackExchange : IDisposable
                     : await SealAsync(submitted.RunId, feedback, scope).ConfigureAwait(false);
             }
 
+            if (IsErasedSince(submitted.Rater, submitted.RatedAt, run.Playbook))
+            {
+                return UserErased;
+            }
+
             if (!MayRate(feedback, run))
             {
                 const string Message = "The feedback was not saved, because the run has no task type. Set the middleware's taskType, such as 'support'.";
@@ -130,8 +137,6 @@ public sealed class FeedbackExchange : IDisposable
             }
 
             await BeforeErasure(ErasureTarget.In(scope, hash, runId: null)).ConfigureAwait(false);
-            var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
-            var erased = await CompleteErasureAsync(changes).ConfigureAwait(false);
 
             // Without a circle, feedback waits for its run as a private record.
             var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = NextTime() };
@@ -142,6 +147,10 @@ public sealed class FeedbackExchange : IDisposable
                 select SignErasure(new RunErasure(erasure) { TaskType = taskType }, audience),
             ];
             var published = await _records.PublishAsync(requests).ConfigureAwait(false);
+
+            // The requests come first, because they also erase the runs that arrive later.
+            var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
+            var erased = await CompleteErasureAsync(changes).ConfigureAwait(false);
             if (published.Refusal is { } refusal)
             {
                 return refusal with { Message = $"This peer erased its runs, but could not ask the other members. {refusal.Message}" };
@@ -183,6 +192,30 @@ public sealed class FeedbackExchange : IDisposable
     /// <summary>Completes the erasures that a crash or a failure interrupted. A failure is thrown.</summary>
     internal Task ResumeErasuresAsync() => _store.ListPendingErasures() is { Count: > 0 } pending ? CompleteErasureAsync(pending) : Task.CompletedTask;
 
+    /// <summary>
+    /// Returns NOT_FOUND if an end user was erased since a time, after erasing the given run. Store that run first, so that a concurrent erasure either finds
+    /// it or is found here.
+    /// </summary>
+    internal async Task<Refusal?> CheckErasureAsync(string? user, DateTimeOffset? since, PlaybookKey playbook, string? runId)
+    {
+        if (!IsErasedSince(user, since, playbook))
+        {
+            return null;
+        }
+
+        // BeforeErasure would wait for the very request that records this run.
+        if (runId is not null && _store.Find(RunKeys.GetLocator(runId)) is { } run && run.Playbook == playbook)
+        {
+            await CompleteErasureAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+
+        return UserErased;
+    }
+
+    /// <summary>Returns whether an end user was erased while their run or rating was on its way.</summary>
+    private bool IsErasedSince(string? user, DateTimeOffset? time, PlaybookKey playbook) =>
+        user is not null && time is { } since && IsErased(ByteString.CopyFrom(RunKeys.HashUser(user)), since.ToUnixTimeMilliseconds(), playbook);
+
     /// <summary>Applies the sealed feedback on a run, if this peer has the run. Call it after recording a run, because feedback can come first.</summary>
     internal async Task CollectAsync(string locator)
     {
@@ -196,7 +229,7 @@ public sealed class FeedbackExchange : IDisposable
             .Where(record => record.Audience.Owner == run.Playbook.Audience.Owner)
             .SelectMany(record => RunKeys.Open(content.Id, record.TryParse(SealedFeedback.Parser)).Items)
             .Where(item => item is { Reward: >= 0 and <= 1, Correction.Length: <= RunFeedback.MaxCorrectionLength } && MayRate(item, run))
-            .ToLookup(item => IsErased(item, run.Playbook));
+            .ToLookup(item => IsErased(item.Rater, item.RatedMs > 0 ? item.RatedMs : item.TimeMs, run.Playbook));
         foreach (var item in feedback[false])
         {
             await _effects.ChangeAsync(await _store.RateAsync(locator, [item]).ConfigureAwait(false) ?? []).ConfigureAwait(false);
@@ -206,6 +239,13 @@ public sealed class FeedbackExchange : IDisposable
         {
             await WithdrawAsync([run]).ConfigureAwait(false);
         }
+
+        var receipts =
+            from record in waiting
+            let slot = RecordTable.GetReceiptSlot(record.Id)
+            where !record.Payload.IsEmpty && record.Audience.Owner == run.Playbook.Audience.Owner && _records.FindOwn(slot, record.Audience) is null
+            select _records.Sign(EnvelopeTypes.Feedback, default, record.Audience, slot, RunLogLimits.FeedbackLifetime + SignedEnvelope.MaxClockSkew);
+        await PublishAsync([.. receipts]).ConfigureAwait(false);
     }
 
     // Feedback on a conversation without a task type would change nothing.
@@ -260,12 +300,12 @@ public sealed class FeedbackExchange : IDisposable
     }
 
     // Nobody can read feedback while it waits, so only its run's peer can tell that its rater was erased.
-    private bool IsErased(Feedback feedback, PlaybookKey playbook) =>
-        !feedback.Rater.IsEmpty
+    private bool IsErased(ByteString user, long sinceMs, PlaybookKey playbook) =>
+        !user.IsEmpty
         && _records
-            .FindBySlot(GetErasureSlot(feedback.Rater, ""))
-            .Concat(_records.FindBySlot(GetErasureSlot(feedback.Rater, playbook.TaskType)))
-            .Any(record => record.Audience.Owner == playbook.Audience.Owner && record.TryParse(RunErasure.Parser)?.TimeMs >= feedback.TimeMs);
+            .FindBySlot(GetErasureSlot(user, ""))
+            .Concat(_records.FindBySlot(GetErasureSlot(user, playbook.TaskType)))
+            .Any(record => record.Audience.Owner == playbook.Audience.Owner && record.TryParse(RunErasure.Parser)?.TimeMs >= sinceMs);
 
     private long NextTime()
     {
@@ -284,6 +324,7 @@ public sealed class FeedbackExchange : IDisposable
             Reward = feedback.Reward,
             Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
             TimeMs = timeMs,
+            RatedMs = feedback.RatedAt?.ToUnixTimeMilliseconds() ?? 0,
             TaskTypes = { scope.TaskTypes ?? [] },
         };
 

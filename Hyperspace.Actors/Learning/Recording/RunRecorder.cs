@@ -54,7 +54,13 @@ internal sealed class RunRecorder(
         }
 
         var added = Describe(command.Adapter.RunId ?? RunComposer.CreateId(), command, redacted.Value);
-        if (await store.AddAsync(added).ConfigureAwait(false) is { } run)
+        var run = await store.AddAsync(added).ConfigureAwait(false);
+        if (await feedback.CheckErasureAsync(command.User, command.Adapter.StartedAt, added.Run.Playbook, added.Content.Id).ConfigureAwait(false) is { } erased)
+        {
+            return erased;
+        }
+
+        if (run is not null)
         {
             await effects.RecordAsync(run, added.Content, added.Failures is not null).ConfigureAwait(false);
 

@@ -135,21 +135,28 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
     }
 
-    /// <summary>Deletes the records that have expired.</summary>
-    public void Prune() =>
+    /// <summary>Deletes the records that have expired, and reports the feedback among them that never reached its run.</summary>
+    public void Prune()
+    {
+        var hasLostFeedback = false;
         WithFile(file =>
             Commit(commit =>
             {
                 const string Expired = $"WHERE expires_ms <= $0 AND (expires_ms <= $1 OR author <> $2 OR type <> '{EnvelopeTypes.Memory}')";
-                foreach (var header in file.Headers(Expired, NowMs, NowMs - (long)RecordLimits.ExpiredNoteLifetime.TotalMilliseconds, self))
-                {
-                    Delete(header, commit);
-                }
+                var expired = file.Headers(Expired, NowMs, NowMs - (long)RecordLimits.ExpiredNoteLifetime.TotalMilliseconds, self);
+                hasLostFeedback = expired.Exists(file.IsUndelivered);
+                expired.ForEach(header => Delete(header, commit));
 
                 // This peer's clock may be wrong, so text that the members still hold must be able to return.
                 commit.Revised.UnionWith(commit.Deleted.Where(header => CirclePolicy.TextTypes.Contains(header.Type)).Select(header => header.CircleId));
             })
         );
+        if (hasLostFeedback)
+        {
+            const string Remedy = "Check the run IDs, and give each sidecar a lasting volume, or use one shared peer.";
+            DataNotices.AddOnce(Path.GetDirectoryName(path)!, $"Feedback expired undelivered, because no peer confirmed that it has the run. {Remedy}");
+        }
+    }
 
     /// <summary>Returns a record that views may see, or null.</summary>
     public SignedEnvelope? Find(string id) => Select($"WHERE id = $0 AND {IsVisible}", Convert.FromHexString(id)).FirstOrDefault();

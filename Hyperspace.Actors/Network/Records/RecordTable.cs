@@ -74,6 +74,16 @@ internal static class RecordTable
                 or EnvelopeTypes.Settlement
                 or EnvelopeTypes.MatrixDelta;
 
+    /// <summary>Returns the slot of the empty record with which a run's peer confirms sealed feedback.</summary>
+    public static string GetReceiptSlot(string recordId) => $"receipt/{recordId}";
+
+    /// <summary>Returns whether a record is sealed feedback that was neither confirmed nor withdrawn.</summary>
+    public static bool IsUndelivered(this SqliteStatements file, RecordHeader header) =>
+        header is { Type: EnvelopeTypes.Feedback, Status: RecordStatus.Private or RecordStatus.Accepted }
+        && file.Scalar("SELECT 1 FROM records WHERE slot = $0", GetReceiptSlot(header.Id)) is null
+        && file.Scalar("SELECT bytes FROM records WHERE id = $0", Convert.FromHexString(header.Id)) is byte[] bytes
+        && SignedEnvelope.OpenStored(bytes, header.Id) is { Payload.IsEmpty: false };
+
     /// <summary>Returns a clause that selects the records of some types without reading other records.</summary>
     public static string OfTypes(IEnumerable<string> types) => $"INDEXED BY records_by_position WHERE type IN ('{string.Join("', '", types)}')";
 

@@ -178,6 +178,7 @@ internal sealed class AgentStepMethod(IAgentBackend backend)
                 HasCrashed = run.Crashed || (run.Structured is { } answer && ViolatesSchema(answer)),
                 IsOpening = IsOpening(request),
                 RunId = run.Id,
+                StartedAt = run.StartedAt,
                 CallKeys = run.CallKeys ?? [],
                 Conversation = GetConversationId(request),
                 Signatures = GetSignatures(request),
@@ -194,7 +195,8 @@ internal sealed class AgentStepMethod(IAgentBackend backend)
         }
         catch (JsonRpcException e)
         {
-            return Warn(guidance, $"Recording the run failed. {e.Message}");
+            var isFinal = e.StableCode is ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.OperationDenied or ErrorCodes.NotFound;
+            return Warn(guidance with { Retry = !isFinal }, $"Recording the run failed. {e.Message}");
         }
     }
 }

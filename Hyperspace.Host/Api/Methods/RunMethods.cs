@@ -95,6 +95,7 @@ internal sealed class RunMethods(
             Correction = ToCorrection(request.Correction),
             Rater = link is null ? request.Rater : null,
             Link = link,
+            RatedAt = request.RatedAt,
         };
         var saved = await backend.RateAsync(submitted);
         var place = saved.Audience.IsPrivate ? "be recorded here" : $"appear at a member of the circle '{directory.GetAudienceName(saved.Audience)}'";

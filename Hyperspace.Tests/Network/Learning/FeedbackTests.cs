@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
@@ -65,6 +66,24 @@ public sealed class FeedbackTests : VirtualTimeTest
         await _ada.StartAsync();
 
         Assert.True(Assert.Single(await _ada.CallAsync(new RunsList())) is { Verdict: "failed", Output: { } output } && output.GetString() == "general");
+    }
+
+    [ThoroughTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Expired_feedback_is_reported_only_if_its_runs_peer_never_received_it(bool isReplaced)
+    {
+        var run = await _desk.AskAsync(_ada, "fees");
+        await (isReplaced ? _ada.KillAsync() : Task.CompletedTask);
+        await _bob.CallAsync(run.Rate());
+        await Network.PassAsync(TimeSpan.FromSeconds(30));
+        await (isReplaced ? Task.CompletedTask : _ada.StopAsync());
+        await _bob.StopAsync();
+        await Network.PassAsync(TimeSpan.FromDays(15));
+        await _bob.StartAsync();
+        await Network.PassAsync(TimeSpan.FromMinutes(61));
+
+        Assert.Equal(isReplaced, DataNotices.Read(_bob.DataDirectory).Any(notice => notice.Contains("expired undelivered")));
     }
 
     [ThoroughFact]

@@ -169,6 +169,27 @@ public sealed class UserErasureTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    public async Task Erasure_reaches_the_runs_and_ratings_that_were_on_their_way_but_no_later_ones()
+    {
+        var began = _ada.Clock.GetUtcNow();
+        var session = (await _ada.CallAsync(new AgentStep(Usage: new("meter", Budget: 1)))).SessionId!;
+        var call = Invoke(await OfferAsync(_bob, "paid", 0.001m), session, "zebra1x");
+        await _ada.CallAsync(call);
+        var rating = new LearningFeedback((await FailAsync("ben", "Closed")).RunId!, ToJson(false), "zebra2x", Rater: "jane", RatedAt: began);
+        await _bob.CallAsync(new RunsErase("jane"));
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+
+        await _ada.CallAsync(new AgentStep(TaskType, User: "jane", Run: new([], "zebra3x", CallKeys: [call.IdempotencyKey!], StartedAt: began)));
+        await _ada.CallAsync(new AgentStep(TaskType, User: "jane", Run: new([], "Welcome back.", StartedAt: _ada.Clock.GetUtcNow())));
+        await Assert.ThrowsAsync<CommandException>(() => _ada.CallAsync(rating));
+        await _bob.CallAsync(rating);
+        await Network.PassAsync(TimeSpan.FromSeconds(30));
+
+        Assert.Equal(["unrated", "unrated"], (await _ada.CallAsync(new RunsList())).Select(run => run.Verdict));
+        await AssertNoMarkerAsync();
+    }
+
+    [ThoroughFact]
     public async Task Retention_deletes_runs_their_copies_and_paid_results_but_no_lesson()
     {
         await FailAsync("jane", "The hotel is closed for zebra1x");

@@ -86,6 +86,8 @@ class EndedRun(_EndedRunRequired, total=False):
     """The answer that the application parses. If it violates its schema, the run counts as crashed."""
     callKeys: Sequence[str]
     """The random idempotency keys of the run's tool.invoke calls. Erasing the run deletes their stored results."""
+    startedAt: str
+    """The time at which the run began. If its user has been erased since, the run is erased too."""
 
 
 class _JudgedResultRequired(TypedDict):
@@ -304,6 +306,8 @@ class AgentGuidance(Record):
     """The ID of the recorded run, or null if none was stored."""
     exposure: Optional[LessonExposure]
     """The lessons in the instructions, or null if none were requested. Pass it back with the run."""
+    retry: Optional[bool]
+    """Whether a temporary failure kept the run from being stored. Send it again with the same ID."""
 
 
 class AkkaListener(Record):
@@ -980,9 +984,9 @@ class FeedbackReceipt(Record):
     """Confirms that feedback is stored."""
 
     status: str
-    """"recorded" if the run is on this peer, or "waiting" if the feedback waits for the run."""
+    """"recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage."""
     hint: Optional[str]
-    """An explanation of the status "waiting", or null."""
+    """An explanation of a status other than "recorded", or null."""
 
 
 class FetchReceipt(Record):

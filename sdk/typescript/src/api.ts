@@ -921,6 +921,8 @@ export interface LearningFeedbackParams {
   by?: "user" | "reviewer" | null | undefined
   /** The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored. */
   rater?: string | null | undefined
+  /** The time of the rating. If its rater has been erased since, the feedback is rejected. */
+  ratedAt?: string | null | undefined
 }
 
 /** The parameters of learning.follow. */
@@ -1867,7 +1869,7 @@ export interface TokenCreateParams {
   audience?: string | null | undefined
   /** The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay. */
   limit?: number | string | null | undefined
-  /** A task type whose lessons and runs the token may use. The first is its default. A local token gets its own name. */
+  /** A task type whose lessons and runs the token may use. The first is its default. A local token gets token.NAME. */
   taskTypes?: string[] | null | undefined
   /** A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all. */
   tools?: string[] | null | undefined
@@ -2157,6 +2159,8 @@ export interface EndedRun {
   structured?: StructuredAnswer | null | undefined
   /** The random idempotency keys of the run's tool.invoke calls. Erasing the run deletes their stored results. */
   callKeys?: string[] | null | undefined
+  /** The time at which the run began. If its user has been erased since, the run is erased too. */
+  startedAt?: string | null | undefined
 }
 
 /** The search result that a vote applies to. */
@@ -2351,6 +2355,8 @@ export interface AgentGuidance {
   runId?: string | null
   /** The lessons in the instructions, or null if none were requested. Pass it back with the run. */
   exposure?: LessonExposure | null
+  /** Whether a temporary failure kept the run from being stored. Send it again with the same ID. */
+  retry?: boolean
 }
 
 /** The listener for other actor systems. */
@@ -2975,9 +2981,9 @@ export interface Feedback {
 
 /** Confirms that feedback is stored. */
 export interface FeedbackReceipt {
-  /** "recorded" if the run is on this peer, or "waiting" if the feedback waits for the run. */
+  /** "recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage. */
   status: string
-  /** An explanation of the status "waiting", or null. */
+  /** An explanation of a status other than "recorded", or null. */
   hint?: string | null
 }
 

@@ -33,6 +33,9 @@ internal static class AgentMessages
     /// <summary>Asks for a tool's error without the words that the tenant's earlier runs passed to tools.</summary>
     public sealed record MaskError(string? Tenant, string Error) : IInternalMessage;
 
+    /// <summary>Checks whether an end user was erased since a time. If so, the leader erases the given run, and refuses.</summary>
+    public sealed record CheckErasure(string User, DateTimeOffset Since, string TaskType, Audience Audience, string? RunId) : IInternalMessage;
+
     /// <summary>Reports a stored run, with the words that it passed to tools. It has effects if it crashed, has a rating or has a failed call.</summary>
     public sealed record Recorded(string Locator, string? Tenant, string Wording, bool HasEffects, bool HasFailures) : IInternalMessage;
 

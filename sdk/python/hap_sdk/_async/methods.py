@@ -582,6 +582,7 @@ class LearningMethods(Methods):
         correction: Any = None,
         by: Optional[Literal["user", "reviewer"]] = None,
         rater: Optional[str] = None,
+        rated_at: Optional[str] = None,
     ) -> api.FeedbackReceipt:
         """Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only peers that
         have the run can read it. It waits for the run's peer for 14 days.
@@ -592,8 +593,9 @@ class LearningMethods(Methods):
         by: "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a
             person's approval. Default: user.
         rater: The rater's ID in the application. A rater's later feedback replaces their earlier one. Only its hash is stored.
+        rated_at: The time of the rating. If its rater has been erased since, the feedback is rejected.
         """
-        params = {"runId": run_id, "reward": reward, "correction": correction, "by": by, "rater": rater}
+        params = {"runId": run_id, "reward": reward, "correction": correction, "by": by, "rater": rater, "ratedAt": rated_at}
         return await self._caller.call("learning.feedback", params, api.FeedbackReceipt)
 
     async def follow(self, task_type: str, *, publisher: Optional[str] = None, undo: Optional[bool] = None) -> api.FollowedTaskType:
@@ -2163,7 +2165,7 @@ class TokenMethods(Methods):
         audience: The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.
         limit: The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot
             pay.
-        task_types: A task type whose lessons and runs the token may use. The first is its default. A local token gets its own name.
+        task_types: A task type whose lessons and runs the token may use. The first is its default. A local token gets token.NAME.
         tools: A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls
             all.
         """
