@@ -60,7 +60,12 @@ public static class ClusterMemberExtensions
         services.AddTrust();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
-                .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
+                .WithHyperspaceEngine(
+                    options,
+                    provider.GetRequiredService<PeerIdentity>().Keys,
+                    provider.GetRequiredService<ILoggerFactory>(),
+                    provider.GetRequiredService<TimeProvider>()
+                )
                 .WithSessions()
                 .WithQuotaLeases()
                 .WithChannels(new PayerTimeouts(), (system, _) => GatewayRpcProxy.CreateClient(system))

@@ -11,6 +11,7 @@ using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Telemetry;
+using Hyperspace.Libp2p.Keys;
 using Microsoft.Extensions.Logging;
 using LogLevel = Akka.Event.LogLevel;
 
@@ -40,12 +41,14 @@ public static class EngineExtensions
     public static AkkaConfigurationBuilder WithHyperspaceEngine(
         this AkkaConfigurationBuilder builder,
         PeerOptions options,
+        KeyPair identity,
         ILoggerFactory loggerFactory,
         TimeProvider time
     ) =>
         builder
             .AddSetup(new HostLoggerSetup(loggerFactory))
             .AddSetup(new ClockSetup(time))
+            .AddSetup(new ResultCipher(identity))
             .WithActors((system, _) => (system.Scheduler as RuntimeScheduler)?.Time = time)
             .ConfigureLoggers(loggers =>
             {

@@ -110,7 +110,12 @@ public static class PeerExtensions
             .AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             {
                 builder
-                    .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
+                    .WithHyperspaceEngine(
+                        options,
+                        provider.GetRequiredService<PeerIdentity>().Keys,
+                        provider.GetRequiredService<ILoggerFactory>(),
+                        provider.GetRequiredService<TimeProvider>()
+                    )
                     .WithActors((system, _) => StoreCheck.AddAll(system, getStores(), options))
                     .WithTransport()
                     .WithCircles()

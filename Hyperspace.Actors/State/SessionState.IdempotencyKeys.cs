@@ -41,7 +41,7 @@ internal sealed partial record SessionState
             IdempotentOperations = operations.ToImmutableDictionary(operation => operation.Reserved.IdempotencyKey!, StringComparer.Ordinal),
             CachedResultBytes = operations.Sum(operation => GetResultBytes(operation.Answer)),
             CachedKeysByStep = operations
-                .Where(o => o.Answer?.Outcome is not null)
+                .Where(o => GetResultBytes(o.Answer) > 0)
                 .ToImmutableSortedDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
         };
 
@@ -176,7 +176,7 @@ internal sealed partial record SessionState
     {
         var keyed = IdempotentOperations.SetItem(key, IdempotentOperations[key] with { Step = step, Answer = result });
         var bytes = CachedResultBytes + GetResultBytes(result);
-        var cachedKeysByStep = result?.Outcome is null ? CachedKeysByStep : CachedKeysByStep.SetItem(step, key);
+        var cachedKeysByStep = GetResultBytes(result) == 0 ? CachedKeysByStep : CachedKeysByStep.SetItem(step, key);
         while (bytes > SessionLimits.MaxResultCacheBytes)
         {
             var (at, oldest) = cachedKeysByStep.First();
@@ -200,5 +200,5 @@ internal sealed partial record SessionState
     private static KeptAnswer ToReceiptOnly(KeptAnswer result) => new() { Receipt = result.Receipt };
 
     /// <summary>Returns the size of a cached result in bytes, as counted against <see cref="SessionLimits.MaxResultCacheBytes"/>.</summary>
-    public static int GetResultBytes(KeptAnswer? result) => result?.Outcome?.CalculateSize() ?? 0;
+    public static int GetResultBytes(KeptAnswer? result) => result?.Outcome?.CalculateSize() ?? result?.EncryptedOutcome.Length ?? 0;
 }

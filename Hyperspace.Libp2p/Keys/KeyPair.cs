@@ -43,5 +43,5 @@ public sealed class KeyPair : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _key.Dispose();
 
-    private static KeyCreationParameters Exportable() => new() { ExportPolicy = KeyExportPolicies.AllowPlaintextArchiving };
+    private static KeyCreationParameters Exportable() => new() { ExportPolicy = KeyExportPolicies.AllowPlaintextExport };
 }

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
@@ -27,4 +28,8 @@ internal sealed record PeerServices(
     TimeProvider Time,
     ITrust Trust,
     IPeerDirectory Directory
-) : ProviderServices(Identity, Options, Clock, Time, Directory);
+) : ProviderServices(Identity, Options, Clock, Time, Directory)
+{
+    /// <summary>Encrypts the results that sessions store.</summary>
+    internal ResultCipher Cipher => field ??= new(Identity.Keys);
+}

@@ -210,18 +210,23 @@ internal abstract class ToolCall : IDisposable
     /// <summary>Returns a result in the form that the session stores. A result that the session does not keep is cached in this process.</summary>
     protected KeptAnswer Store(ToolOutcome outcome, PaymentAccepted? receipt)
     {
-        var stored = new KeptAnswer { Outcome = outcome, Receipt = receipt };
+        var stored = new KeptAnswer { Receipt = receipt };
         outcome.Tag = ResultTag;
 
         // A caller's own key promises the exact result even after a restart.
         var isSecret =
             Reservation.ServesEndUsers || (!CallerHasKey && Redactor.FindCredential($"{outcome.Content} {outcome.Structured} {outcome.Error}") is not null);
-        if (isSecret || stored.CalculateSize() > ToolResultCache.LargeThresholdBytes)
+        if (!isSecret && outcome.CalculateSize() <= ToolResultCache.LargeThresholdBytes)
+        {
+            stored.EncryptedOutcome = UnsafeByteOperations.UnsafeWrap(Services.Peer.Cipher.Encrypt(outcome.ToByteArray()));
+        }
+
+        if (stored.EncryptedOutcome.IsEmpty || stored.CalculateSize() > ToolResultCache.LargeThresholdBytes)
         {
             Services.Results.Add(LocalKey, _fingerprint, outcome, isPaid: true);
         }
 
-        return isSecret ? new() { Receipt = receipt } : stored;
+        return stored;
     }
 
     protected Refusal TimedOut() =>
@@ -233,6 +238,9 @@ internal abstract class ToolCall : IDisposable
         );
 
     protected static Refusal Append(Refusal error, string advice) => error with { Message = $"{error.Message} {advice}" };
+
+    private ToolOutcome? ReadOutcome(KeptAnswer? stored) =>
+        stored is not null && Services.Peer.Cipher.Decrypt(stored.EncryptedOutcome.Span) is { } bytes ? ToolOutcome.Parser.ParseFrom(bytes) : stored?.Outcome;
 
     private async Task<Reply<InvocationResult>> ExecuteOnceAsync()
     {
@@ -249,7 +257,7 @@ internal abstract class ToolCall : IDisposable
             if (found.Value is { ReservationId: { } id, Result: var stored } earlier)
             {
                 Reservation.Id = id;
-                var repeated = (stored?.Outcome ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) switch
+                var repeated = (ReadOutcome(stored) ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) switch
                 {
                     { } outcome => CreateResult(ToolRunResult.FromOutcome(outcome), earlier.Cost, stored?.Receipt) with
                     {

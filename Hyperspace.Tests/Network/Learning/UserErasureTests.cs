@@ -8,6 +8,7 @@ using Hyperspace.Tests.Memory;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Data.Sqlite;
 using static Hyperspace.Tests.Learning.TriageDesk;
 
 namespace Hyperspace.Tests.Learning;
@@ -75,7 +76,7 @@ public sealed class UserErasureTests : VirtualTimeTest
         Assert.Equal(0.002m, (await _bob.SumChannelsAsync()).Spent);
         Assert.Equal(5, (await _bob.CallAsync(new ToolCalls())).Count);
         Assert.Contains(erased.Left, left => left.Contains("receipts"));
-        await AssertNoMarkerAsync();
+        await AssertNoMarkerAsync(paidResults: 1);
     }
 
     [Fact]
@@ -101,6 +102,26 @@ public sealed class UserErasureTests : VirtualTimeTest
         Assert.Equal((await _ada.CallAsync(invocation)).Content, (await _ada.CallAsync(invocation)).Content);
 
         await AssertNoMarkerAsync();
+    }
+
+    [ThoroughFact]
+    public async Task Credential_in_a_paid_result_is_in_no_file_and_is_recovered_after_a_restart()
+    {
+        const string Credential = "ghp" + "_zebra1xQw8Lm2Vt5Rk9Pd4Hs7Bn3Jc6Fy0Ga";
+        var tool = await OfferAsync(_bob, "paid", 0.001m);
+        var keptBySeller = await BuyAsync(tool, "jane", Credential);
+        var keptByBoth = Invoke(tool, (await _ada.CallAsync(new StateBegin(1))).Id, Credential) with { IdempotencyKey = "order-1" };
+        var keptByBuyer = keptByBoth with { ToolId = await OfferAsync(_ada, "own", 0), IdempotencyKey = "order-2" };
+        await _ada.CallAsync(keptByBoth);
+        await _ada.CallAsync(keptByBuyer);
+        await RestartAsync();
+
+        foreach (var retry in (ToolInvoke[])[keptBySeller, keptByBoth, keptByBuyer])
+        {
+            Assert.Equal(Credential, (await _ada.CallAsync(retry)).Content);
+        }
+
+        await AssertNoMarkerAsync(paidResults: 2);
     }
 
     [Theory]
@@ -207,6 +228,14 @@ public sealed class UserErasureTests : VirtualTimeTest
     private static ToolInvoke Invoke(string tool, string session, string text) =>
         new(tool, session, ToJson(new { text }), 0.001m, $"sdk-auto-{Guid.NewGuid()}");
 
+    private static long CountPaidResults(TestPeer stopped)
+    {
+        using var file = new SqliteConnection($"Data Source={Path.Combine(stopped.DataDirectory, "payments.db")};Pooling=False");
+        file.Open();
+        using var count = new SqliteCommand("SELECT count(*) FROM outcomes", file);
+        return (long)count.ExecuteScalar()!;
+    }
+
     private Task<AgentGuidance> FailAsync(string? user, string error, string? conversation = null) =>
         _ada.CallAsync(
             new AgentStep(TaskType, Task: $"Room {Guid.NewGuid()}", User: user, Conversation: conversation, Run: new([new("book", "{}", error, false)]))
@@ -247,7 +276,7 @@ public sealed class UserErasureTests : VirtualTimeTest
         await _ada.ConnectAsync(_bob);
     }
 
-    private async Task AssertNoMarkerAsync()
+    private async Task AssertNoMarkerAsync(int paidResults = 0)
     {
         foreach (var peer in (TestPeer[])[_ada, _bob])
         {
@@ -256,6 +285,8 @@ public sealed class UserErasureTests : VirtualTimeTest
             await ZipFile.ExtractToDirectoryAsync(new MemoryStream(backup), Path.Combine(peer.DataDirectory, "backup"));
         }
 
+        // Paid results are encrypted, so no search would find them.
+        Assert.Equal(paidResults, CountPaidResults(_ada) + CountPaidResults(_bob));
         Assert.Empty(ErasureTests.FindWords(_ada, _bob));
         Assert.DoesNotContain("zebra", Network.History.ToString());
     }

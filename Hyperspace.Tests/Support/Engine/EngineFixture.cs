@@ -5,6 +5,7 @@ using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Circles;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
@@ -114,7 +115,8 @@ internal sealed class EngineFixture : IAsyncDisposable
         builder.Services.AddSingleton<DailyQuotas>();
         builder.Services.AddAkka("hyperspace", (akka, provider) =>
         {
-            akka.WithHyperspaceEngine(Options, provider.GetRequiredService<ILoggerFactory>(), TimeProvider.System);
+            using var identity = KeyPair.FromSeed(new byte[32]);
+            akka.WithHyperspaceEngine(Options, identity, provider.GetRequiredService<ILoggerFactory>(), TimeProvider.System);
             if (Options.Cluster is null)
             {
                 // A cluster does not need this, because its remote messages are serialized anyway.

@@ -60,11 +60,17 @@ internal sealed class PaidOutcomes(Func<string, string, Task<byte[]?>> find, Fun
     public const int TagBytes = 16;
 
     /// <summary>Returns the instance that reads the results of paid calls from an actor system's journal.</summary>
-    public static PaidOutcomes For(ActorSystem system) => system.Settings.Setup.Get<PaidOutcomes>().Value;
+    public static PaidOutcomes For(ActorSystem system) => system.Settings.Setup.Get<PaidOutcomes>().Value.WithCipher(ResultCipher.For(system));
 
     /// <summary>Returns the stored outcome of a request, or null if there is none.</summary>
     public Task<byte[]?> FindAsync(string caller, string requestId) => find(caller, requestId);
 
     /// <summary>Deletes the outcomes that end with one of the concatenated tags, or are from before a Unix time in milliseconds.</summary>
     public Task DeleteAsync(byte[] tags, long beforeMs) => Task.WhenAll(delete("outcomes", tags, beforeMs), delete("large_outcomes", tags, beforeMs));
+
+    private PaidOutcomes WithCipher(ResultCipher cipher) =>
+        new(
+            async (caller, requestId) => cipher.Decrypt(await find(caller, requestId).ConfigureAwait(false)),
+            (table, tags, beforeMs) => delete(table, [.. tags.Chunk(TagBytes).SelectMany(cipher.HashTag)], beforeMs)
+        );
 }

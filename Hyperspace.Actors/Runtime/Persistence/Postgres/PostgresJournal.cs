@@ -16,6 +16,7 @@ namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 /// </summary>
 internal sealed class PostgresJournal(Config config) : SqlWriteJournal(config)
 {
+    private readonly ResultCipher _cipher = ResultCipher.For(Context.System);
     private readonly NewPersistenceIds _unwritten = NewPersistenceIds.For(Context.System);
     private readonly IActorRef _self = Context.Self;
     private readonly SemaphoreSlim _isolation = new(1);
@@ -47,7 +48,7 @@ internal sealed class PostgresJournal(Config config) : SqlWriteJournal(config)
         var now = RealTime.Clock.GetUtcNow().UtcDateTime.Ticks;
         var writes = messages
             .Select(write => (IEnumerable<IPersistentRepresentation>)write.Payload)
-            .Select(events => new AtomicWrite(events.Select(e => PostgresOutcomes.Attach(e).WithTimestamp(now)).ToImmutableList()))
+            .Select(events => new AtomicWrite(events.Select(e => PostgresOutcomes.Attach(e, _cipher).WithTimestamp(now)).ToImmutableList()))
             .ToList();
         try
         {

@@ -47,8 +47,8 @@ internal static class PostgresOutcomes
         """;
 
     /// <summary>Adds an event's outcomes, if any, to the event as tags.</summary>
-    public static IPersistentRepresentation Attach(IPersistentRepresentation e) =>
-        e.Payload is IHasPaidOutcomes ended ? e.WithPayload(new Tagged(ended, ended.Outcomes.Select(ToTag))) : e;
+    public static IPersistentRepresentation Attach(IPersistentRepresentation e, ResultCipher cipher) =>
+        e.Payload is IHasPaidOutcomes ended ? e.WithPayload(new Tagged(ended, ended.Outcomes.Select(cipher.Encrypt).Select(ToTag))) : e;
 
     /// <summary>Creates the outcome reader for a database.</summary>
     public static PaidOutcomes CreateReader(string connection) =>

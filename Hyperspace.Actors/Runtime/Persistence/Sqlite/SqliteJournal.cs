@@ -57,6 +57,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
     private readonly SqliteDatabase _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
     private readonly Serialization _serialization = Context.System.Serialization;
     private readonly ActorCell _cell = (ActorCell)Context;
+    private readonly ResultCipher _cipher = ResultCipher.For(Context.System);
     private readonly NewPersistenceIds _unwritten = NewPersistenceIds.For(Context.System);
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
@@ -126,7 +127,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 
                     foreach (var outcome in events.SelectMany(e => e.Event.Payload is IHasPaidOutcomes ended ? ended.Outcomes : []))
                     {
-                        SqliteOutcomes.Save(file, outcome, now);
+                        SqliteOutcomes.Save(file, _cipher.Encrypt(outcome), now);
                     }
                 },
                 isOnlyWrite: _cell.NumberOfMessages == 0
