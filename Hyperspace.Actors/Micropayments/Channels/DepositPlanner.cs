@@ -93,7 +93,7 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
                 continue;
             }
 
-            var invalid = PayerChannelState.ValidateBinding(key.PayeePeerId, offer, offers.Binding ?? new()) ?? ValidateDelay(terms);
+            var invalid = OfferedTerms.ValidateBinding(key.PayeePeerId, offer, offers.Binding ?? new()) ?? ValidateDelay(terms);
             if (invalid is not null)
             {
                 firstRefusal ??= invalid;

@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
-using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Chain;
-using Hyperspace.Actors.Runtime.Evm;
-using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -341,7 +338,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
     /// Its salt is derived from 32 random bytes.
     /// </summary>
     public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
-        new(pay.ChannelKey.PayeePeerId, CreateTerms(pay.ChannelKey, pay.Terms, payer, random, depositMicro), TokenId: pay.TokenId);
+        new(pay.ChannelKey.PayeePeerId, OfferedTerms.CreateTerms(pay.ChannelKey, pay.Terms, payer, random, depositMicro), TokenId: pay.TokenId);
 
     public PayDecision Decide(PayerChannelCommands.Pay pay)
     {
@@ -721,7 +718,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         }
 
         // The payee of an open channel is fixed, and its binding was already verified.
-        return ValidateTerms(pay.Terms) ?? (IsOpen ? null : ValidateBinding(Payee, pay.Terms, pay.PayeeBinding));
+        return OfferedTerms.ValidateTerms(pay.Terms) ?? (IsOpen ? null : OfferedTerms.ValidateBinding(Payee, pay.Terms, pay.PayeeBinding));
     }
 
     public Refusal? ValidateKey(ChannelKey key, Currency currency)
@@ -739,45 +736,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         return null;
     }
 
-    public static Refusal? ValidateTerms(PaymentTerms terms) =>
-        terms.Payee.Length != Secp256k1.AddressSize || terms.Token.Length != Secp256k1.AddressSize || terms.Escrow.Length != Secp256k1.AddressSize
-            ? new Refusal(ErrorCodes.ChannelRefused, "The payee's terms are invalid: each address must be 20 bytes. Discover the peer again.")
-            : null;
-
-    /// <summary>Returns a refusal unless the binding proves that the payee owns the wallet in the terms.</summary>
-    public static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding)
-    {
-        if (
-            IdentityBindings.Verify(binding, out var reason) is { } bound
-            && bound.Peer.ToString() == payeePeerId
-            && bound.Address.Span.SequenceEqual(terms.Payee.Span)
-        )
-        {
-            return null;
-        }
-
-        return new Refusal(
-            ErrorCodes.ChannelRefused,
-            $"Could not verify that the payee owns the wallet named in its payment terms{(reason.Length > 0 ? ": " + reason : "")}. "
-                + $"Nothing was signed. Discover the peer again."
-        );
-    }
-
     private static PayDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));
-
-    public static ChannelTerms CreateTerms(ChannelKey key, PaymentTerms terms, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
-        new()
-        {
-            Payer = ByteString.CopyFrom(payer),
-            Payee = terms.Payee,
-            Token = terms.Token,
-            Salt = ByteString.CopyFrom(ChannelIds.CreateSalt(key, random)),
-            AuthorizedSigner = ByteString.CopyFrom(new byte[Secp256k1.AddressSize]),
-            Escrow = terms.Escrow,
-            ChainId = terms.ChainId,
-            DepositMicro = depositMicro,
-            Currency = terms.Currency,
-        };
 
     private PayerChannelState ApplyRefund(PayerChannelEvents.Refunded refunded, PayerRequest failed)
     {

@@ -222,7 +222,7 @@ internal static class PayerDepositRules
         var (limitMicro, availableMicro) = credit is null
             ? (terms.MaxCreditMicro, state.EstimateAvailableCredit(terms))
             : (credit.LimitMicro, credit.RoomMicro);
-        if ((state.ValidateOpen(open) ?? ValidateTerms(terms) ?? ValidateBinding(state.Payee, terms, binding)) is { } refusal)
+        if ((state.ValidateOpen(open) ?? OfferedTerms.ValidateTerms(terms) ?? OfferedTerms.ValidateBinding(state.Payee, terms, binding)) is { } refusal)
         {
             return (null, refusal);
         }
@@ -250,7 +250,7 @@ internal static class PayerDepositRules
         }
 
         return open.ChainId is null
-            ? (new(state.Payee, CreateTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits), TokenId: open.TokenId), null)
+            ? (new(state.Payee, OfferedTerms.CreateTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits), TokenId: open.TokenId), null)
             : (new(state.Payee, CreateFundedTerms(state.ChannelKey, terms, payer, random, open.Deposit.MicroUnits), Funded: true), null);
     }
 
@@ -297,7 +297,7 @@ internal static class PayerDepositRules
     /// <summary>Creates the terms of a channel in the escrow that a payee offers. The terms are not validated.</summary>
     public static ChannelTerms CreateFundedTerms(ChannelKey key, PaymentTerms offer, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro)
     {
-        var terms = CreateTerms(key, offer, payer, random, depositMicro);
+        var terms = OfferedTerms.CreateTerms(key, offer, payer, random, depositMicro);
         terms.Domain = offer.Domain;
         terms.Receiver = offer.Receiver;
         terms.WithdrawDelaySeconds = offer.WithdrawDelaySeconds;
