@@ -236,9 +236,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>Returns whether the scope may find and call a tool or model. Those without an owner, such as built-in tools, always qualify.</summary>
     public bool CanCall(Audience audience) => audience.Owner.Length == 0 || Includes(audience);
 
-    /// <summary>Returns whether lists and searches show a tool, given by its name or ID. <see cref="Tools"/> must name a private one.</summary>
-    public bool CanFind(string tool, Audience audience) =>
-        CanCall(audience) && (Tools is null || !audience.IsPrivate || Tools.Any(granted => granted.Split('/')[^1] == tool.Split('/')[^1]));
+    /// <summary>Returns whether lists and searches show a tool, given by its ID. <see cref="Tools"/> must name a private one.</summary>
+    public bool CanFind(string toolId, Audience audience) =>
+        CanCall(audience) && (Tools is null || !audience.IsPrivate || Tools.Contains(toolId) || Tools.Contains(toolId.Split('/')[^1]));
 
     /// <summary>Creates the refusal for something that exists only outside the request's scope.</summary>
     public static Refusal Outside(string code, string subject) =>

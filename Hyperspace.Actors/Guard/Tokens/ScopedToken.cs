@@ -98,8 +98,11 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     /// <summary>Returns the ID of the token whose secret has a SHA-256 hash.</summary>
     public static string GetId(ReadOnlySpan<byte> secretHash) => Convert.ToHexStringLower(secretHash[..8]);
 
-    /// <summary>Returns the token's grant, or null for a scope that owns no data. By default, a token's only task type is its name.</summary>
-    public TokenGrant? GetGrant() => Grant ?? (CanSpend ? new([TaskTypes.Normalize(Name)], []) : null);
+    /// <summary>Returns the task type of a token that was given none. Its prefix keeps it apart from the task types that people choose later.</summary>
+    public static string GetDefaultTaskType(string name) => TaskTypes.Normalize($"token.{name}");
+
+    /// <summary>Returns the token's grant, or null for a scope that owns no data. By default, a token's only task type is named after it.</summary>
+    public TokenGrant? GetGrant() => Grant ?? (CanSpend ? new([GetDefaultTaskType(Name)], []) : null);
 
     internal ulong GetUsedMicroOn(int day) => day > Day ? 0 : UsedMicro - Math.Min(UsedMicro, EarlierMicro);
 

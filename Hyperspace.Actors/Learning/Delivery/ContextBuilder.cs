@@ -112,6 +112,20 @@ public sealed class ContextBuilder
         return [.. lessons.Select(lesson => lesson.Text)];
     }
 
+    /// <summary>Returns the IDs of the lessons that a run cites, without those that its token cannot have received.</summary>
+    public async Task<string[]> ConfineAsync(IReadOnlyList<string> cited, ProjectScope scope)
+    {
+        if (scope.TaskTypes is null)
+        {
+            return [.. cited];
+        }
+
+        await _catalog.WaitForLessonsAsync(CancellationToken.None).ConfigureAwait(false);
+        return [.. cited.Where(id => _catalog.FindTaskType(id) is { } taskType && MayRead(taskType))];
+
+        bool MayRead(string taskType) => scope.Allows(taskType) || (scope.ReadsGeneralLessons && taskType == TaskTypes.Default);
+    }
+
     /// <summary>Returns the share of a scope's conversations that receive no lessons from feedback.</summary>
     internal double GetShare(string taskType, ProjectScope scope) => _catalog.GetPlaybook(taskType).GetHoldout(scope).GetShare(_share, _time.GetUtcNow());
 

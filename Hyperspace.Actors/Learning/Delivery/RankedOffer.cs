@@ -29,6 +29,8 @@ internal sealed class RankedOffer(List<LessonEntry> conventions, List<LessonEntr
         return string.Concat(parts.Select(part => $"{part?.Length}:{part}"));
     }
 
+    public bool Contains(string id) => _ids.Contains(id);
+
     // The best supported lessons take turns with the matches, because a rule for every task shares no word with it.
     public IEnumerable<LessonEntry> RankConventions(Occasion.Run run)
     {

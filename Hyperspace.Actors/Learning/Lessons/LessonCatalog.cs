@@ -90,6 +90,15 @@ internal sealed class LessonCatalog
         }
     }
 
+    /// <summary>Returns the task type of the entry with an ID, or null if there is none.</summary>
+    public string? FindTaskType(string id)
+    {
+        lock (_gate)
+        {
+            return _byId.GetValueOrDefault(id)?.TaskType;
+        }
+    }
+
     /// <summary>Returns the entries whose ID starts with a prefix.</summary>
     public IReadOnlyList<CatalogEntry> Find(string idPrefix)
     {

@@ -72,6 +72,7 @@ internal sealed class LeaderAgents(
             {
                 AgentMessages.Admit when !tokens.HasRecovered => LeaderLink.Unavailable,
                 AgentMessages.Admit admit => Admit(admit.SecretHash) is { } pass ? pass : InvalidToken,
+                AgentMessages.ConfineLessons cited => cited with { Lessons = await builder.ConfineAsync(cited.Lessons, cited.Scope).ConfigureAwait(false) },
                 AgentMessages.MaskError mask => mask with { Error = wording.Mask(mask.Tenant, mask.Error) },
                 _ => await ApplyAsync(request).ConfigureAwait(false) is { } refusal ? refusal : new AgentMessages.Noted(),
             };

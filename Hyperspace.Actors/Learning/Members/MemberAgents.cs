@@ -160,6 +160,13 @@ public sealed class MemberAgents : IDisposable
             return redacted.Refusal;
         }
 
+        var confined = await ConfineAsync(pass, command).ConfigureAwait(false);
+        if (confined.IsRefused)
+        {
+            return confined.Refusal;
+        }
+
+        command = confined.Value;
         var id = command.Adapter!.RunId ?? RunComposer.CreateId();
         var added = _composer.Compose(id, command, redacted.Value, _access with { CanWrite = _ => pass.CanWrite }, key => GetComparison(pass, key).ResumedMs);
         foreach (var call in added.FailedCalls)
@@ -188,6 +195,25 @@ public sealed class MemberAgents : IDisposable
         }
 
         return await erasure.ConfigureAwait(false) is { } refusal ? refusal : new TrajectoryRecorded(id, Audience.Private, HasOutline: false);
+    }
+
+    // A run nearly always cites only its snapshot's lessons, which spares the leader a request.
+    private async Task<Reply<TrajectoryCommands.Record>> ConfineAsync(AgentPass pass, TrajectoryCommands.Record run)
+    {
+        if (run.Exposure is not { Lessons.Count: > 0 } seen)
+        {
+            return run;
+        }
+
+        var snapshot = await _snapshots.GetAsync(pass, new(run.TaskType, Task: null, run.Adapter!.Tools, run.Adapter.Signatures)).ConfigureAwait(false);
+        if (snapshot.Value is { } offer && seen.Lessons.All(offer.Contains))
+        {
+            return run;
+        }
+
+        var request = new AgentMessages.ConfineLessons(run.Scope, [.. seen.Lessons]);
+        var cited = await _leader.EnqueueAsync<AgentMessages.ConfineLessons>(request).ConfigureAwait(false);
+        return cited.IsRefused ? cited.Refusal : run with { Exposure = seen with { Lessons = cited.Value.Lessons } };
     }
 
     private async Task<Refusal?> CheckErasureAsync(string? user, DateTimeOffset? since, PlaybookKey playbook, string? runId)

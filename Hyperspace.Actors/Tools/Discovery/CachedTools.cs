@@ -58,11 +58,11 @@ public sealed class CachedTools
                 var reputation = Peer.Trust.GetReputation(id);
                 var relation = Peer.Directory.In(scope).GetRelation(id);
                 return tools
-                    .Where(tool => scope.CanFind(tool.Name, tool.Audience))
                     .Select(tool => new DiscoveredTool(ToolDefinitionValidation.CreateId(provider, tool.Name), tool, id, reputation, 0, tier)
                     {
                         Relation = relation,
-                    });
+                    })
+                    .Where(tool => scope.CanFind(tool.Id.Value, tool.Definition.Audience));
             }
         }
     }

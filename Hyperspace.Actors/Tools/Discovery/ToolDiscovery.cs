@@ -157,7 +157,12 @@ internal sealed class ToolDiscovery(
         }
 
         void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools) =>
-            plan.Add(tier, provider, tools.Where(tool => IsOffered(tool, command)), peer.Directory.In(command.Scope).GetRelation(provider.ToString()));
+            plan.Add(
+                tier,
+                provider,
+                tools.Where(tool => IsOffered(provider, tool, command)),
+                peer.Directory.In(command.Scope).GetRelation(provider.ToString())
+            );
 
         void EndTier(string tier)
         {
@@ -167,8 +172,8 @@ internal sealed class ToolDiscovery(
         }
     }
 
-    private static bool IsOffered(ToolDefinition tool, ToolCommands.Discover command) =>
-        command.Scope.CanFind(tool.Name, tool.Audience) && (!tool.IsUnavailable || tool.Name == command.Query);
+    private static bool IsOffered(PeerId provider, ToolDefinition tool, ToolCommands.Discover command) =>
+        command.Scope.CanFind($"{provider}/{tool.Name}", tool.Audience) && (!tool.IsUnavailable || tool.Name == command.Query);
 
     private static Task WaitForNextAsync(Task responses, Task change, Task trusted) =>
         trusted.IsCompleted ? Task.WhenAny(responses, change) : Task.WhenAny(responses, change, trusted);

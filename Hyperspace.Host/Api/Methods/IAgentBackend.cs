@@ -52,7 +52,11 @@ internal sealed class LocalAgentBackend(PeerActors actors, ContextBuilder builde
         return built;
     }
 
-    public Task<TrajectoryRecorded> RecordAsync(TrajectoryCommands.Record run) => actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(run);
+    public async Task<TrajectoryRecorded> RecordAsync(TrajectoryCommands.Record run)
+    {
+        var exposure = run.Exposure is { } seen ? seen with { Lessons = await builder.ConfineAsync(seen.Lessons, run.Scope) } : null;
+        return await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(run with { Exposure = exposure });
+    }
 
     public async Task<FeedbackSaved> RateAsync(RunFeedback feedback) => ApiResults.Require(await exchange.SubmitAsync(feedback, Scope));
 

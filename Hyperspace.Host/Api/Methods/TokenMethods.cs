@@ -128,8 +128,8 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
     // A name alone must not grant existing data.
     private async Task RequireUnusedAsync(string name, CancellationToken cancellationToken)
     {
-        var taskType = TaskTypes.Normalize(name);
-        if (taskType == TaskTypes.Default || await FindSharingAsync(name, [taskType]) is not [] || await learning.HasDataAsync(taskType, cancellationToken))
+        var taskType = ScopedToken.GetDefaultTaskType(name);
+        if (await FindSharingAsync(name, [taskType]) is not [] || await learning.HasDataAsync(taskType, cancellationToken))
         {
             throw JsonRpcException.BadParams(
                 $"The task type '{taskType}' is in use, and the token would get it by its name. Choose another name, or grant it with --task-type {taskType}."

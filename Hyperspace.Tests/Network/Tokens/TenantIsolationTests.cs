@@ -41,7 +41,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         await base.InitializeAsync();
         (_peer, _mate, _tool) = await Network.StartTradeAsync();
         await Network.CreateCircleAsync([_peer, _mate]);
-        _acme = await ConnectAsync(new(Acme, "provider"));
+        _acme = await ConnectAsync(new(Acme, "provider", TaskTypes: [Acme]));
     }
 
     public override async Task DisposeAsync()
@@ -170,7 +170,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     public async Task Token_that_names_tools_finds_no_other_private_tool_and_pays_nobody()
     {
         await ServeAsync(new ToolServe("payroll", Secret, ToJson(new { type = "object" }), Audience: "private"), _peer.Api);
-        var narrow = await ConnectAsync(new("narrow", "provider", TaskTypes: ["narrow"], Tools: ["pay*"]));
+        var narrow = await ConnectAsync(new("narrow", "provider", TaskTypes: ["narrow"], Tools: ["pay*", $"{_mate.Id}/payroll"]));
         var granted = await ConnectAsync(new("granted", "provider", TaskTypes: ["granted"], Tools: ["payroll"]));
         foreach (var read in (IRequest[])[new ToolDiscover(Topic), new MatrixSearch(Topic), new ToolList(IncludeCircles: true)])
         {
@@ -235,15 +235,25 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Name_of_a_token_grants_no_task_type_that_is_in_use()
+    public async Task Name_of_a_token_grants_no_task_type_that_is_used_earlier_or_later()
     {
+        await _peer.CallAsync(Converse() with { TaskType = "token.billing" });
+        Assert.Contains("--task-type token.billing", await SendAsync(_peer.Api, new TokenCreate("billing")), StringComparison.Ordinal);
+
+        var legal = await ConnectAsync(new("legal"));
         await _peer.CallAsync(new LessonsAdd(Secret, "legal"));
-        await _peer.CallAsync(Converse() with { TaskType = "billing" });
-        foreach (var name in (string[])["legal", "billing", "general"])
-        {
-            Assert.Contains($"--task-type {name}", await SendAsync(_peer.Api, new TokenCreate(name)), StringComparison.Ordinal);
-            await ConnectAsync(new(name, TaskTypes: [name]));
-        }
+        await AssertOnlyFirstReadsAsync(_peer.Api, legal, new LessonsList());
+    }
+
+    [Fact]
+    public async Task Run_cites_no_lesson_of_another_tenant()
+    {
+        var own = await CallAsync(_acme, new LessonsAdd(Order));
+        var foreign = await _peer.CallAsync(new LessonsAdd(Secret, "globex"));
+
+        await CallAsync(_acme, new AgentStep(Run: new([], "Done.", Exposure: new([foreign.Id, own.Id]))));
+
+        Assert.Equal([own.Id], Assert.Single(await _peer.CallAsync(new RunsList())).Exposure!.Lessons);
     }
 
     [Fact]

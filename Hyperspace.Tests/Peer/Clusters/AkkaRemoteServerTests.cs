@@ -388,9 +388,10 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
 
     private static async Task<string> CreateKeyAsync(TestPeer peer, decimal limit = 0, string? circle = null)
     {
-        var token = await peer.CallAsPersonAsync(new TokenCreate("orders", Audience: circle, Limit: limit));
+        var token = await peer.CallAsPersonAsync(new TokenCreate("orders", Audience: circle, Limit: limit, TaskTypes: ["orders"]));
         return ClientKey.Format(token.Secret, (await peer.CallAsync(new NodeInfo())).Akka!.Fingerprint);
     }
 
-    private static Task<AkkaApplication> ConnectAsync(TestPeer peer, decimal limit = 0) => AkkaApplication.StartAsync(peer, new("orders", Limit: limit));
+    private static Task<AkkaApplication> ConnectAsync(TestPeer peer, decimal limit = 0) =>
+        AkkaApplication.StartAsync(peer, new("orders", Limit: limit, TaskTypes: ["orders"]));
 }

@@ -45,7 +45,7 @@ public sealed class LeaderDeathTests(PostgresServer server) : IAsyncLifetime
         var buyer = await StartAsync("buyer", "--akka-listen", "127.0.0.1:0");
         var (leader, failover) = await StartClusterAsync(buyer, i => ["--akka-listen", addresses[i]]);
         var shop = await ConnectAsync(leader, new("shop", "provider"), addresses);
-        var orders = await ConnectAsync(buyer, new("orders"), [(await buyer.Api.CallAsync(new NodeInfo())).Akka!.Address]);
+        var orders = await ConnectAsync(buyer, new("orders", TaskTypes: ["orders"]), [(await buyer.Api.CallAsync(new NodeInfo())).Akka!.Address]);
 
         var hanging = new TaskCompletionSource<IActorRef>(TaskCreationOptions.RunContinuationsAsynchronously);
         var quotes = shop.Spawn<GetQuote>(

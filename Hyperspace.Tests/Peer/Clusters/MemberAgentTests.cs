@@ -32,6 +32,7 @@ public sealed class MemberAgentTests(PostgresServer server)
 
         await AssertLessonsFollowAsync(owner, agent);
         await AssertRunsTeachAsync(owner, agent);
+        await AssertRunsAreConfinedAsync(owner, agent);
 
         var link = await owner.CallAsync(new TokenCreate("dana", "review", TaskTypes: ["acme"]));
         using var reviewer = new ApiClient(new HttpClient(), agent.Address.Url, link.Secret);
@@ -62,6 +63,20 @@ public sealed class MemberAgentTests(PostgresServer server)
         Assert.Empty((await agent.CallAsync(Advice)).Instructions);
         await owner.CallAsync(new PlaybookResume("acme"));
         Assert.Contains("a ticket", (await agent.CallAsync(Advice)).Instructions);
+    }
+
+    private static async Task AssertRunsAreConfinedAsync(ApiClient owner, ApiClient agent)
+    {
+        var own = await owner.CallAsync(new LessonsAdd("Acme packs in paper.", "acme", Tools: ["pack"]));
+        var foreign = await owner.CallAsync(new LessonsAdd("Globex packs in foil.", "globex"));
+        var run = await agent.CallAsync(Advice with { Run = new([], "Done.", Exposure: new([foreign.Id, own.Id])) });
+        await agent.CallAsync(new RunsErase("eve"));
+
+        await agent.CallAsync(Advice with { User = "eve", Run = new([], "Late.", StartedAt: DateTimeOffset.UnixEpoch) });
+        var rating = new LearningFeedback(run.RunId!, JsonElement.Parse("false"), Rater: "eve", RatedAt: DateTimeOffset.UnixEpoch);
+
+        Assert.Equal(ErrorCodes.NotFound, (await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(rating))).Code);
+        Assert.Equal([own.Id], (await owner.CallAsync(new RunsList("acme")))[0].Exposure!.Lessons);
     }
 
     private static async Task AssertRunsTeachAsync(ApiClient owner, ApiClient agent)

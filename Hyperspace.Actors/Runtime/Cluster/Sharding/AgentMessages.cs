@@ -30,6 +30,9 @@ internal static class AgentMessages
     /// <summary>Reports the IDs of the lessons that a run received.</summary>
     public sealed record Delivered(ProjectScope Scope, string[] Lessons) : IInternalMessage;
 
+    /// <summary>Asks for those of a run's cited lessons that its token may have received.</summary>
+    public sealed record ConfineLessons(ProjectScope Scope, string[] Lessons) : IInternalMessage;
+
     /// <summary>Asks for a tool's error without the words that the tenant's earlier runs passed to tools.</summary>
     public sealed record MaskError(string? Tenant, string Error) : IInternalMessage;
 
