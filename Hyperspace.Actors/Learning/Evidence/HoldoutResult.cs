@@ -63,6 +63,9 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     // The shares of conversations without a crash, if they decided the verdict.
     private SequentialTest? Finished { get; init; }
 
+    // Whether the counts include crashes, which nobody rated.
+    private bool HasCrashes { get; init; }
+
     /// <summary>Evaluates the counts of each member. Reviewers and end users are evaluated separately, and either can show harm.</summary>
     public static HoldoutResult Evaluate(IEnumerable<IEnumerable<HoldoutCount>> members, DateTimeOffset now)
     {
@@ -95,7 +98,7 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     public HoldoutResult WithCrashes(IReadOnlyList<HoldoutCount> finished) =>
         Verdict == HoldoutVerdict.Unknown && Compare(finished) is { } test && test.Difference < -HarmDeviation * Math.Sqrt(test.Variance)
             ? new(HoldoutVerdict.Harm, Test: null, Counts) { Finished = test }
-            : this;
+            : MarkCrashes(finished.Count > 0);
 
     /// <summary>Returns the share of conversations to hold out, given the configured one.</summary>
     public double GetShare(double configured, DateTimeOffset now)
@@ -192,6 +195,8 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
     private static bool IsFar(SequentialTest first, SequentialTest second) =>
         Math.Abs(first.Difference - second.Difference) > MaxDeviation * Math.Sqrt(first.Variance + second.Variance);
 
+    private HoldoutResult MarkCrashes(bool hasCrashes) => this with { HasCrashes = hasCrashes, Other = Other?.MarkCrashes(hasCrashes) };
+
     /// <summary>Returns the sign that the rated conversations do not represent all conversations, or null.</summary>
     private string? FindBias()
     {
@@ -201,7 +206,9 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
         return all switch
         {
             { Trials: < SequentialTest.MinTrials } => null,
-            { Rate: <= MaxComplaintReward } when Verdict == HoldoutVerdict.Unknown => "mostly failures were rated",
+            { Rate: <= MaxComplaintReward } when Verdict == HoldoutVerdict.Unknown => HasCrashes
+                ? "crashes count as failures, and few successes were rated"
+                : "mostly failures were rated",
             { Rate: >= 1 } when Test is not null => "only successes were rated",
             _ when Math.Abs(surplus) > MaxDeviation * Math.Sqrt(variance) => "one group was rated far more often",
             _ => null,

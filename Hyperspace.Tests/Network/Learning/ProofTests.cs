@@ -106,7 +106,7 @@ public sealed class ProofTests : VirtualTimeTest
 
     [Theory]
     [InlineData(3, "harm", "100 % of conversations crashed with lessons, 0 % without")]
-    [InlineData(2, "unknown", "The ratings support no figure")]
+    [InlineData(2, "unknown", "The ratings support no figure, because crashes count as failures")]
     public async Task Crashes_suspend_without_any_rating_unless_controls_crash_as_often(int finishingEvery, string verdict, string summary)
     {
         foreach (var i in Enumerable.Range(0, 60))

@@ -8,6 +8,7 @@ namespace Hyperspace.Tests.Learning;
 public class HoldoutTests
 {
     private const int Day = 739_000;
+    private const int RunsComparedForCrashes = 2000;
 
     [Fact]
     public void Year_without_an_effect_gives_at_most_five_percent_of_playbooks_a_verdict()
@@ -16,7 +17,8 @@ public class HoldoutTests
         var years =
             from seed in Enumerable.Range(0, playbooks)
             let rate = 0.2 + (0.75 * seed / playbooks)
-            select Simulate(seed, _ => rate, rate, members: seed % 10 == 9 ? 4 : 1, share: seed % 7 == 6 ? 0.5 : 0.1, hasUsers: true).Take(365);
+            let crashRate = seed % 4 * 0.1
+            select Simulate(seed, _ => rate, rate, members: seed % 10 == 9 ? 4 : 1, share: seed % 7 == 6 ? 0.5 : 0.1, hasUsers: true, crashRate).Take(365);
 
         Assert.InRange(years.Count(year => year.Any(verdict => verdict != HoldoutVerdict.Unknown)), 0, playbooks / 20);
     }
@@ -135,12 +137,14 @@ public class HoldoutTests
         double without,
         int members = 1,
         double share = 0.1,
-        bool hasUsers = false
+        bool hasUsers = false,
+        double crashRate = 0
     )
     {
         var random = new Random(seed);
         var counts = Enumerable.Range(0, members).Select(_ => new List<HoldoutCount>()).ToList();
         var result = HoldoutResult.Empty;
+        var latest = new Queue<(double Share, bool IsHeldOut, bool HasCrashed)>();
         for (var day = 0; ; day++)
         {
             var current = result.GetShare(share, ToTime(Day + day));
@@ -154,12 +158,24 @@ public class HoldoutTests
                     var count = counts[run % members][random.NextDouble() < current ? ^1 : ^2];
                     var rate = count.IsHeldOut ? without : with(day);
                     count.Rated++;
-                    count.Accepted += random.NextDouble() < rate ? 1U : 0;
+                    var hasCrashed = crashRate > 0 && random.NextDouble() < crashRate;
+                    count.Accepted += !hasCrashed && random.NextDouble() < rate ? 1U : 0;
+                    latest.Enqueue((current, count.IsHeldOut, hasCrashed));
                 }
             }
 
             counts.ForEach(own => own.RemoveAll(count => count.Day <= Day + day - RunLogLimits.HistoryDays));
-            result = Evaluate(counts);
+            latest = new(latest.TakeLast(crashRate > 0 ? RunsComparedForCrashes * members : 0));
+            var finished = latest
+                .CountBy(run => run)
+                .Select(same => new HoldoutCount
+                {
+                    Share = same.Key.Share,
+                    IsHeldOut = same.Key.IsHeldOut,
+                    Rated = (uint)same.Value,
+                    Accepted = same.Key.HasCrashed ? 0 : (uint)same.Value,
+                });
+            result = Evaluate(counts).WithCrashes([.. finished]);
             yield return result.Verdict;
         }
     }
