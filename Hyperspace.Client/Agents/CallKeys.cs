@@ -1,7 +1,12 @@
 namespace Hyperspace.Client.Agents;
 
 /// <summary>A call to a tool of the network, with its idempotency key.</summary>
-internal sealed record KeyedCall(string Key, string Name, string Input);
+internal sealed class KeyedCall(ObservedCall execution)
+{
+    public string Key { get; } = PreparedCall.NewCallKey();
+
+    public ObservedCall Execution { get; set; } = execution;
+}
 
 /// <summary>Links the idempotency keys of calls to their runs, so that an erasure finds the stored results. This type is thread-safe.</summary>
 internal sealed class CallKeys
@@ -10,13 +15,13 @@ internal sealed class CallKeys
     private readonly Lock _gate = new();
     private readonly List<KeyedCall> _unclaimed = [];
 
-    public string Create(string name, string input)
+    public KeyedCall Create(ObservedCall execution)
     {
         lock (_gate)
         {
             _unclaimed.RemoveRange(0, Math.Max(0, _unclaimed.Count + 1 - MaxUnclaimed));
-            _unclaimed.Add(new(PreparedCall.NewCallKey(), name, input));
-            return _unclaimed[^1].Key;
+            _unclaimed.Add(new(execution));
+            return _unclaimed[^1];
         }
     }
 
@@ -30,6 +35,9 @@ internal sealed class CallKeys
         }
     }
 
-    private static KeyedCall? Take(List<KeyedCall> entries, ObservedCall call) =>
-        entries.Find(entry => entry.Name == call.Name && entry.Input == call.Input) is { } found && entries.Remove(found) ? found : null;
+    private static KeyedCall? Take(List<KeyedCall> entries, ObservedCall call)
+    {
+        var execution = call.FindExecution(entries.Select(entry => entry.Execution));
+        return entries.Find(entry => entry.Execution == execution) is { } found && entries.Remove(found) ? found : null;
+    }
 }

@@ -64,7 +64,7 @@ internal static class ChatTranscript
         {
             if (content is FunctionCallContent request)
             {
-                calls.Add(new(request.CallId, request.Name, ToText(request.Arguments ?? new Dictionary<string, object?>())));
+                calls.Add(new(request.CallId, request.Name, ToText(request.Arguments ?? new Dictionary<string, object?>())) { Request = request });
             }
             else if (content is FunctionResultContent result)
             {

@@ -12,6 +12,9 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     private const string HeldOutKey = "hyperspace.heldOut";
     private const string TaskTypeKey = "hyperspace.taskType";
     private const int CharactersPerToken = 4;
+    private const string ToolLoopError = "The wrapped client makes several model calls, which no budget can limit. Wrap the model below function invocation.";
+
+    private bool _hasToolLoop = peer.Meter.HasLimit && ToolLoop.IsPartOf(inner);
 
     public static RunInfo? ReadRun(ChatResponse response, string taskType)
     {
@@ -187,13 +190,20 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
 
     private (int? Highest, int? Fixed) ReadLimit(ChatOptions? options) => peer.Meter.HasLimit ? OutputLimit.Read(options, InnerClient) : default;
 
+    private int ReadChoices(ChatOptions? options) => peer.Meter.HasLimit ? OutputLimit.ReadChoices(options, InnerClient) : 1;
+
     private async Task<UsageMeter.Reservation> ReserveAsync(TrackedRun run, List<ChatMessage> request, ChatOptions? options, CancellationToken token)
     {
         try
         {
+            if (_hasToolLoop)
+            {
+                throw new HyperspaceException(ToolLoopError, "BUDGET_EXCEEDED");
+            }
+
             var input = peer.Meter.HasLimit ? EstimateInput(request, options) : 0;
             var limit = ReadLimit(options);
-            var reservation = await peer.Meter.ReserveAsync(input, limit.Highest, token).ConfigureAwait(false);
+            var reservation = await peer.Meter.ReserveAsync(input, limit.Highest, ReadChoices(options), token).ConfigureAwait(false);
             if (limit.Fixed > reservation.MaxOutput)
             {
                 reservation.Dispose();
@@ -245,7 +255,9 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         var contents = response.Messages.SelectMany(message => message.Contents).ToList();
         if (peer.Meter.HasLimit && contents.Exists(content => content is FunctionResultContent))
         {
-            peer.Warn("The wrapped client makes several model calls, which together can exceed the budget. Wrap the model below function invocation.");
+            // Another library's loop shows only in its first response.
+            _hasToolLoop = true;
+            peer.Warn(ToolLoopError);
         }
 
         // A structured answer is the last message, which can follow commentary.
@@ -262,14 +274,15 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
         List<ChatMessage> request = [new(ChatRole.User, reflection.Prompt)];
         var input = EstimateInput(request, options);
         var limit = ReadLimit(options).Highest ?? reflection.MaxTokens;
+        var choices = ReadChoices(options);
 
         // The agent's own calls must not have to wait for a reflection.
-        if (!peer.Meter.CanAfford(2 * input, 2 * limit))
+        if (!peer.Meter.CanAfford(2 * input, 2L * choices * limit))
         {
             throw new HyperspaceException("The rest of the budget is too small for a reflection. Set a larger budget.", "BUDGET_EXCEEDED");
         }
 
-        using var reservation = await peer.Meter.ReserveAsync(input, limit, CancellationToken.None).ConfigureAwait(false);
+        using var reservation = await peer.Meter.ReserveAsync(input, limit, choices, CancellationToken.None).ConfigureAwait(false);
         var response = await InnerClient.GetResponseAsync(request, options).ConfigureAwait(false);
         int? reported = response.Usage?.InputTokenCount is > 0 and long count ? int.CreateSaturating(count) : null;
         return new(reflection.Id!, response.Text, int.CreateSaturating(Count(request, options, response)), reported);

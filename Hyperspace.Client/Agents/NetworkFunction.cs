@@ -22,17 +22,25 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
 
     protected override async ValueTask<object?> InvokeCoreAsync(AIFunctionArguments arguments, CancellationToken cancellationToken)
     {
+        var call = keys.Create(ToolLoop.GetExecution(Name, arguments));
+        var content = ToContent(await BuyAsync(call.Key, arguments, cancellationToken).ConfigureAwait(false));
+        call.Execution = ChatTranscript.WithOutput(call.Execution, content);
+        return content;
+    }
+
+    private async Task<ToolResult> BuyAsync(string key, AIFunctionArguments arguments, CancellationToken cancellationToken)
+    {
         if (tool.Price == 0)
         {
             // A session holds a limited number of calls, so free calls use a series of sessions without money.
             var series = Interlocked.Increment(ref _calls) / CallsPerFreeSession;
-            return ToContent(await CallAsync(new($"{_id}-{series}"), arguments, cancellationToken).ConfigureAwait(false));
+            return await CallAsync(new($"{_id}-{series}"), key, arguments, cancellationToken).ConfigureAwait(false);
         }
 
         using var reservation = await peer.Meter.ReservePriceAsync(tool.Price, cancellationToken).ConfigureAwait(false);
         try
         {
-            return ToContent(await CallAsync(peer.Meter.GetUsage(), arguments, cancellationToken).ConfigureAwait(false));
+            return await CallAsync(peer.Meter.GetUsage(), key, arguments, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -41,12 +49,11 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
         }
     }
 
-    private async Task<ToolResult> CallAsync(AgentUsage? usage, AIFunctionArguments arguments, CancellationToken cancellationToken)
+    private async Task<ToolResult> CallAsync(AgentUsage? usage, string key, AIFunctionArguments arguments, CancellationToken cancellationToken)
     {
         var guidance = await peer.CallAsync(new AgentStep(Usage: usage)).ConfigureAwait(false);
         var session = guidance.SessionId ?? throw new HyperspaceException(string.Join(' ', guidance.Warnings), "SESSION_NOT_FOUND");
         var parameters = JsonSerializer.SerializeToElement(arguments, AIJsonUtilities.DefaultOptions);
-        var key = keys.Create(Name, ChatTranscript.ToText(arguments));
         return await api.CallAsync(new ToolInvoke(tool.Id, session, parameters, tool.Price, key), cancellationToken).ConfigureAwait(false);
     }
 

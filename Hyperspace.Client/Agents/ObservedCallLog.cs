@@ -21,10 +21,22 @@ internal sealed record ObservedCall(string Id, string Name, string Input, string
     /// <summary>Whether the ID is random. Some servers number the calls of every conversation from 0.</summary>
     public bool HasUniqueId => Id.Length >= MinUniqueIdLength;
 
+    /// <summary>The model's request, whose identity tells apart the equal calls of concurrent runs. Null if it is unknown.</summary>
+    public FunctionCallContent? Request { get; init; }
+
     public static string Describe(IEnumerable<ObservedCall> calls) => string.Join('\n', calls.Select(call => $"{call.Name}({call.Input})"));
+
+    /// <summary>Returns this call's execution: by its request, or else by its result, or else by its arguments.</summary>
+    public ObservedCall? FindExecution(IEnumerable<ObservedCall> executions)
+    {
+        var named = executions.Where(execution => execution.Name == Name).ToList();
+        return named.Find(execution => execution.Request is not null && (execution.Request == Request || (HasUniqueId && execution.Id == Id)))
+            ?? named.Find(execution => execution.Input == Input && Output is not null && execution.Output == Output)
+            ?? named.Find(execution => execution.Input == Input && execution.Request is null);
+    }
 }
 
-/// <summary>Holds the results of wrapped tools until their runs read them. A function does not receive its call's ID. This type is thread-safe.</summary>
+/// <summary>Holds the results of wrapped tools until their runs read them. This type is thread-safe.</summary>
 internal sealed class ObservedCallLog
 {
     private const int MaxEntries = 1000;
@@ -37,7 +49,7 @@ internal sealed class ObservedCallLog
     {
         lock (_gate)
         {
-            return _entries.Exists(entry => entry.Status == CallStatus.Pending && Matches(entry, call));
+            return call.FindExecution(_entries.Where(entry => entry.Status == CallStatus.Pending)) is not null;
         }
     }
 
@@ -46,12 +58,10 @@ internal sealed class ObservedCallLog
     {
         lock (_gate)
         {
-            var entry = _entries.Find(entry => entry.Status != CallStatus.Pending && Matches(entry, call));
+            var entry = call.FindExecution(_entries.Where(entry => entry.Status != CallStatus.Pending));
             return entry is not null && _entries.Remove(entry) ? entry with { Id = call.Id } : null;
         }
     }
-
-    private static bool Matches(ObservedCall entry, ObservedCall call) => entry.Name == call.Name && entry.Input == call.Input;
 
     private void Add(ObservedCall entry, ObservedCall? replaced = null)
     {
@@ -67,7 +77,7 @@ internal sealed class ObservedCallLog
     {
         protected override async ValueTask<object?> InvokeCoreAsync(AIFunctionArguments arguments, CancellationToken cancellationToken)
         {
-            var call = new ObservedCall("", Name, ChatTranscript.ToText(arguments));
+            var call = ToolLoop.GetExecution(Name, arguments);
             log.Add(call);
             try
             {

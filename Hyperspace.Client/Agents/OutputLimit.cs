@@ -12,12 +12,25 @@ internal static partial class OutputLimit
     public static (int? Highest, int? Fixed) Read(ChatOptions? options, IChatClient client)
     {
         var raw = options?.RawRepresentationFactory?.Invoke(client);
-        var patched = PatchedLimit().Matches($"{raw?.GetType().GetProperty("Patch")?.GetValue(raw)}").Max(match => Parse(match.Groups["limit"].Value));
+        var patched = PatchedLimit().Matches(ReadPatch(raw)).Max(match => Parse(match.Groups["limit"].Value));
         var limit = FindProperties(raw).Select(property => Parse(property.GetValue(raw))).Concat([patched, options?.MaxOutputTokens]).Max();
 
         // Most clients ignore additional properties, so those can only raise the reservation.
         var additional = options?.AdditionalProperties?.Where(property => LimitName().IsMatch(property.Key)).Max(property => Parse(property.Value));
         return (additional > limit ? additional : limit, patched);
+    }
+
+    /// <summary>Returns the number of answers that a request asks for. Each can reach the limit.</summary>
+    public static int ReadChoices(ChatOptions? options, IChatClient client)
+    {
+        var raw = options?.RawRepresentationFactory?.Invoke(client);
+        object?[] counts =
+        [
+            PatchedChoices().Match(ReadPatch(raw)).Groups["count"].Value,
+            .. from property in raw?.GetType().GetProperties() ?? [] where ChoicesName().IsMatch(property.Name) select property.GetValue(raw),
+            .. from property in options?.AdditionalProperties ?? [] where ChoicesName().IsMatch(property.Key) select property.Value,
+        ];
+        return counts.Max(Parse) ?? 1;
     }
 
     /// <summary>Returns options in which no limit exceeds <paramref name="maxOutput"/>.</summary>
@@ -38,6 +51,8 @@ internal static partial class OutputLimit
 
         return copy;
     }
+
+    private static string ReadPatch(object? raw) => $"{raw?.GetType().GetProperty("Patch")?.GetValue(raw)}";
 
     private static object? LowerRaw(object? raw, int limit)
     {
@@ -65,4 +80,10 @@ internal static partial class OutputLimit
     // OpenAI's Patch prints itself as a JSON Patch document. Its setters take spans, which reflection cannot pass.
     [GeneratedRegex("""/max_\w*tokens","value":(?<limit>\d+)""")]
     private static partial Regex PatchedLimit();
+
+    [GeneratedRegex("^(n|(candidate|choice)_?count|best_?of)$", RegexOptions.IgnoreCase)]
+    private static partial Regex ChoicesName();
+
+    [GeneratedRegex("""/n","value":(?<count>\d+)""")]
+    private static partial Regex PatchedChoices();
 }

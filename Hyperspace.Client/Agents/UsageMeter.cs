@@ -52,12 +52,12 @@ internal sealed class UsageMeter(MiddlewareOptions options)
     }
 
     /// <summary>Returns whether a model call fits beside the calls in flight.</summary>
-    public bool CanAfford(long input, int output) => Fits(Estimate(input, output));
+    public bool CanAfford(long input, long output) => Fits(Estimate(input, output));
 
     /// <summary>Reserves a model call's estimated input tokens and its output. Its limit changes only if the remainder does not pay for it.</summary>
     /// <exception cref="HyperspaceException">The remainder does not pay for the input.</exception>
-    public Task<Reservation> ReserveAsync(long input, int? maxOutput, CancellationToken cancellationToken) =>
-        AdmitAsync(() => Plan(input, maxOutput), cancellationToken);
+    public Task<Reservation> ReserveAsync(long input, int? maxOutput, int choices, CancellationToken cancellationToken) =>
+        AdmitAsync(() => Plan(input, maxOutput, choices), cancellationToken);
 
     /// <summary>Reserves a tool's price in USDC. The peer decides whether it is paid.</summary>
     public Task<Reservation> ReservePriceAsync(decimal price, CancellationToken cancellationToken) =>
@@ -108,19 +108,19 @@ internal sealed class UsageMeter(MiddlewareOptions options)
 
     private decimal GetMicroUnits(long input, long output) => (input * _price.Input) + (output * _price.Output);
 
-    private Reservation Estimate(long input, int output) => new(this, (InputMargin * input) + output, GetMicroUnits(InputMargin * input, output));
+    private Reservation Estimate(long input, long output) => new(this, (InputMargin * input) + output, GetMicroUnits(InputMargin * input, output));
 
-    private Reservation Plan(long input, int? maxOutput)
+    private Reservation Plan(long input, int? maxOutput, int choices)
     {
         var requested = maxOutput ?? MaxModelOutput;
-        var affordable = GetAffordableOutput(input) ?? requested;
+        var affordable = (GetAffordableOutput(input) / choices) ?? requested;
         if (affordable < 1)
         {
             throw CreateError($"The budget is spent, and the next call needs about {input} tokens before its answer");
         }
 
         int? limit = affordable >= requested ? null : (int)Math.Min(maxOutput ?? SafeMaxOutput, affordable);
-        var reservation = Estimate(input, limit ?? requested);
+        var reservation = Estimate(input, (long)choices * (limit ?? requested));
         reservation.MaxOutput = limit;
         return reservation;
     }

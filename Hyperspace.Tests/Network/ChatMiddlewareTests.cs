@@ -51,6 +51,64 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
         Assert.Equal(_api.Requests.OfType<ToolInvoke>().Select(invoke => invoke.IdempotencyKey), _api.Runs.Select(run => Assert.Single(run.CallKeys!)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Overlapping_identical_calls_keep_their_own_keys(bool isWrapped)
+    {
+        var tools = await Middleware.GetToolsAsync();
+        var options = new ChatOptions { Tools = isWrapped ? Middleware.WrapTools(tools) : tools };
+        using var agent = new FunctionInvokingChatClient(Model);
+        var results = 0;
+        _serve = async (text, _) =>
+        {
+            if (text.Length > 0)
+            {
+                return new(new ChatMessage(ChatRole.Assistant, [new FunctionCallContent("call_0", "find")]));
+            }
+
+            // The second run begins and ends after the first run's call.
+            await (results++ == 0 ? agent.GetResponseAsync("2", options) : Task.CompletedTask);
+            return Answer();
+        };
+
+        await agent.GetResponseAsync("1", options);
+        await Middleware.FlushAsync();
+
+        var keys = _api.Requests.OfType<AgentStep>().OrderBy(step => step.Task).SelectMany(step => step.Run?.CallKeys ?? []);
+        Assert.Equal(_api.Requests.OfType<ToolInvoke>().Select(invoke => invoke.IdempotencyKey), keys);
+    }
+
+    [Fact]
+    public async Task Budget_above_the_tool_loop_is_rejected_before_any_call()
+    {
+        _serve = (_, _) => throw new InvalidOperationException("The model was called.");
+        using var agent = Create("triage", maxTokens: 3000).Wrap(new FunctionInvokingChatClient(new ScriptedChat(this)));
+
+        Assert.Contains("below function invocation", (await Assert.ThrowsAsync<HyperspaceException>(() => agent.GetResponseAsync("Hi."))).Message);
+    }
+
+    [Fact]
+    public async Task Choices_share_the_budget()
+    {
+        _serve = (_, options) => Task.FromResult(new ChatResponse(new ChatMessage(ChatRole.Assistant, $"{options!.MaxOutputTokens}")));
+        var patched = new ChatCompletionOptions();
+#pragma warning disable SCME0001 // Patch is experimental.
+        patched.Patch.Set("$.n"u8, 3);
+#pragma warning restore SCME0001
+        ChatOptions[] requests =
+        [
+            new() { RawRepresentationFactory = _ => patched },
+            new() { RawRepresentationFactory = _ => new { CandidateCount = 3 } },
+            new() { AdditionalProperties = new() { ["n"] = 3 } },
+        ];
+
+        foreach (var options in requests)
+        {
+            Assert.Matches("^99[0-9]$", (await Create("triage", maxTokens: 3000).Wrap(new ScriptedChat(this)).GetResponseAsync("Hi.", options)).Text);
+        }
+    }
+
     [Fact]
     public async Task Reasoning_that_only_the_total_includes_spends_the_budget()
     {
