@@ -149,7 +149,7 @@ def check(address: Address, response: HTTPResponse, body: bytes) -> None:
         return
     if response.status == 503:
         raise NoResponse(f"The peer at {address} is still starting. Check its log.", is_starting=not address.is_remote, was_running=True)
-    if response.status in (502, 504):
+    if response.status in (500, 502, 504):
         raise NoResponse(f"The proxy at {address} returned HTTP {response.status}. Check that the peer is running.", was_sent=True)
     if response.status == 401 or response.getheader("WWW-Authenticate"):
         remedy = "Set HYPERSPACE_TOKEN to a remote token" if address.is_remote else "Pass its data directory, or a token"

@@ -79,7 +79,7 @@ class Middleware:
         by: Literal["user", "reviewer"] = "user",
         rater: Optional[str] = None,
     ) -> api.FeedbackReceipt:
-        """Rate a run, also from another process or at another peer of the circle. Raises HAPError if the feedback was not stored.
+        """Rate a run, also from another process or at another peer of the circle. Raises HAPError unless the feedback was stored, or queued in an outage.
 
         run: The agent's result, or the run_id from get_run.
         reward: Whether the run was right, or a number from 0 (failed) to 1 (succeeded).
@@ -115,6 +115,7 @@ class Middleware:
         self._runs.end_suspended()
         self._runs.stop_polling()
         self.flush()
+        self._runs.peer.outbox.discard()
 
     def _read_runs(self, result: Any) -> List[RunInfo]:
         raise NotImplementedError

@@ -22,12 +22,12 @@ from ._calls import CallKeys, CallLog, ToolCall
 from ._conversations import Conversation, Conversations, Transcript, remember, shorten
 from ._meter import Meter, Reservation
 from ._reflection import ReflectionHost, ReflectionPoller
+from ._reporter import PeerReporter, format_now
 from ._rpc import to_recordable
 from ._sync.client import SyncHAPClient
 from .errors import HAPError, read_tool_error
 from .files import File, files_of
 
-_REQUEST_TIMEOUT = 10.0
 _MAX_IDLE = 600.0
 # Providers reject a whole request that contains a file of another type.
 _READABLE_TYPES = ("image/png", "image/jpeg", "image/gif", "image/webp", "application/pdf")
@@ -113,6 +113,7 @@ class Run:
     awaited: Sequence[ToolCall] = ()
     """Those of them whose results are not in calls yet."""
     id: str = field(default_factory=lambda: secrets.token_hex(16))
+    started_at: str = field(default_factory=format_now)
     instructions: Optional[str] = None
     exposure: Optional[Dict[str, Any]] = None
     is_watched: bool = False
@@ -146,11 +147,9 @@ class RunTracker:
         self._meter = meter
         self._task_type = task_type
         self._reflects = reflect
-        self._max_wait = max_wait
+        self.peer = PeerReporter(client, meter, max_wait, self.warn, self._start)
         self._lock = threading.RLock()
         self._suspended: Dict[Run, float] = {}
-        # The runs that the peer has not confirmed. Each function waits for the recording, and repeats it if it failed.
-        self._unconfirmed: Dict[str, Callable[[], bool]] = {}
         self._latest_turns: Dict[str, Turn] = {}
         self._conversations = Conversations()
         # The tools that a provider ran although the request does not name them, such as those of a hosted MCP server.
@@ -158,9 +157,7 @@ class RunTracker:
         self._poller = ReflectionPoller(
             ReflectionHost(self._begin_reflection, self._complete, self._end_reflection, self._list_ready_models, meter.wait_until_idle, self.warn)
         )
-        self._is_peer_down = False
         self._background: Set[Future[Any]] = set()
-        self._overdue: Optional[Future[Any]] = None
         self._tool_ids: Dict[str, str] = {}
         self._warned: Set[str] = set()
         self._free_calls = itertools.count()
@@ -207,7 +204,7 @@ class RunTracker:
 
     def begin_side_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
         """Reserve a model call outside any run, whose limit cannot be lowered. Return the function that ends it. Raises BUDGET_EXCEEDED."""
-        self._step_briefly({})
+        self.peer.step_briefly({})
         reservation = self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, choices))
 
         def end(reply: Optional[Reply]) -> None:
@@ -280,15 +277,13 @@ class RunTracker:
         if not isinstance(reward, (int, float)) or not 0 <= reward <= 1:
             raise ValueError(f"The reward must be True, False or a number from 0 to 1, but is {reward!r}.")
         self.end_suspended(lambda run, _: run.id == run_id)
-        confirm = self._unconfirmed.get(run_id)
-        if confirm and not confirm():
-            raise HAPError("NO_PEER", "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.")
-        receipt = self._call("learning.feedback", {"runId": run_id, "reward": reward, **details})
+        wait_for_receipt = self.peer.rate({"runId": run_id, "reward": reward, **details})
+        receipt = wait_for_receipt()
         self._start(lambda: self._reflect(list(self._latest_turns), background=True))
         return receipt
 
     def list_tools(self, include: Sequence[str]) -> List[api.Tool]:
-        tools: List[api.Tool] = self._call("agent.tools", {"include": include, "hasBudget": self._meter.can_pay})
+        tools: List[api.Tool] = self.peer.call("agent.tools", {"include": include, "hasBudget": self._meter.can_pay})
         self._tool_ids.update({tool.name: tool.id for tool in tools})
         return tools
 
@@ -302,11 +297,11 @@ class RunTracker:
             return self._invoke(tool, params, self._meter.usage)
         finally:
             # Waiting model calls need the remainder after the payment.
-            self._step_briefly({})
+            self.peer.step_briefly({})
             self._meter.release(reservation)
 
     def _invoke(self, tool: api.Tool, params: Mapping[str, Any], usage: Optional[Mapping[str, Any]]) -> tuple[str, list[File]]:
-        reply = self._call("agent.step", {"usage": usage})
+        reply = self.peer.call("agent.step", {"usage": usage})
         if not reply.get("sessionId"):
             raise HAPError("SESSION_NOT_FOUND", " ".join(reply.warnings))
         result = self._client.tool.invoke(tool.id, reply.session_id, params, max_price=tool.price, idempotency_key=self._keys.create(tool.name, params))
@@ -325,8 +320,8 @@ class RunTracker:
                     self._end(run)
                     self._suspend(run)
         wait(self._background.copy())
-        if not self._is_peer_down:
-            self._start(lambda: self._reflect(list(self._latest_turns), background=False)).result()
+        self.peer.outbox.flush()
+        self._start(lambda: self._reflect(list(self._latest_turns), background=False)).result()
 
     def stop_polling(self) -> None:
         self._poller.stop()
@@ -340,7 +335,7 @@ class RunTracker:
     def record_at_exit(self) -> None:
         """Record the suspended runs in the calling thread, because no thread can start while the interpreter exits."""
         for run in list(self._suspended):
-            if (request := self._close(run, None)) and not self._step(request):
+            if (request := self._close(run, None)) and not self.peer.step(request).result:
                 return
 
     def warn(self, message: str, topic: Optional[str] = None) -> None:
@@ -366,13 +361,15 @@ class RunTracker:
         run.turn = replace(turn, calls=[])
         run.is_recorded = run.has_failed = False
         if run.instructions is None:
-            reply = self._step_briefly(self._describe(run))
+            reply = self.peer.step_briefly(self._describe(run))
             run.instructions = reply.get("instructions")
-            if exposure := reply.get("exposure"):
-                first = run.exposure or exposure
-                run.exposure = {**first, "lessons": list(dict.fromkeys([*first["lessons"], *exposure["lessons"]]))}
+            # A run that the peer did not assign to a group throughout stays out of the comparison.
+            latest: Dict[str, Any] = reply.get("exposure") or {"lessons": [], "share": 0}
+            first = run.exposure or latest
+            lessons = list(dict.fromkeys([*first["lessons"], *latest["lessons"]]))
+            run.exposure = {**first, "lessons": lessons, "share": first["share"] if latest["share"] else 0}
         elif self._meter.usage:
-            self._step_briefly({})
+            self.peer.step_briefly({})
         self._poller.wait_for_turn()
         return run
 
@@ -475,7 +472,8 @@ class RunTracker:
         run.is_recorded = True
         self._keys.claim([*run.calls, *run.awaited], run.keyed)
         keys = list(run.keyed)[-_MAX_CALLS:]
-        return {**self._describe(run), "run": {**self._shorten(run, answer), "crashed": crashed, "structured": structured, "callKeys": keys}}
+        ending = {"crashed": crashed, "structured": structured, "callKeys": keys, "startedAt": run.started_at}
+        return {**self._describe(run), "run": {**self._shorten(run, answer), **ending}}
 
     def _end(self, run: Run, answer: Optional[str] = None) -> None:
         """Record a run and reflect, in the background. An aborted run has no answer."""
@@ -483,28 +481,12 @@ class RunTracker:
             request = self._close(run, answer)
             if request is None:
                 return
-            run_id, denied = run.id, [call for call in run.calls if call.status == "denied"]
-            confirm_earlier = self._unconfirmed.get(run_id)
-
-            def record() -> bool:
-                # A run that went on after flush() replaces its earlier record.
-                if confirm_earlier:
-                    confirm_earlier()
-                is_stored = bool(self._step(request).get("runId"))
-                with self._lock:
-                    if is_stored and self._unconfirmed.get(run_id) is confirm:
-                        del self._unconfirmed[run_id]
-                return is_stored
-
-            def confirm() -> bool:
-                return recorded.result() or record()
-
-            recorded = self._start(record)
-            remember(self._unconfirmed, run_id, confirm, _MAX_RUNS)
+            recorded = self.peer.record(request, _CHARACTERS_PER_TOKEN * estimate_tokens(request))
+            self._rate_denials(run)
             if self._reflects:
                 self._latest_turns[run.turn.model] = run.turn
                 self._poller.start()
-        self._start(lambda: recorded.result() and self._learn(run_id, request["model"], denied))
+                self._start(lambda: recorded.result() and self._reflect([request["model"]], background=True))
 
     def count(self, estimated_input: int, reply: Reply) -> int:
         if not reply.input_tokens and self._meter.usage:
@@ -555,45 +537,17 @@ class RunTracker:
         self.warn("A long text was shortened in the recorded run. The model received all of it.")
         return shorten(text, max_length)
 
-    def _call(self, method: str, params: Mapping[str, Any]) -> Any:
-        return self._client._caller.call(method, params, timeout=_REQUEST_TIMEOUT)
-
-    def _step(self, params: Mapping[str, Any]) -> Dict[str, Any]:
-        """Return the peer's reply, which is empty if the call failed."""
-        try:
-            reply = self._call("agent.step", {**params, "usage": self._meter.usage})
-        except HAPError as error:
-            self._is_peer_down = True
-            self.warn(f"The agent continues without the peer. {error}", "peer")
-            return {}
-        self._is_peer_down = False
-        self._meter.update(reply)
-        for warning in reply.warnings:
-            self.warn(warning)
-        return reply
-
-    def _step_briefly(self, params: Mapping[str, Any]) -> Dict[str, Any]:
-        # While a request is overdue, no other model call waits for the peer.
-        if self._overdue is not None and not self._overdue.done():
-            return {}
-        request = self._start(lambda: self._step(params))
-        if wait([request], self._max_wait).done:
-            return request.result() or {}
-        self._overdue = request
-        self.warn("The agent continues without the peer, which did not respond in time. Run 'hyperspace status'.", "peer")
-        return {}
-
-    def _learn(self, run_id: str, model: str, denied: Sequence[ToolCall]) -> None:
+    def _rate_denials(self, run: Run) -> None:
         # A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
+        denied = [call for call in run.calls if call.status == "denied"]
         if denied and self._task_type != "general":
             correction = "\n".join(f"{call.output or 'Denied.'} (denied call: {_describe_calls([call])})" for call in denied)
-            self._call("learning.feedback", {"runId": run_id, "reward": False, "correction": shorten(correction, _MAX_CORRECTION_LENGTH), "rater": "approval"})
-        if self._reflects:
-            self._poller.reflect(model, background=True)
+            self.peer.rate({"runId": run.id, "reward": False, "correction": shorten(correction, _MAX_CORRECTION_LENGTH), "rater": "approval"})
 
     def _reflect(self, models: Iterable[str], background: bool) -> None:
         for model in models:
-            self._poller.reflect(model, background)
+            if not self.peer.is_peer_down:
+                self._poller.reflect(model, background)
 
     def _list_ready_models(self) -> List[str]:
         return [turn.model for turn in list(self._latest_turns.values()) if turn.is_ready()]
@@ -601,16 +555,16 @@ class RunTracker:
     def _begin_reflection(self, model: str, background: bool) -> Dict[str, Any]:
         if not self._meter.can_afford(1, 1):
             return {}
-        request = self._call("learning.beginReflection", {"taskType": self._task_type, "model": model, "background": background})
+        request = self.peer.call("learning.beginReflection", {"taskType": self._task_type, "model": model, "background": background})
         # The peer limits the repetition of its notices.
         if request.get("notice"):
             _log.warning("Hyperspace: %s", request.notice)
         return request
 
     def _end_reflection(self, result: Dict[str, Any]) -> None:
-        self._call("learning.endReflection", result)
+        self.peer.call("learning.endReflection", result)
         if self._meter.usage:
-            self._step({})
+            self.peer.step({})
 
     def _complete(self, model: str, prompt: str, max_tokens: int) -> Dict[str, Any]:
         input_tokens = estimate_tokens(prompt)
@@ -636,7 +590,7 @@ class RunTracker:
                 future.set_result(None)
 
         if len(self._background) >= _MAX_RUNS:
-            self.warn("Too many runs are waiting for the peer, so some are not recorded.")
+            self.warn("Too many requests are waiting for the peer, so some runs receive cached lessons.")
             future.set_result(None)
             return future
         self._background.add(future)

@@ -107,7 +107,7 @@ export class Connection {
     if (status === 200) return response
     const text = await readBody(response)
     if (status === 503) throw new NoResponseError(false, 'The peer is starting.')
-    if (status === 502 || status === 504) throw new NoResponseError(true, `the proxy returned HTTP ${status}`)
+    if ([500, 502, 504].includes(status)) throw new NoResponseError(true, `the proxy returned HTTP ${status}`)
     const advice = text.startsWith('{"error":"') ? (JSON.parse(text) as { error: string }).error : `The peer returned HTTP ${status}: ${text.slice(0, 500)}`
     if (isUnauthorized) throw call.createError('UNAUTHORIZED', advice)
     throw call.createError(status === 429 ? 'RATE_LIMITED' : 'REFUSED', advice)

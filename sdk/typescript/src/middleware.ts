@@ -42,7 +42,7 @@ export abstract class Middleware<Result> implements AsyncDisposable {
   }
 
   /**
-   * Rates a run, also from another process or at another peer of the circle. Throws if the feedback was not stored.
+   * Rates a run, also from another process or at another peer of the circle. Throws unless the feedback was stored, or queued during an outage.
    * @param run The agent's result, or the `runId` from `getRun`.
    */
   async feedback(run: Result | string, feedback: RunFeedback): Promise<FeedbackReceipt> {

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from '#node'
-import type { AgentGuidance, AgentStepParams, FeedbackReceipt, LessonExposure, StructuredAnswer, Tool } from './api.js'
+import type { AgentStepParams, FeedbackReceipt, LessonExposure, StructuredAnswer, Tool } from './api.js'
 import { CallKeys, CallLog, type Execution, type KeyedCall, type RequestedCall, type ToolCall, isUniqueId, toJson } from './calls.js'
 import { type Conversation, Conversations, type Transcript, readTask, remember, shorten } from './conversations.js'
 import { HyperspaceError, readToolError } from './errors.js'
@@ -7,6 +7,7 @@ import { Hyperspace } from './hyperspace.js'
 import { type ToolOutput, readFiles, withoutFiles } from './tool-output.js'
 import { type BudgetOptions, type CallSize, Meter, type Reservation } from './meter.js'
 import { type Completion, ReflectionPoller } from './reflection.js'
+import { PeerReporter, withTimeout } from './reporter.js'
 
 /** Options for an agent's middleware. */
 export interface MiddlewareOptions extends BudgetOptions {
@@ -18,7 +19,7 @@ export interface MiddlewareOptions extends BudgetOptions {
   reflect?: boolean
   /** The maximum time that a model call waits for the peer, in milliseconds. Default: 800. */
   maxWaitMs?: number
-  /** Receives each warning once. Default: `console.warn`. */
+  /** Receives each warning once, and one for each outage. Default: `console.warn`. */
   onWarning?: (message: string) => void
 }
 
@@ -109,6 +110,7 @@ export interface Reply {
 /** The model calls between a user's message and its answer. */
 export interface Run {
   id: string
+  startedAt: string
   /** The first turn's messages and options, with the last turn's model and tools. A framework can drop or summarize earlier messages. */
   turn: Turn
   conversation: Conversation
@@ -146,7 +148,6 @@ export interface ModelCall {
 
 type Timer = ReturnType<typeof setTimeout>
 
-const requestTimeoutMs = 10_000
 const maxIdleMs = 600_000
 const maxRuns = 1000
 const maxCalls = 1000
@@ -172,8 +173,7 @@ export class RunTracker {
   readonly #options: MiddlewareOptions
   readonly #reportsEnd: boolean
   readonly #suspended = new Map<Run, Timer>()
-  // The runs that the peer has not confirmed. Each function waits for the recording, and repeats it if it failed.
-  readonly #unconfirmed = new Map<string, () => Promise<boolean>>()
+  readonly #peer: PeerReporter
   readonly #latestTurns = new Map<string, Turn>()
   readonly #conversations = new Conversations()
   // The tools that a provider ran although the request does not name them, such as those of a hosted MCP server.
@@ -185,8 +185,6 @@ export class RunTracker {
   // The runs of the current call of `watch`.
   #watched: AsyncLocalStorage<Set<Run>> | undefined
   #ownClient: Hyperspace | undefined
-  #isPeerDown = false
-  #overdueRequests = 0
   #freeCalls = 0
 
   /** @param reportsEnd Whether the adapter learns of the end of every run, even of one that ends on a tool call. */
@@ -194,11 +192,18 @@ export class RunTracker {
     this.meter = new Meter(options)
     this.#options = options
     this.#reportsEnd = reportsEnd
+    this.#peer = new PeerReporter({
+      meter: this.meter,
+      maxWaitMs: options.maxWaitMs ?? 800,
+      getClient: () => this.#client,
+      warn: (message, topic) => this.warn(message, topic),
+      log: message => this.#log(message),
+    })
     if (options.reflect === false) return
     this.#poller = new ReflectionPoller({
       begin: (model, background) => this.#beginReflection(model, background),
       complete: (model, prompt, maxTokens) => this.#complete(this.#latestTurns.get(model)!, prompt, maxTokens),
-      end: result => this.#client.learning.endReflection(result, withTimeout()).then(() => this.meter.usage && this.#step({})),
+      end: result => this.#client.learning.endReflection(result, withTimeout()).then(() => this.meter.usage && this.#peer.step({})),
       waitUntilIdle: () => this.meter.waitUntilIdle(),
       warn: (message, topic) => this.warn(message, topic),
     })
@@ -245,11 +250,13 @@ export class RunTracker {
     run.turn = { ...turn, calls: [], system: systems, messages, user, lessons }
     Object.assign(run, { task: readTask(turn.messages), isWatched: Boolean(watched), isRecorded: false, hasFailed: false })
     if (run.instructions === undefined) {
-      const reply = await this.#stepBriefly(this.#describe(run))
+      const reply = await this.#peer.stepBriefly(this.#describe(run))
       run.instructions = reply?.instructions
-      const first = run.exposure ?? reply?.exposure
-      if (first) run.exposure = { ...first, lessons: [...new Set([...first.lessons, ...(reply?.exposure?.lessons ?? [])])] }
-    } else if (this.meter.usage) await this.#stepBriefly({})
+      // A run that the peer did not assign to a group throughout stays out of the comparison.
+      const latest = reply?.exposure ?? { lessons: [], heldOut: false, share: 0 }
+      const first = run.exposure ?? latest
+      run.exposure = { ...first, lessons: [...new Set([...first.lessons, ...latest.lessons])], ...(!latest.share && { share: 0 }) }
+    } else if (this.meter.usage) await this.#peer.stepBriefly({})
     return run
   }
 
@@ -304,7 +311,7 @@ export class RunTracker {
   /** Reserves a model call outside any run, whose limit cannot be lowered. Returns the function that ends it. Throws BUDGET_EXCEEDED. */
   async beginSideCall(content: unknown, maxOutput: number, choices: number | undefined): Promise<(reply?: Reply) => void> {
     const size = { input: estimateTokens(content), maxOutput, choices }
-    await this.#stepBriefly({})
+    await this.#peer.stepBriefly({})
     const reservation = await this.meter.reserve(size)
     if (reservation.maxOutput) {
       this.meter.release(reservation)
@@ -341,23 +348,12 @@ export class RunTracker {
     run.isRecorded = true
     run.keyed = this.#keys.claim([...run.calls, ...run.awaited], run.keyed)
     const callKeys = run.keyed.slice(-maxCalls).map(call => call.key)
-    const request = { ...this.#describe(run), run: { ...this.#shorten(run, answer), crashed, structured, callKeys } }
-    const record = async () => {
-      const isStored = Boolean((await this.#step(request))?.runId)
-      if (isStored && this.#unconfirmed.get(run.id) === confirm) this.#unconfirmed.delete(run.id)
-      return isStored
-    }
-    const isOverloaded = this.#background.size >= maxRuns
-    if (isOverloaded) this.warn('Too many runs are waiting for the peer, so some are not recorded.')
-    // A run that went on after flush() replaces its earlier record.
-    const earlier = isOverloaded ? undefined : this.#unconfirmed.get(run.id)?.()
-    const recorded = isOverloaded ? Promise.resolve(false) : (earlier?.then(record) ?? record())
-    const confirm = async (): Promise<boolean> => (await recorded) || record()
-    remember(this.#unconfirmed, run.id, confirm, maxRuns)
+    const request = { ...this.#describe(run), run: { ...this.#shorten(run, answer), crashed, structured, callKeys, startedAt: run.startedAt } }
+    const recorded = this.#peer.record(request, lengthOf(request))
     this.#latestTurns.set(run.turn.model, run.turn)
     this.#poller?.add(run.turn.model)
-    const denied = run.calls.filter(call => call.status === 'denied')
-    this.#track(recorded.then(isStored => (isStored ? this.#learn(request.run.id, request.model!, denied) : undefined)))
+    this.#track(this.#rateDenials(run))
+    this.#track(recorded.then(isSent => isSent && !this.#peer.isPeerDown && this.#poller?.poll([request.model!])))
   }
 
   endSuspended(): void {
@@ -380,11 +376,8 @@ export class RunTracker {
     }
     const stopped = [...this.#suspended.keys()].find(run => run.id === runId)
     if (stopped) this.end(stopped)
-    if ((await this.#unconfirmed.get(runId)?.()) === false) {
-      throw new HyperspaceError('NO_PEER', "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.")
-    }
-    const receipt = await this.#client.learning.feedback({ runId, reward, correction, by, rater: rater?.toString() }, withTimeout())
-    this.#poller?.poll()
+    const receipt = await this.#peer.rate({ runId, reward, correction, by, rater: rater?.toString() })
+    if (!this.#peer.isPeerDown) this.#poller?.poll()
     return receipt
   }
 
@@ -403,7 +396,7 @@ export class RunTracker {
       return await this.#invoke(tool, call, this.meter.usage, signal)
     } finally {
       // Waiting model calls need the remainder after the payment.
-      await this.#stepBriefly({})
+      await this.#peer.stepBriefly({})
       this.meter.release(reservation)
     }
   }
@@ -428,13 +421,15 @@ export class RunTracker {
       this.#suspend(run)
     }
     await Promise.all(this.#background)
-    if (!this.#isPeerDown) await this.#poller?.flush()
+    await this.#peer.flush()
+    if (!this.#peer.isPeerDown) await this.#poller?.flush()
   }
 
   async close(): Promise<void> {
     this.endSuspended()
     this.#poller?.stop()
     await this.flush()
+    this.#peer.outbox.discard()
     await this.#ownClient?.close()
   }
 
@@ -474,7 +469,8 @@ export class RunTracker {
       this.warn("A call continues a response that this process has not seen, so it is left out of the measured effect. Pass the option 'conversation'.")
       lessons = true
     }
-    return { id: crypto.randomUUID(), turn: { ...turn, lessons }, conversation, task: '', calls, requested: calls.slice(-1), awaited: [] }
+    const startedAt = new Date().toISOString()
+    return { id: crypto.randomUUID(), startedAt, turn: { ...turn, lessons }, conversation, task: '', calls, requested: calls.slice(-1), awaited: [] }
   }
 
   // A framework retries above the middleware, and its retry continues the run.
@@ -605,44 +601,12 @@ export class RunTracker {
     return shorten(text, maxLength)
   }
 
-  async #step(params: AgentStepParams): Promise<AgentGuidance | undefined> {
-    try {
-      const reply = await this.#client.agent.step({ ...params, usage: this.meter.usage }, withTimeout())
-      this.#isPeerDown = false
-      this.meter.update(reply)
-      for (const warning of reply.warnings) this.warn(warning)
-      return reply
-    } catch (error) {
-      this.#isPeerDown = true
-      this.warn(`The agent continues without the peer. ${error}`, 'peer')
-      return undefined
-    }
-  }
-
-  // While a request is overdue, no other model call waits for the peer.
-  async #stepBriefly(params: AgentStepParams): Promise<AgentGuidance | undefined> {
-    if (this.#overdueRequests > 0) return undefined
-    const request = this.#step(params)
-    let timer: Timer | undefined
-    const overdue = new Promise<'overdue'>(resolve => {
-      timer = setTimeout(resolve, this.#options.maxWaitMs ?? 800, 'overdue')
-    })
-    const reply = await Promise.race([request, overdue])
-    clearTimeout(timer)
-    if (reply !== 'overdue') return reply
-    this.warn("The agent continues without the peer, which did not respond in time. Run 'hyperspace status'.", 'peer')
-    this.#overdueRequests++
-    this.#track(request.finally(() => this.#overdueRequests--))
-    return undefined
-  }
-
   // A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
-  async #learn(runId: string, model: string, denied: ToolCall[]): Promise<void> {
-    if (denied.length > 0 && this.taskType !== 'general') {
-      const correction = denied.map(call => `${call.output || 'Denied.'} (denied call: ${describeCalls([call])})`).join('\n')
-      await this.#client.learning.feedback({ runId, reward: false, correction: shorten(correction, maxCorrectionLength), rater: 'approval' }, withTimeout())
-    }
-    this.#poller?.poll([model])
+  async #rateDenials({ id, calls }: Run): Promise<void> {
+    const denied = calls.filter(call => call.status === 'denied')
+    if (denied.length === 0 || this.taskType === 'general') return
+    const correction = denied.map(call => `${call.output || 'Denied.'} (denied call: ${describeCalls([call])})`).join('\n')
+    await this.#peer.rate({ runId: id, reward: false, correction: shorten(correction, maxCorrectionLength), rater: 'approval' })
   }
 
   // The peer limits the repetition of its notices.
@@ -676,10 +640,6 @@ export class RunTracker {
 function isCrash(error: unknown): boolean {
   const { name, constructor, code, cause } = Object(error)
   return ![code, cause?.code].includes('BUDGET_EXCEEDED') && ![name, constructor?.name].some(type => /Abort|^InputGuardrail/.test(type))
-}
-
-function withTimeout(): { signal: AbortSignal } {
-  return { signal: AbortSignal.timeout(requestTimeoutMs) }
 }
 
 // A framework parses the answer above the middleware, so the peer checks whether that fails.

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { Output, generateText, jsonSchema, stepCountIs, tool } from 'ai'
 import { HyperspaceMiddleware } from '../dist/esm/ai.js'
+import { Outbox } from '../dist/esm/outbox.js'
 
 const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
@@ -16,10 +17,11 @@ function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', serve
       tools: async () => [{ id: 'peer/find', name: 'find', price: 0, inputSchema: {} }],
       async step(step) {
         if (!peer.isUp) throw new Error('The peer is down.')
+        await peer.delays?.shift()
         peer[step.run ? 'runs' : 'steps'].push(step)
         const number = peer.steps.length
         const exposure = { lessons: [`lesson-${number}`], heldOut: number === 1, share: 0.1 / number }
-        return { instructions: '', warnings: [], runId: step.run?.id, exposure, ...guidance }
+        return { instructions: '', warnings: [], runId: step.run?.id, exposure: step.run ? null : exposure, ...guidance }
       },
     },
     learning: {
@@ -81,7 +83,7 @@ test('a limit covers the thinking budget that a provider derives from the reason
   await run('claude-opus-4-6', 'high')
 })
 
-test('feedback fails during an outage, and records its run afterward', async () => {
+test('feedback fails if the peer has never answered, and records its run afterward', async () => {
   const { peer, hyperspace, run } = createAgent()
   peer.isUp = false
   const result = await run()
@@ -89,6 +91,50 @@ test('feedback fails during an outage, and records its run afterward', async () 
   peer.isUp = true
   await hyperspace.feedback(result, { reward: true })
   assert.deepEqual([peer.runs.length, peer.feedback[0].runId], [1, peer.runs[0].run.id])
+})
+
+test('cached lessons last an hour and spare a control, and waiting runs are sent without a flush', async t => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] })
+  const { peer, hyperspace, run } = createAgent()
+  const ask = async (prompt, lessons) => (await hyperspace.getRun(await run({ prompt, providerOptions: { hyperspace: { lessons } } }))).lessons.join()
+  await ask('Control.')
+  await ask('First.')
+  peer.isUp = false
+  assert.deepEqual([await ask('Cached.'), await ask('Control.'), await ask('Test.', false)], ['lesson-2', 'lesson-1', ''])
+  t.mock.timers.tick(3_600_000)
+  assert.deepEqual([await ask('Expired.'), peer.warnings.length], ['', 1])
+  await new Promise(setImmediate)
+  peer.isUp = true
+  t.mock.timers.tick(60_000)
+  await new Promise(setImmediate)
+  assert.deepEqual(peer.runs.map(({ run }) => run.exposure.share), [0.1, 0.05, 0, 0, 0, 0])
+})
+
+test('a hanging process costs neither the first run nor a later one its lessons', async () => {
+  const { peer, hyperspace, run } = createAgent(0, {}, { maxWaitMs: 2 })
+  for (const _ of ['first', 'later']) {
+    peer.delays = [new Promise(() => {})]
+    assert.deepEqual((await hyperspace.getRun(await run())).lessons, ['lesson-1'])
+  }
+})
+
+test('a run is sent again if the peer could not store it', async () => {
+  const guidance = { retry: true }
+  const { peer, hyperspace, run } = createAgent(0, guidance)
+  assert.equal((await hyperspace.feedback(await run(), { reward: true })).status, 'queued')
+  guidance.retry = false
+  await hyperspace.flush()
+  assert.equal(peer.feedback.length, 1)
+})
+
+test('a full outbox drops the oldest unrated run, with a warning', async () => {
+  const warnings = []
+  const outbox = new Outbox(warning => warnings.push(warning))
+  let sent
+  for (const id of ['rated', 'old', 'new']) await outbox.add(id, { length: 15_000_000, isRating: id === 'rated', trySend: async () => Boolean(sent?.push(id)) })
+  sent = []
+  await outbox.flush()
+  assert.deepEqual([sent, warnings.length], [['rated', 'new'], 1])
 })
 
 test('polls are in the background until a flush, which follows all feedback', async t => {
@@ -211,7 +257,7 @@ test('an MCP tool that is not wrapped causes one warning with the remedy', async
 })
 
 test('the middleware uses no Node.js module', () => {
-  for (const name of ['ai', 'calls', 'claude-agent', 'conversations', 'langchain', 'meter', 'middleware', 'openai-agents', 'reflection', 'runs']) {
+  for (const name of 'ai calls claude-agent conversations langchain meter middleware openai-agents outbox reflection reporter runs'.split(' ')) {
     assert.doesNotMatch(readFileSync(new URL(`../dist/esm/${name}.js`, import.meta.url), 'utf8'), /'node:|(?<!\.)\b(process|Buffer)\.\w/)
   }
 })
