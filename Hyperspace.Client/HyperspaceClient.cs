@@ -121,7 +121,11 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
                 var remedy = _configured is null
                     ? "Run 'hyperspace status' to check that the peer is running."
                     : "Check the URL and the token. A remote peer's URL starts with https.";
-                throw new HyperspaceException($"The {call.Method} request to the peer at {peer.Url} failed ({reason}). {remedy}", null, e);
+
+                // A peer cannot prove that it knows a revoked token.
+                var isUnproven = _configured is not null && e.GetBaseException() is UnauthorizedAccessException;
+                var code = isUnproven || e.StatusCode == System.Net.HttpStatusCode.Unauthorized ? "UNAUTHORIZED" : null;
+                throw new HyperspaceException($"The {call.Method} request to the peer at {peer.Url} failed ({reason}). {remedy}", code, e);
             }
         }
     }

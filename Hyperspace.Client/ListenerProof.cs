@@ -39,11 +39,11 @@ public static class ListenerProof
 
         if (!head.Contains($"{Header}: {Compute(hash, address, nonce)}", StringComparison.Ordinal))
         {
-            throw new IOException(
-                head.StartsWith("HTTP/1.1 503", StringComparison.Ordinal)
-                    ? "The peer is still starting, or its cluster has no reachable leader"
-                    : "The listener did not prove that it is this peer, so the token was not sent"
-            );
+            const string Unproven = "The listener did not prove that it is this peer, so the token was not sent";
+            var rejection = head.Length > 0 ? new UnauthorizedAccessException(Unproven) : null;
+            throw head.StartsWith("HTTP/1.1 503", StringComparison.Ordinal)
+                ? new IOException("The peer is still starting, or its cluster has no reachable leader")
+                : new IOException(Unproven, rejection);
         }
     }
 

@@ -71,7 +71,7 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
 
     /// <summary>Rates a run, also from another process or at another peer of the circle.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The reward is not from 0 to 1.</exception>
-    /// <exception cref="HyperspaceException">The feedback was not stored.</exception>
+    /// <exception cref="HyperspaceException">The feedback was neither stored nor queued during an outage.</exception>
     public Task<FeedbackReceipt> FeedbackAsync(string runId, RunRating rating) =>
         rating.Reward is >= 0 and <= 1
             ? _runs.SendFeedbackAsync(runId, rating)
@@ -86,6 +86,7 @@ public sealed class HyperspaceMiddleware : IAsyncDisposable
         _runs.EndSuspended((_, _) => true);
         _runs.Reflection.Stop();
         await FlushAsync().ConfigureAwait(false);
+        _peer.Outbox.Discard();
         if (_options.Client is null && _api is IDisposable owned)
         {
             owned.Dispose();

@@ -27,7 +27,7 @@ public sealed record MiddlewareOptions
     /// <summary>The maximum time that a model call waits for the peer. The default is 800 milliseconds.</summary>
     public TimeSpan MaxWait { get; init; } = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>Receives each warning once. By default, warnings are written to standard error.</summary>
+    /// <summary>Receives each warning once, and one for each outage. By default, warnings are written to standard error.</summary>
     public Action<string> OnWarning { get; init; } = Console.Error.WriteLine;
 
 #pragma warning disable RS0030 // The client waits for another process.

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Net;
+using System.Text.Json;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Client.Agents;
@@ -6,21 +8,24 @@ namespace Hyperspace.Client.Agents;
 /// <summary>Calls the peer for a middleware, and owns its background work. A failure causes only a warning. This type is thread-safe.</summary>
 internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options)
 {
-    private const int MaxPending = 1000;
     private const int MaxWarningTopics = 1000;
-    private const string PeerTopic = "peer";
+    private const string OutageTopic = "outage";
     private const string BackgroundTopic = "background";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<string, bool> _warned = new();
-    private readonly Lock _gate = new();
-    private readonly List<Task> _background = [];
+    private readonly ConcurrentDictionary<string, bool> _warnedInOutage = new();
+    private readonly LessonCache _lessons = new(options.Time);
     private volatile Task _overdue = Task.CompletedTask;
+    private volatile bool _hasAnswered;
+    private Outbox? _outbox;
 
     public UsageMeter Meter { get; } = new(options);
 
-    /// <summary>Whether the last step failed.</summary>
+    /// <summary>Whether the last request failed or is overdue.</summary>
     public bool IsPeerDown { get; private set; }
+
+    public Outbox Outbox => LazyInitializer.EnsureInitialized(ref _outbox, () => new(options.Time, message => WarnInOutage(message, topic: message)));
 
     /// <summary>Calls a method with a short timeout. Unlike the other methods, it throws if the call fails.</summary>
     public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request)
@@ -37,74 +42,88 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
     }
 
     /// <summary>Sends a step with the current usage. Returns null if the call fails.</summary>
-    public async Task<AgentGuidance?> StepAsync(AgentStep step)
-    {
-        try
-        {
-            var guidance = await CallAsync(step with { Usage = Meter.GetUsage() }).ConfigureAwait(false);
-            IsPeerDown = false;
-            Meter.Update(guidance);
-            foreach (var warning in guidance.Warnings)
-            {
-                Warn(warning);
-            }
+    public async Task<AgentGuidance?> StepAsync(AgentStep step) => (await TryStepAsync(step).ConfigureAwait(false)).Guidance;
 
-            return guidance;
-        }
-        catch (Exception e)
-        {
-            IsPeerDown = true;
-            Warn($"The agent continues without the peer. {e.Message}", PeerTopic);
-            return null;
-        }
-    }
-
-    /// <summary>Sends a step for which a model call waits. While a request is overdue, no other model call waits for the peer.</summary>
+    /// <summary>Sends a step for which a model call waits. If the peer does not answer in time, returns the cached lessons or null.</summary>
     public async Task<AgentGuidance?> StepBrieflyAsync(AgentStep step)
     {
-        if (!_overdue.IsCompleted)
+        // Without cached lessons, a second request can reach another process of a cluster.
+        var attempts = step is { Tools: not null, Lessons: not false } && _lessons.Find(step) is null ? 2 : 1;
+        var isHanging = IsPeerDown && !_overdue.IsCompleted;
+        List<Task<AgentGuidance?>> pending = [];
+        for (var attempt = 0; attempt < attempts && !isHanging; attempt++)
         {
-            return null;
-        }
-
-        var request = StepAsync(step);
-        try
-        {
-            return await request.WaitAsync(options.MaxWait, options.Time).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            _overdue = request;
-            Warn("The agent continues without the peer, which did not respond in time. Run 'hyperspace status'.", PeerTopic);
-            return null;
-        }
-    }
-
-    /// <summary>Starts background work. The returned task never fails.</summary>
-    public Task Start(Func<Task> work)
-    {
-        lock (_gate)
-        {
-            _background.RemoveAll(task => task.IsCompleted);
-            if (_background.Count < MaxPending)
+            pending.Add(StepAsync(step));
+            Task first = Task.WhenAny(pending).WaitAsync(options.MaxWait / attempts, options.Time);
+            await first.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var request in pending.FindAll(request => request.IsCompleted))
             {
-                var running = RunAsync(work);
-                _background.Add(running);
-                return running;
+                pending.Remove(request);
+                if (await request.ConfigureAwait(false) is { } guidance)
+                {
+                    return guidance;
+                }
             }
         }
 
-        Warn("Too many runs are waiting for the peer, so some are not recorded.");
-        return Task.CompletedTask;
+        if (pending.Count > 0)
+        {
+            _overdue = Task.WhenAll(pending);
+            ReportOutage("The peer did not respond in time. Run 'hyperspace status'.");
+        }
+
+        return _lessons.Find(step);
     }
 
-    public Task FlushAsync()
+    /// <summary>Records a run in the background.</summary>
+    public void Record(AgentStep step, Action onStored)
     {
-        lock (_gate)
+        var run = step.Run!;
+        string?[] texts =
+        [
+            step.Task,
+            step.SystemPrompt,
+            run.Answer,
+            run.Structured?.Json,
+            .. run.Calls.SelectMany(call => new[] { call.Input, call.Output }),
+            .. (run.Turns ?? []).Select(turn => turn.Text),
+        ];
+        _ = Outbox.AddAsync(run.Id!, new(texts.Sum(text => text?.Length ?? 0), IsRating: false, SendAsync));
+
+        async Task<bool> SendAsync()
         {
-            return Task.WhenAll(_background.Append(_overdue));
+            var (guidance, error) = await TryStepAsync(step).ConfigureAwait(false);
+            if (guidance?.RunId is not null)
+            {
+                onStored();
+            }
+
+            return guidance is { Retry: false } || IsFinal(error);
         }
     }
+
+    /// <summary>Sends a rating after its run.</summary>
+    /// <exception cref="HyperspaceException">The peer rejected the rating, or has never answered.</exception>
+    public async Task<FeedbackReceipt> RateAsync(LearningFeedback feedback)
+    {
+        (FeedbackReceipt? Receipt, Exception? Error) reply = default;
+        await Outbox.AddAsync(feedback.RunId, new(ChatTranscript.ToText(feedback.Correction).Length, IsRating: true, SendAsync)).ConfigureAwait(false);
+        return reply switch
+        {
+            ({ } receipt, _) => receipt,
+            (_, { } error) when IsFinal(error) => throw error,
+            _ when _hasAnswered => new("queued", "The peer is unavailable. The feedback is sent when it returns, unless this process ends first."),
+            _ => throw new HyperspaceException("The feedback was not stored yet, because the peer has never answered. Run 'hyperspace status'.", "NO_PEER"),
+        };
+
+        async Task<bool> SendAsync()
+        {
+            reply = await TryCallAsync(feedback).ConfigureAwait(false);
+            return reply.Error is null || IsFinal(reply.Error);
+        }
+    }
+
+    public Task FlushAsync() => Task.WhenAll(Outbox.FlushAsync(), _overdue);
 
     public void Warn(string message) => Warn(message, topic: message);
 
@@ -123,14 +142,94 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         {
             await Task.Run(work).ConfigureAwait(false);
         }
-        catch (HyperspaceException e) when (e.Code is null or "TIMEOUT")
+        catch (HyperspaceException e) when (e.Code is null or "TIMEOUT" or "NO_PEER")
         {
             // One outage gives one warning, whichever request meets it first.
-            Warn($"The agent continues without the peer. {e.Message}", PeerTopic);
+            ReportOutage(e.Message);
         }
         catch (Exception e)
         {
             Warn($"Learning from a run failed. {e.Message}", BackgroundTopic);
+        }
+    }
+
+    // A repetition would fail in the same way.
+    private static bool IsFinal(Exception? error) =>
+        error
+            is HyperspaceException { Code: "UNAUTHORIZED" or "OPERATION_DENIED" or "INVALID_PARAMS" or "TOO_LARGE" or "NOT_FOUND" }
+                or { InnerException: HttpRequestException { StatusCode: < HttpStatusCode.InternalServerError } }
+                or JsonException
+                or NotSupportedException
+                or ArgumentException
+                or ObjectDisposedException;
+
+    private async Task<(AgentGuidance? Guidance, Exception? Error)> TryStepAsync(AgentStep step)
+    {
+        var reply = await TryCallAsync(step with { Usage = Meter.GetUsage() }).ConfigureAwait(false);
+        if (reply.Result is { } guidance)
+        {
+            Meter.Update(guidance);
+            _lessons.Add(step, guidance);
+            guidance.Warnings.ToList().ForEach(Warn);
+        }
+
+        return reply;
+    }
+
+    private async Task<(TResult? Result, Exception? Error)> TryCallAsync<TResult>(IRequest<TResult> request)
+    {
+        var start = options.Time.GetTimestamp();
+        try
+        {
+            var result = await CallAsync(request).ConfigureAwait(false);
+            IsPeerDown = false;
+            _hasAnswered = true;
+
+            // A slow peer, or one hanging process of a cluster, is one outage.
+            if (_overdue.IsCompleted && options.Time.GetElapsedTime(start) <= options.MaxWait)
+            {
+                _warnedInOutage.Clear();
+            }
+
+            return (result, null);
+        }
+        catch (Exception e)
+        {
+            ReportFailure(e);
+            return (default, e);
+        }
+    }
+
+    private void ReportFailure(Exception error)
+    {
+        var code = (error as HyperspaceException)?.Code;
+        if (code is "UNAUTHORIZED" or "OPERATION_DENIED")
+        {
+            IsPeerDown = true;
+            _lessons.Clear();
+        }
+
+        if (IsFinal(error) || code == "RATE_LIMITED")
+        {
+            Warn($"The peer rejected a request, and the agent continues. {error.Message}", topic: code ?? "REFUSED");
+        }
+        else
+        {
+            ReportOutage(error.Message);
+        }
+    }
+
+    private void ReportOutage(string cause)
+    {
+        IsPeerDown = true;
+        WarnInOutage($"The agent continues without the peer, with any lessons of the last hour. Its runs are sent later. {cause}", OutageTopic);
+    }
+
+    private void WarnInOutage(string message, string topic)
+    {
+        if (_warnedInOutage.TryAdd(topic, true))
+        {
+            options.OnWarning($"Hyperspace: {message}");
         }
     }
 }

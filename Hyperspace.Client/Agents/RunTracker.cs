@@ -39,6 +39,8 @@ internal sealed class TrackedRun(Turn first, TrackedConversation conversation)
 {
     public string Id { get; } = RandomNumberGenerator.GetHexString(32, lowercase: true);
 
+    public required DateTimeOffset StartedAt { get; init; }
+
     public TrackedConversation Conversation { get; } = conversation;
 
     /// <summary>The first turn, which has the task. A framework can drop or summarize earlier messages.</summary>
@@ -82,7 +84,6 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
 
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<TrackedRun, long> _suspended = [];
-    private readonly OrderedDictionary<string, (AgentStep Step, Task Attempt)> _unconfirmed = [];
     private readonly ConcurrentDictionary<string, string> _toolIds = new();
     private readonly Conversations _conversations = new();
 
@@ -118,10 +119,11 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         {
             var guidance = await peer.StepBrieflyAsync(Describe(run)).ConfigureAwait(false);
             run.Instructions = guidance?.Instructions;
-            if (guidance?.Exposure is { } exposure)
-            {
-                run.Exposure = run.Exposure is { } first ? first with { Lessons = [.. first.Lessons.Union(exposure.Lessons)] } : exposure;
-            }
+
+            // A run that the peer did not assign to a group throughout stays out of the comparison.
+            var latest = guidance?.Exposure ?? new([]);
+            var first = run.Exposure ?? latest;
+            run.Exposure = new([.. first.Lessons.Union(latest.Lessons)], first.HeldOut, latest.Share > 0 ? first.Share : 0);
         }
         else if (peer.Meter.HasLimit)
         {
@@ -183,28 +185,15 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     }
 
     /// <summary>Rates a run. A later flush waits for the rating, even if its caller does not.</summary>
-    public Task<FeedbackReceipt> SendFeedbackAsync(string runId, RunRating rating)
-    {
-        var receipt = RateAsync(runId, rating);
-        _ = peer.Start(async () => await ((Task)receipt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
-        return receipt;
-    }
-
-    private async Task<FeedbackReceipt> RateAsync(string runId, RunRating rating)
+    public async Task<FeedbackReceipt> SendFeedbackAsync(string runId, RunRating rating)
     {
         EndSuspended((run, _) => run.Id == runId);
-        if (FindUnconfirmed(runId) is { } recording)
+        var receipt = await SendAsync(runId, rating).ConfigureAwait(false);
+        if (!peer.IsPeerDown)
         {
-            await recording.Attempt.ConfigureAwait(false);
-            if (FindUnconfirmed(runId) is not null && !await RecordAsync(recording.Step).ConfigureAwait(false))
-            {
-                const string message = "The feedback was not stored, because its run could not be recorded. Run 'hyperspace status', then send it again.";
-                throw new HyperspaceException(message, "NO_PEER");
-            }
+            Reflection.Poll();
         }
 
-        var receipt = await SendAsync(runId, rating).ConfigureAwait(false);
-        Reflection.Poll();
         return receipt;
     }
 
@@ -282,7 +271,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             turn = turn with { Options = turn.Options with { Lessons = true } };
         }
 
-        var run = new TrackedRun(turn, conversation);
+        var run = new TrackedRun(turn, conversation) { StartedAt = options.Time.GetUtcNow() };
         run.Calls.AddRange(turn.Calls.Select(Verify));
         return run;
     }
@@ -344,67 +333,30 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             run.IsRecorded = true;
             run.Keyed = Keys.Claim(run.Calls.Concat(run.Awaited), run.Keyed);
             var keys = run.Keyed.TakeLast(MaxCalls).Select(call => call.Key).ToList();
-            var step = Describe(run) with { Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured, CallKeys = keys } };
-            var denied = run.Calls.FindAll(call => call.Status == CallStatus.Denied);
-            if (_unconfirmed.Count >= MaxRuns)
+            var step = Describe(run) with
             {
-                _unconfirmed.RemoveAt(0);
-            }
-
+                Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured, CallKeys = keys, StartedAt = run.StartedAt },
+            };
             Reflection.Remember(run.Last);
-            var earlier = FindUnconfirmed(run.Id)?.Attempt ?? Task.CompletedTask;
-            _unconfirmed[run.Id] = (step, peer.Start(() => LearnAsync(earlier, step, denied)));
+            peer.Record(step, onStored: () => Reflection.Poll(step.Model));
+            RateDenials(run);
         }
     }
 
-    private (AgentStep Step, Task Attempt)? FindUnconfirmed(string runId)
+    // A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
+    private void RateDenials(TrackedRun run)
     {
-        lock (_gate)
-        {
-            return _unconfirmed.TryGetValue(runId, out var recording) ? recording : null;
-        }
-    }
-
-    private async Task<bool> RecordAsync(AgentStep step)
-    {
-        var guidance = await peer.StepAsync(step).ConfigureAwait(false);
-        if (guidance?.RunId is null)
-        {
-            return false;
-        }
-
-        lock (_gate)
-        {
-            if (FindUnconfirmed(guidance.RunId)?.Step == step)
-            {
-                _unconfirmed.Remove(guidance.RunId);
-            }
-
-            return true;
-        }
-    }
-
-    private async Task LearnAsync(Task earlier, AgentStep step, List<ObservedCall> denied)
-    {
-        // A run that went on after a flush replaces its earlier record.
-        await earlier.ConfigureAwait(false);
-        if (!await RecordAsync(step).ConfigureAwait(false))
-        {
-            return;
-        }
-
-        // A denial is not an error of the tool, which never ran. It is the feedback of a person whom the application has not vouched for.
+        var denied = run.Calls.FindAll(call => call.Status == CallStatus.Denied);
         if (denied.Count > 0 && options.TaskType != "general")
         {
             var correction = string.Join('\n', denied.Select(call => $"{call.Output} (denied call: {ObservedCall.Describe([call])})"));
-            await SendAsync(step.Run!.Id!, new(false) { Correction = Shorten(correction, MaxCorrectionLength), Rater = "approval" }).ConfigureAwait(false);
+            var rating = SendAsync(run.Id, new(false) { Correction = Shorten(correction, MaxCorrectionLength), Rater = "approval" });
+            _ = peer.RunAsync(() => rating);
         }
-
-        Reflection.Poll(step.Model);
     }
 
     private Task<FeedbackReceipt> SendAsync(string runId, RunRating rating) =>
-        peer.CallAsync(new LearningFeedback(runId, JsonSerializer.SerializeToElement(rating.Reward), rating.Correction, rating.By, rating.Rater));
+        peer.RateAsync(new(runId, JsonSerializer.SerializeToElement(rating.Reward), rating.Correction, rating.By, rating.Rater, options.Time.GetUtcNow()));
 
     private string GetToolId(string name) => _toolIds.GetValueOrDefault(name, name);
 

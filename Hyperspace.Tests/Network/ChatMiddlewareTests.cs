@@ -14,6 +14,7 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
 {
     private const string Prompt = "Reflect.";
     private readonly RecordingApi _api = new();
+    private readonly ConcurrentQueue<string> _warnings = [];
     private Func<string, ChatOptions?, Task<ChatResponse>> _serve = (_, _) => Task.FromResult(Answer());
 
     private HyperspaceMiddleware Middleware => field ??= Create("triage");
@@ -267,6 +268,29 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
         await flushed;
     }
 
+    [Fact]
+    public async Task Cached_lessons_last_an_hour_and_spare_a_control_and_waiting_runs_are_sent_without_a_flush()
+    {
+        _api.Hangs = 1;
+        Assert.Single((await AskAsync("First.")).Lessons);
+        _api.HoldsOut = true;
+        await AskAsync("Control.");
+        await Network.RunAsync(Middleware.FlushAsync());
+        _api.Hangs = int.MaxValue;
+
+        Assert.Single((await AskAsync("Cached.")).Lessons);
+        Assert.True((await AskAsync("Control.")).HeldOut);
+        await Network.PassAsync(TimeSpan.FromHours(1));
+        Assert.Empty((await AskAsync("Expired.")).Lessons);
+        Assert.Single(_warnings);
+        _api.Hangs = 0;
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+
+        Assert.Equal([0.1, 0.1, 0, 0, 0], _api.Runs.Select(run => run.Exposure!.Share));
+    }
+
+    private async Task<RunInfo> AskAsync(string task) => Middleware.GetRun(await Network.RunAsync(Model.GetResponseAsync(task)));
+
     private static ChatResponse Answer() => new(new ChatMessage(ChatRole.Assistant, "Done.")) { ConversationId = $"resp_{Guid.NewGuid()}" };
 
     private HyperspaceMiddleware Create(string taskType, long? maxTokens = null) =>
@@ -277,7 +301,7 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
                 Time = Network.Time,
                 TaskType = taskType,
                 MaxTokens = maxTokens,
-                OnWarning = _ => { },
+                OnWarning = _warnings.Enqueue,
             }
         );
 
@@ -285,17 +309,29 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
     {
         public ConcurrentQueue<object> Requests { get; } = [];
 
+        /// <summary>The number of the next requests that receive no response.</summary>
+        public int Hangs { get; set; }
+
+        public bool HoldsOut { get; set; }
+
         public int Prompts { get; set; }
 
         public IEnumerable<EndedRun> Runs => Requests.OfType<AgentStep>().Select(step => step.Run).OfType<EndedRun>();
 
         public Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
         {
+            if (Hangs > 0)
+            {
+                Hangs--;
+                return new TaskCompletionSource<TResult>().Task.WaitAsync(cancellationToken);
+            }
+
             Requests.Enqueue(request);
             object? reply = (object)request switch
             {
-                AgentStep step => new AgentGuidance("A lesson.", true, [], SessionId: "session", RunId: step.Run?.Id, Exposure: new([], Share: 0.1)),
-                AgentTools => JsonSerializer.Deserialize<TResult>("""[{ "Id": "peer/find", "Name": "find" }]"""),
+                AgentStep { Run: { } run } => new AgentGuidance("", true, [], RunId: run.Id),
+                AgentStep => new AgentGuidance("A lesson.", true, [], SessionId: "session", Exposure: new(HoldsOut ? [] : ["lesson"], HoldsOut, Share: 0.1)),
+                AgentTools => JsonSerializer.Deserialize<TResult>("""[{ "Id": "peer/find", "Name": "find", "Description": "" }]"""),
                 ToolInvoke => JsonSerializer.Deserialize<TResult>("""{ "Ok": true, "Content": "Found.", "Blocks": [] }"""),
                 LearningBeginReflection => new ReflectionRequest("id", Prompts-- > 0 ? Prompt : null, 100, null),
                 _ => null,

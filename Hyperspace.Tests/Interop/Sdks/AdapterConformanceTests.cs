@@ -12,6 +12,7 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
 {
     private const string Claude = "claude-agent";
     private const string Anthropic = "ai-sdk-anthropic";
+    private static readonly string[] OnePerLanguage = ["csharp", "ai-sdk", "langchain-python"];
     private static readonly string[] ModelWrappers = ["csharp", "ai-sdk", "langchain-js", "langchain-python", "openai-agents-js", "openai-agents-python"];
 
     private readonly SupportModel _model = new();
@@ -20,6 +21,13 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
     public static TheoryData<string> Adapters => new(ModelWrappers.Append(Claude));
 
     public static TheoryData<string> AdaptersWithBudgets => new(ModelWrappers.Append(Anthropic));
+
+    public static TheoryData<string> Languages => new(OnePerLanguage);
+
+    public static IEnumerable<object[]> Outages =>
+        from adapter in OnePerLanguage
+        from status in (int[])[502, 503, 504, FaultyBalancer.Hang]
+        select new object[] { adapter, status };
 
     public override async Task InitializeAsync() => _server = await LoopbackSite.StartAsync(_model.Map);
 
@@ -98,15 +106,73 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
     }
 
     [ThoroughTheory]
-    [InlineData("csharp")]
-    [InlineData("ai-sdk")]
-    [InlineData("langchain-python")]
+    [MemberData(nameof(Languages))]
     public async Task Feedback_without_a_peer_fails(string adapter)
     {
         var report = await (await CreateAgentAsync(adapter, Network.Add("stopped"), "hello")).RunAsync();
 
         Assert.Single(report.Runs);
         Assert.Equal("NO_PEER", report.Code);
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Outages))]
+    public async Task Runs_in_an_outage_have_their_lessons_and_count_once_but_not_in_the_proof(string adapter, int status)
+    {
+        var peer = await Network.StartAsync("peer");
+        Dictionary<string, int> outages = new() { ["hello"] = status, ["refund 3"] = 502 };
+
+        var report = await RunBehindBalancerAsync(
+            adapter,
+            peer,
+            task => Task.FromResult(outages.GetValueOrDefault(task, 200)),
+            "refund 1",
+            "hello",
+            "refund 2",
+            "refund 3",
+            "refund 4"
+        );
+
+        Assert.All(_model.Requests, request => Assert.Contains(SupportModel.GetLesson("refund"), $"{request}"));
+        Assert.True(report.Warnings.Count(warning => warning.Contains("without the peer")) >= outages.Count);
+        var runs = await peer.CallAsync(new RunsList());
+        Assert.Equal(report.Runs.Select(run => run.RunId).Order(), runs.Select(run => run.RunId).Order());
+        Assert.Equal(outages.Keys, runs.Where(run => run.Exposure is { Share: 0, Lessons.Count: 1 }).Select(run => $"{run.Input}").Order());
+        Assert.Equal("Greet by name.", Assert.Single(runs.SelectMany(run => run.Feedback!)).Correction);
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Waiting_run_of_an_erased_user_is_not_kept(string adapter)
+    {
+        var peer = await Network.StartAsync("peer");
+
+        await RunBehindBalancerAsync(adapter, peer, GetStatusAsync, "refund 1", "hello", "refund 2", "refund 3");
+
+        Assert.Equal("refund 3", $"{Assert.Single(await peer.CallAsync(new RunsList())).Input}");
+
+        async Task<int> GetStatusAsync(string task)
+        {
+            await (task == "refund 2" ? peer.CallAsync(new RunsErase(ConformanceAgent.User)) : Task.CompletedTask);
+            return task == "hello" ? 502 : 200;
+        }
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Revoked_token_ends_its_cached_lessons(string adapter)
+    {
+        var peer = await Network.StartAsync("peer");
+
+        var report = await RunBehindBalancerAsync(adapter, peer, GetStatusAsync, "refund 1", "down", "revoked", "down");
+
+        Assert.Equal([1, 1, 0, 0], report.Runs.Select(run => run.Lessons.Count));
+
+        async Task<int> GetStatusAsync(string task)
+        {
+            await (task == "revoked" ? peer.CallAsync(new TokenRevoke("shop")) : Task.CompletedTask);
+            return task == "down" ? 502 : 200;
+        }
     }
 
     [ThoroughFact]
@@ -164,6 +230,19 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
         Assert.Equal(ConformanceAgent.Instructions, adapter.StartsWith("openai-agents", StringComparison.Ordinal) ? system[0].Split('\n')[0] : system[0]);
         Assert.Equal(adapter == Anthropic ? 64_000 : SupportModel.NoLimit, SupportModel.GetOutputLimit(request));
         Assert.Contains(ConformanceAgent.ProviderUser, $"{request}");
+    }
+
+    private async Task<ConformanceAgent.Report> RunBehindBalancerAsync(string adapter, TestPeer peer, Func<string, Task<int>> getStatus, params string[] tasks)
+    {
+        await peer.CallAsync(new LessonsAdd(SupportModel.GetLesson("refund"), "support"));
+        var token = (await peer.CallAsPersonAsync(new TokenCreate("shop", "remote", TaskTypes: ["support"]))).Secret;
+        await using var balancer = await LoopbackSite.StartAsync(new FaultyBalancer(peer, token, getStatus).Map);
+        var agent = await CreateAgentAsync(adapter, Network.Add("balancer"), tasks);
+        await File.WriteAllTextAsync(Path.Combine(agent.Data, Client.PeerLocation.UrlFileName), $"{balancer.Urls.Single()}/");
+        await File.WriteAllTextAsync(Path.Combine(agent.Data, Client.PeerLocation.TokenFileName), token);
+        var report = await agent.RunAsync();
+        Assert.Null(report.Code);
+        return report;
     }
 
     private async Task InstallAsync()

@@ -1,0 +1,60 @@
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Client.Agents;
+
+/// <summary>Holds the last lessons for the runs that the peer does not answer. This type is thread-safe.</summary>
+internal sealed class LessonCache(TimeProvider time)
+{
+    private const int MaxEntries = 1000;
+    private static readonly TimeSpan Lifetime = TimeSpan.FromHours(1);
+
+    private readonly Lock _gate = new();
+    private readonly OrderedDictionary<string, (AgentGuidance Guidance, long StoredAt)> _entries = [];
+
+    public void Add(AgentStep step, AgentGuidance guidance)
+    {
+        if (guidance.Exposure is not { } exposure)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _entries.Remove(GetControlKey(step));
+            foreach (var key in exposure.HeldOut ? [GetControlKey(step)] : GetSharedKeys(step))
+            {
+                _entries.Remove(key);
+                _entries.Add(key, (guidance with { Exposure = exposure with { Share = 0 } }, time.GetTimestamp()));
+                if (_entries.Count > MaxEntries)
+                {
+                    _entries.RemoveAt(0);
+                }
+            }
+        }
+    }
+
+    public AgentGuidance? Find(AgentStep step)
+    {
+        string[] keys = step.Lessons is false ? [] : [GetControlKey(step), .. GetSharedKeys(step)];
+        lock (_gate)
+        {
+            return keys.Where(_entries.ContainsKey)
+                .Select(key => _entries[key])
+                .FirstOrDefault(entry => time.GetElapsedTime(entry.StoredAt) < Lifetime)
+                .Guidance;
+        }
+    }
+
+    public void Clear()
+    {
+        lock (_gate)
+        {
+            _entries.Clear();
+        }
+    }
+
+    // A conversation that is held out stays so, and no other receives its reduced lessons.
+    private static string GetControlKey(AgentStep step) => $"control\n{step.User}\n{step.Conversation}\n{step.Lessons}";
+
+    private static string[] GetSharedKeys(AgentStep step) => [$"tools\n{string.Join('\n', step.Tools ?? [])}", "latest"];
+}
