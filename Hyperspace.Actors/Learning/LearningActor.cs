@@ -180,7 +180,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     // The run can belong to another task type, so its audience is looked up here.
     private void CiteRun(string runId, Audience? requested, ProjectScope scope, Func<Audience, string?, ILessonCommand> createCommand)
     {
-        _runs.FindSourceAsync(runId).PipeTo(Self, Sender, Cite, e => new RunCited(RunFile.ToRefusal(e)));
+        _runs.FindSourceAsync(runId, scope).PipeTo(Self, Sender, Cite, e => new RunCited(RunFile.ToRefusal(e)));
 
         RunCited Cite((Audience Audience, string Citation)? source)
         {

@@ -162,6 +162,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
             {
                 IsUnavailable = _seller.Backends.IsDown(tool),
                 HasNoRefunds = hasNoRefunds,
+                IsFromToken = tool.Provider.TokenId is not null,
                 Lessons = _state.LessonBook.JoinApproved(name),
             };
             tools = tools.SetItem(name, tool with { Definition = definition });

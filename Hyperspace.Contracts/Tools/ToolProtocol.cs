@@ -35,6 +35,9 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     /// <summary>Whether the provider charges for failed calls. The registry sets it, and does not persist it.</summary>
     public bool HasNoRefunds { get; init; }
 
+    /// <summary>Whether a provider token offers the tool. The registry sets it, and does not persist it.</summary>
+    public bool IsFromToken { get; init; }
+
     /// <summary>Whether the provider's public record omits the schema or part of the description. It is not persisted.</summary>
     public bool IsAbridged { get; init; }
 

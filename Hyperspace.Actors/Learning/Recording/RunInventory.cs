@@ -129,12 +129,18 @@ public sealed class RunInventory
     }
 
     /// <summary>Returns the audience of a run's lessons and the name by which they cite it, or null. A conversation's ID is secret.</summary>
-    internal async Task<(Audience Audience, string Citation)?> FindSourceAsync(string id)
+    internal async Task<(Audience Audience, string Citation)?> FindSourceAsync(string id, ProjectScope scope)
     {
         await _copies.WaitAsync().ConfigureAwait(false);
         if (_store.Find(RunKeys.GetLocator(id)) is not { } run)
         {
-            return _copies.Find(id) is { } copy ? (copy.Audience, id) : null;
+            var isAllowed = scope.Allows(_copies.FindReceived(id)?.TaskType ?? "");
+            return isAllowed && _copies.Find(id) is { } copy ? (copy.Audience, id) : null;
+        }
+
+        if (!scope.Allows(run.Playbook.TaskType))
+        {
+            return null;
         }
 
         return (_store.FindContent(run.Number)?.IsPublic == true ? Audience.Public : run.Playbook.Audience, run.IsConversation ? run.Locator : id);

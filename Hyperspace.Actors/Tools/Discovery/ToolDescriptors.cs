@@ -26,6 +26,7 @@ internal static class ToolDescriptors
             Unavailable = definition.IsUnavailable,
             Lessons = definition.Lessons,
             NoRefunds = definition.HasNoRefunds,
+            FromToken = definition.IsFromToken,
             AgentCard = definition.Card is not { } card
                 ? null
                 : new AgentCardDescriptor { Sha256 = ByteString.CopyFrom(Convert.FromHexString(card.Sha256)), Json = card.Json ?? "" },
@@ -82,6 +83,7 @@ internal static class ToolDescriptors
                 Hints = wire.Hints?.ToHints(),
                 IsUnavailable = wire.Unavailable,
                 HasNoRefunds = wire.NoRefunds,
+                IsFromToken = wire.FromToken,
                 IsAbridged = wire.Abridged,
                 Lessons = UntrustedText.ToLine(wire.Lessons, SellerLessonLimits.MaxTotalLength),
             };

@@ -22,7 +22,12 @@ internal static class ToolsJournal
         .Convert<Uri, string>(url => url.AbsoluteUri, url => new(url))
         .Convert<AnnouncedCard, string>(card => card.Json, AnnouncedCard.FromJson)
         .Convert<ToolHints, ToolHintsDescriptor>(hints => hints.ToWire(), hints => hints.ToHints())
-        .Except<ToolDefinition>(nameof(ToolDefinition.IsUnavailable), nameof(ToolDefinition.HasNoRefunds), nameof(ToolDefinition.IsAbridged))
+        .Except<ToolDefinition>(
+            nameof(ToolDefinition.IsUnavailable),
+            nameof(ToolDefinition.HasNoRefunds),
+            nameof(ToolDefinition.IsAbridged),
+            nameof(ToolDefinition.IsFromToken)
+        )
         .Except<ToolDefinition>(nameof(ToolDefinition.Lessons))
         .Except<SoldModel>(nameof(SoldModel.Offer))
         .Except<McpServerSpec>(nameof(McpServerSpec.Env), nameof(McpServerSpec.Headers), nameof(McpServerSpec.Buyer), nameof(McpServerSpec.IsInstaller));

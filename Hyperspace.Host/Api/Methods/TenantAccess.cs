@@ -24,7 +24,10 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
     public static bool IsGranted(IReadOnlyList<string> granted, DiscoveredTool tool)
     {
         var name = tool.Definition.Name;
-        return granted.Contains(tool.Id.Value) || (tool.Relation is PeerRelation.Self or PeerRelation.Member && granted.Any(Matches));
+
+        // A provider token chooses its own names, so only an ID grants its tools.
+        var isNamedByTeam = tool is { Relation: PeerRelation.Self or PeerRelation.Member, Definition.IsFromToken: false };
+        return granted.Contains(tool.Id.Value) || (isNamedByTeam && granted.Any(Matches));
 
         bool Matches(string pattern) =>
             pattern == name || (pattern.EndsWith('*') && !tool.Definition.Audience.IsPrivate && name.StartsWith(pattern[..^1], StringComparison.Ordinal));

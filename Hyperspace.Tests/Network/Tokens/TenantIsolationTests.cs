@@ -246,6 +246,28 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Tool_of_a_token_enters_a_grant_only_by_its_id_at_any_member()
+    {
+        await ServeAsync(new ToolServe("echo", Secret, ToJson(new { type = "object" })));
+        foreach (var member in (TestPeer[])[_peer, _mate])
+        {
+            var byId = await ConnectAsync(new("id", "remote", TaskTypes: ["id"], Tools: [$"{_peer.Id}/echo"]), member);
+            var byName = await ConnectAsync(new("name", "remote", TaskTypes: ["name"], Tools: ["echo", "e*"]), member);
+            await AssertOnlyFirstReadsAsync(byId, byName, new AgentTools());
+        }
+    }
+
+    [Fact]
+    public async Task Token_attaches_no_text_to_another_tenants_run()
+    {
+        var run = await _peer.CallAsync(new SelfImprovingRecordTrajectory("globex", [new("refund")], 1, ToJson(Topic)));
+
+        var lesson = await CallAsync(_acme, new LessonsAdd(Order, TrajectoryId: run.TrajectoryId));
+
+        Assert.DoesNotContain(run.TrajectoryId, (await _peer.CallAsync(new LessonsGet(lesson.Id))).Sources ?? []);
+    }
+
+    [Fact]
     public async Task Run_cites_no_lesson_of_another_tenant()
     {
         var own = await CallAsync(_acme, new LessonsAdd(Order));
@@ -514,9 +536,10 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         Assert.DoesNotContain(Marker, await SendAsync(second, read), StringComparison.Ordinal);
     }
 
-    private async Task<ApiClient> ConnectAsync(TokenCreate token)
+    private async Task<ApiClient> ConnectAsync(TokenCreate token, TestPeer? member = null)
     {
-        _clients.Add(new(_peer.CreateHttpClient(), _peer.Api.Address.Url, (await _peer.CallAsPersonAsync(token)).Secret));
+        member ??= _peer;
+        _clients.Add(new(member.CreateHttpClient(), member.Api.Address.Url, (await member.CallAsPersonAsync(token)).Secret));
         return _clients[^1];
     }
 
