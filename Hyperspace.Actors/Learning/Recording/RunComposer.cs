@@ -31,6 +31,7 @@ internal sealed class RunComposer(PeerIdentity identity, IRunStore store, Contex
             Run = redacted,
             Project = LearningAccess.GetProject(command.Scope, playbook.Audience) ?? "",
             PublishesCounts = access.PublishesCounts(command),
+            UngrantedTools = { access.ListUngranted(command) },
             ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",
@@ -45,11 +46,7 @@ internal sealed class RunComposer(PeerIdentity identity, IRunStore store, Contex
         content.Lessons.AddRange(exposure?.Lessons ?? []);
 
         var teaches = command is { SkipsReflection: false, Repairs: null, TaskType: not TaskTypes.Default };
-        var conversation = new Conversation(
-            command.User,
-            command.Adapter?.Conversation ?? command.Input ?? id,
-            command.Adapter?.Conversation is null ? true : command.Adapter.IsOpening
-        );
+        var conversation = GetConversation(id, command);
         var run = new LoggedRun(RunKeys.GetLocator(id), playbook, now)
         {
             Model = command.Adapter?.Model,
@@ -70,6 +67,9 @@ internal sealed class RunComposer(PeerIdentity identity, IRunStore store, Contex
             Failures = command.SkipsReflection ? null : MaskFailures(command, run.HasOutsideText),
         };
     }
+
+    private static Conversation GetConversation(string runId, TrajectoryCommands.Record command) =>
+        command.Adapter is { Conversation: { } id } agent ? new(command.User, id, agent.IsOpening) : new(command.User, command.Input ?? runId);
 
     // Calls are masked now, while their results are whole.
     private static FailureEvidence? MaskFailures(TrajectoryCommands.Record command, bool hasOutsideText)

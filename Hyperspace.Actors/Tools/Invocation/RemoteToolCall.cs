@@ -310,15 +310,15 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     {
         var isPaid = payment?.Outcome == PaymentOutcome.Accepted;
         var hasFailed = !Aborted.IsCompleted && (isPaid || outcome is not null || (Declined is null && Purchase.IsSellersFault(error)));
-        if (outcome is { Ok: true })
+        if (outcome is { Ok: true } && !ErrorObject.IsFailure(outcome.Content))
         {
             purchase.ReportSuccess(payment);
         }
-        else if (outcome is { Rejected: true } || Declined?.Code == ErrorCodes.InvalidParams)
+        else if (outcome is { Ok: true } or { Rejected: true } || Declined?.Code == ErrorCodes.InvalidParams)
         {
             purchase.ReportRejection(payment);
         }
-        else if (hasFailed)
+        else if (hasFailed && !IsCutShort)
         {
             purchase.ReportFailure(payment);
         }

@@ -90,6 +90,11 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
 
     private void RateSeller(Purchase purchase, PaymentStatus? payment, Refusal? error, bool isEmpty)
     {
+        if (error is not null && IsCutShort)
+        {
+            return;
+        }
+
         var hasFailed = (error != TokenRecipient.Gone && Purchase.IsSellersFault(error)) || (reader.Count == 0 && !isEmpty);
         if (hasFailed)
         {

@@ -73,6 +73,9 @@ internal abstract class ToolCall : IDisposable
 
     protected TimeSpan RemainingTime => TimeSpan.FromTicks(Math.Max(0, (Command.Timeout - Elapsed).Ticks));
 
+    /// <summary>Whether most of a token's deadline of under a minute has passed. One tenant's haste must not exclude a seller for all.</summary>
+    protected bool IsCutShort => Command is { Scope.TokenId: not null, Timeout.TotalMinutes: < 1 } && RemainingTime < Elapsed;
+
     protected bool CallerHasKey => ToolCommands.IsCallersKey(Command.IdempotencyKey);
 
     protected string RetryAdvice =>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -24,22 +25,13 @@ internal static class ReturnedError
 
         output = isOk ? output : ErrorText.ToToolsWords(output ?? "");
         var result = ApiResults.ToJsonElement(output);
-        if (isOk && !(result is { ValueKind: JsonValueKind.Object } returned && IsFailure(returned)))
+        if (isOk && !(result is { ValueKind: JsonValueKind.Object } returned && ErrorObject.IsFailure(returned)))
         {
             return null;
         }
 
         return result is { ValueKind: JsonValueKind.Object or JsonValueKind.Array } json ? Describe(json) : output ?? "";
     }
-
-    private static bool IsFailure(JsonElement result) =>
-        Get(result, "isError").ValueKind == JsonValueKind.True
-        || Get(result, "success").ValueKind == JsonValueKind.False
-        || Get(result, "error") switch
-        {
-            { ValueKind: JsonValueKind.String } error => !error.ValueEquals(""),
-            var error => error.ValueKind is JsonValueKind.Object or JsonValueKind.True,
-        };
 
     private static JsonElement Get(JsonElement result, string name) => result.TryGetProperty(name, out var value) ? value : default;
 

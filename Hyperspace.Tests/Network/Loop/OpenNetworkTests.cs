@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -91,11 +92,56 @@ public sealed class OpenNetworkTests : VirtualTimeTest
         Assert.Equal(isPublic ? good : wrong, (await (await JoinAsync("stranger")).CallAsync(new ToolDiscover(Name))).List![0].Id);
     }
 
+    [Fact]
+    public async Task Errors_with_the_status_of_a_success_lower_a_seller()
+    {
+        var tool = await StartSellersAsync(0.001m, () => Task.FromResult(Results.Json(new { error = "The backend is down." })));
+        var buyer = await JoinAsync("buyer");
+        var call = await PrepareAsync(buyer.Api, tool);
+
+        await Network.RunAsync(Task.WhenAll(Enumerable.Range(0, 5).Select(_ => buyer.Api.CallAsync(call))));
+
+        Assert.InRange((await buyer.CallAsync(new ReputationGet(tool.Split('/')[0]))).Reputation, 0, 0.49);
+    }
+
+    [Fact]
+    public async Task Token_lowers_no_seller_with_a_short_deadline_or_a_run_outside_its_tools()
+    {
+        var tool = await StartSellersAsync(0.001m, RespondSlowlyAsync);
+        var buyer = await JoinAsync("buyer");
+        await buyer.CallAsync(await PrepareAsync(buyer.Api, tool));
+        using var hasty = await ConnectAsync(new("hasty"));
+        using var narrow = await ConnectAsync(new("narrow", TaskTypes: ["narrow"], Tools: [Name]));
+
+        var call = await PrepareAsync(hasty, tool) with { TimeoutMs = 150 };
+        await Network.RunAsync(Task.WhenAny(hasty.CallAsync(call)));
+        await Network.RunAsync(narrow.CallAsync(new SelfImprovingRecordTrajectory("narrow", [new(tool)], 0, JsonSerializer.SerializeToElement(Sentence))));
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+
+        Assert.InRange((await buyer.CallAsync(new ReputationGet(tool.Split('/')[0]))).Reputation, 0.6, 1);
+
+        async Task<ApiClient> ConnectAsync(TokenCreate token) => new(buyer.CreateHttpClient(), buyer.Api.Address.Url, (await buyer.CallAsync(token)).Secret);
+
+        async Task<IResult> RespondSlowlyAsync()
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), Network.Time);
+            return Results.Text("delivered");
+        }
+    }
+
+    private async Task<ToolInvoke> PrepareAsync(ApiClient caller, string tool)
+    {
+        await Network.RunAsync(caller.CallAsync(new ToolDiscover(Name)));
+        return new(tool, (await Network.RunAsync(caller.CallAsync(new StateBegin(1)))).Id, JsonSerializer.SerializeToElement(new { id = ValidId }));
+    }
+
     // Returns the ID of the good tool. The wrong seller has the lower peer ID, so it wins ties.
-    private async Task<string> StartSellersAsync(decimal price)
+    private async Task<string> StartSellersAsync(decimal price, Func<Task<IResult>>? respond = null)
     {
         var site = await Network.StartSiteAsync(app =>
-            app.MapPost("/{answer}", (string answer, Order order) => order.Id == ValidId ? Results.Text(answer) : Results.BadRequest())
+            app.MapPost("/{answer}", (string answer, Order order) =>
+                respond?.Invoke() ?? Task.FromResult(order.Id == ValidId ? Results.Text(answer) : Results.BadRequest())
+            )
         );
         TestPeer[] sellers = [await JoinAsync("seller1"), await JoinAsync("seller2")];
         var toolId = "";
