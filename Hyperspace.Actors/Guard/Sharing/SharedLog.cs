@@ -23,6 +23,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     private readonly ITimer _timer;
     private Batch _pending = new();
     private bool _isDisposed;
+    private long _expiredHour = -1;
 
     internal SharedLog(SharedLogStore store, PeerId self, IPeerDirectory directory, TimeProvider time, ILogger logger)
     {
@@ -34,6 +35,9 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
         _timer = time.CreateTimer(_ => Flush(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>The time after which the next write or query erases the text of a call.</summary>
+    internal TimeSpan Retention { get; init; } = TimeSpan.MaxValue;
+
     /// <summary>Returns the matching entries, newest first, including those that were not written yet.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public IReadOnlyList<SharedEntry> List(SharedFilter filter)
@@ -44,6 +48,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             Flush();
             try
             {
+                Expire();
                 return _store.List(filter);
             }
             catch (Exception e) when (e is SqliteException or UnauthorizedAccessException)
@@ -194,11 +199,22 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             try
             {
                 _store.Add(ToEntries(batch));
+                Expire();
             }
             catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
             {
                 LogWriteFailed(_logger, SharedLogStore.FileName, batch.Counters.Values.Sum(counter => counter.Listed + counter.Unlisted), e.Message);
             }
+        }
+    }
+
+    private void Expire()
+    {
+        var nowMs = _time.GetUtcNow().ToUnixTimeMilliseconds();
+        if (nowMs / TimeSpan.MillisecondsPerHour != _expiredHour)
+        {
+            _expiredHour = nowMs / TimeSpan.MillisecondsPerHour;
+            _store.Expire(nowMs - (long)Retention.TotalMilliseconds);
         }
     }
 

@@ -46,6 +46,11 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
           AND (id IN (SELECT value FROM json_each($0)) OR summary IN (SELECT value FROM json_each($1)))
         """;
 
+    private const string ExpireText = $"""
+        UPDATE entries SET summary = '(expired)', hash = random() WHERE last_ms < $0 AND summary <> '(expired)'
+          AND kind IN ('{SharedKinds.Call}', '{SharedKinds.Result}', '{SharedKinds.Task}', '{SharedKinds.Fetch}', '{SharedKinds.Search}', '{SharedKinds.Run}')
+        """;
+
     private readonly SqliteDatabase _database = new(path, Schema);
 
     /// <summary>Adds entries in one transaction, and deletes the oldest entries of each kind that exceeds its limit.</summary>
@@ -81,6 +86,16 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
 
             // Even if no entry matched, because the log may still hold an entry that was evicted.
             _database.Erase();
+        });
+
+    /// <summary>Erases the text of the calls, tasks, searches and runs from before a Unix time in milliseconds.</summary>
+    public void Expire(long beforeMs) =>
+        _database.Write(file =>
+        {
+            if (file.Execute(ExpireText, beforeMs) > 0)
+            {
+                _database.Erase();
+            }
         });
 
     /// <inheritdoc/>

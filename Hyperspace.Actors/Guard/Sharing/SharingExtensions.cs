@@ -26,7 +26,10 @@ public static class SharingExtensions
                 s.GetRequiredService<IPeerDirectory>(),
                 s.GetRequiredService<TimeProvider>(),
                 s.GetRequiredService<ILogger<SharedLog>>()
-            ))
+            )
+            {
+                Retention = s.GetRequiredService<PeerOptions>().Retention.Traces,
+            })
             .AddSingleton<IHttpTrafficLog>(s => s.GetRequiredService<SharedLog>())
             .AddSingleton<ISharedListEraser>(s => s.GetRequiredService<SharedLog>())
             .Decorate<IRpc>((inner, log, _) => new RecordingRpc(inner, log))

@@ -58,6 +58,9 @@ internal sealed record RetentionState(DateTimeOffset Wall)
         // A clock that is slightly behind is not adopted, because its correction would then count as downtime.
         var isSlightlyBehind = isPlausible && gap <= TimeSpan.Zero;
         var isAdopted = isConfirmed && !isSlightlyBehind;
+
+        // A peer that restarts before each second sweep measures the earlier downtime again, within a larger gap.
+        var earlier = Gap > TimeSpan.Zero && downtime > Gap ? Gap : TimeSpan.Zero;
         var next = isAdopted
             ? this with
             {
@@ -67,9 +70,9 @@ internal sealed record RetentionState(DateTimeOffset Wall)
             }
             : this with
             {
-                Age = Age + elapsed,
-                Wall = Wall + elapsed,
-                Gap = gap,
+                Age = Age + elapsed + earlier,
+                Wall = Wall + elapsed + earlier,
+                Gap = gap - earlier,
             };
 
         // The mark includes unconfirmed downtime, so that the confirmation does not age the events that were written after the restart.

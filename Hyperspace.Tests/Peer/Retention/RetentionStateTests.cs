@@ -52,6 +52,18 @@ public class RetentionStateTests
     }
 
     [Fact]
+    public void Peer_that_sweeps_once_after_each_start_expires_its_events()
+    {
+        while (_hour < 40 * Day)
+        {
+            _hour += Day - 1;
+            Run(1);
+        }
+
+        Assert.InRange(_hour - Cutoffs.Traces, 30 * Day, 32 * Day);
+    }
+
+    [Fact]
     public void Disk_limit_shortens_only_the_traces_to_at_least_a_day_and_the_period_then_recovers()
     {
         Run(40 * Day);

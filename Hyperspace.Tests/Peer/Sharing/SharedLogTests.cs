@@ -125,6 +125,17 @@ public sealed class SharedLogTests : IDisposable
         Assert.Equal(["Pears"], Find(new SharedFilter(Limit: 1, Offset: 1)));
     }
 
+    [Fact]
+    public void Text_of_a_call_expires_with_the_retention_period()
+    {
+        _log.Record(Calls, CreateCall("1", """{"name":"Jane"}"""));
+        Assert.Single(_log.List(new(Text: "Jane")));
+
+        _time.Advance(TimeSpan.FromDays(31));
+
+        Assert.Empty(_log.List(new(Text: "Jane")));
+    }
+
     private SharedLog Open() =>
         new(
             new SharedLogStore(FilePath, MaxEntries),
@@ -132,7 +143,10 @@ public sealed class SharedLogTests : IDisposable
             new Circles.FakePeerDirectory(others: Contracts.Circles.PeerRelation.Stranger),
             _time,
             NullLogger.Instance
-        );
+        )
+        {
+            Retention = TimeSpan.FromDays(30),
+        };
 
     private static SignedEnvelope Seal(string type, IMessage payload) => SignedEnvelope.Seal(Keys, type, payload.ToByteArray(), new HybridTime(1, 0));
 
