@@ -21,7 +21,11 @@ internal abstract record ScopedTokenCommand
     public sealed record Revoke(string Name) : ScopedTokenCommand;
 
     /// <summary>Raises a request's reservation to a total. The reply is <see cref="LimitReserved"/> or a refusal.</summary>
-    public sealed record Reserve(string TokenId, string RequestId, Amount Total) : ScopedTokenCommand, IInternalMessage;
+    public sealed record Reserve(string TokenId, string RequestId, Amount Total) : ScopedTokenCommand, IInternalMessage
+    {
+        /// <summary>The whole peer's spending today, including that of its owner and of revoked tokens, or 0 if it is unknown.</summary>
+        public ulong PeerSpentMicro { get; init; }
+    }
 
     /// <summary>Replaces a request's reservation with its cost. The command has no reply.</summary>
     public sealed record Commit(string TokenId, string RequestId, Amount Cost, ChannelKey? Channel = null) : ScopedTokenCommand, IInternalMessage;

@@ -136,8 +136,18 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         registry.Get<ActorKeys.Tokens>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost, channel), ActorRefs.Nobody);
 
     /// <summary>Reserves part of a token's limit from any of the peer's processes. Returns a refusal, or null on success.</summary>
-    internal static async Task<Refusal?> ReserveAsync(IReadOnlyActorRegistry actors, ScopedTokenCommand.Reserve reserve) =>
-        (await AskAsync<LimitReserved>(actors, reserve).ConfigureAwait(false)).Refusal;
+    internal static async Task<Refusal?> ReserveAsync(IReadOnlyActorRegistry actors, ScopedTokenCommand.Reserve reserve)
+    {
+        if (!reserve.Total.IsZero && actors.TryGet<ActorKeys.Quotas>(out var quotas))
+        {
+            var usage = await quotas
+                .AskEntityAsync<QuotaUsage>(new QuotaCommands.Get(), Timeout, static (_, _) => TokensActor.JournalFailed)
+                .ConfigureAwait(false);
+            reserve = reserve with { PeerSpentMicro = usage.Value?.Spending.Used ?? 0 };
+        }
+
+        return (await AskAsync<LimitReserved>(actors, reserve).ConfigureAwait(false)).Refusal;
+    }
 
     internal void Publish(TokensState state, bool mayEnd)
     {

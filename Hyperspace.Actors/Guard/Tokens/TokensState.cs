@@ -107,13 +107,14 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
 
     // A tenant gets half of what the others have left. Equal shares would waste most of the limit on idle tokens.
-    private ulong GetRemainingShare(ScopedToken token, DailyLimit daily)
+    private ulong GetRemainingShare(ScopedToken token, DailyLimit daily, ulong peerSpentMicro)
     {
         var taskTypes = token.GetGrant()!.TaskTypes.ToHashSet();
         var used = Tokens
             .Values.Where(other => other.GetUsedMicroOn(daily.Day) > 0)
             .ToLookup(other => taskTypes.SetEquals(other.GetGrant()!.TaskTypes), other => (decimal)other.GetUsedMicroOn(daily.Day));
-        return (ulong)Math.Max(0, ((daily.MicroUnits - used[false].Sum()) / 2) - used[true].Sum());
+        var others = Math.Max(used[false].Sum(), peerSpentMicro - used[true].Sum());
+        return (ulong)Math.Max(0, ((daily.MicroUnits - others) / 2) - used[true].Sum());
     }
 
     private Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve, DailyLimit daily)
@@ -138,7 +139,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             );
         }
 
-        var share = GetRemainingShare(token, daily);
+        var share = GetRemainingShare(token, daily, reserve.PeerSpentMicro);
         if (additional > share)
         {
             return new Refusal(

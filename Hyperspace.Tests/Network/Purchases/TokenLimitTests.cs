@@ -149,6 +149,26 @@ public sealed class TokenLimitTests : VirtualTimeTest
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Share_of_a_tenant_allows_for_the_spending_of_the_owner_and_of_revoked_tokens(bool isRevoked)
+    {
+        (_buyer, _seller, _tool) = await Network.StartTradeAsync(payer: options => options with { DailyLimitMicro = (ulong)(4_000_000 * Trading.Price) });
+        var earlier = await _buyer.CallAsync(new TokenCreate("earlier"));
+        _secret = isRevoked ? earlier.Secret : _buyer.Api.Address.Token;
+        await BuyAsync();
+        await BuyAsync();
+        await _buyer.CallAsync(new TokenRevoke("earlier"));
+        _secret = (await _buyer.CallAsync(new TokenCreate("later"))).Secret;
+
+        await BuyAsync();
+
+        Assert.Equal(ErrorCodes.BudgetExceeded, await BuyAsync().ErrorCodeAsync());
+
+        async Task<ToolResult> BuyAsync() => await CallAsync(new ToolInvoke(ToolId, (await CallAsync(new StateBegin(1m))).Id, MaxPrice: 1));
+    }
+
     private async Task StartAsync(decimal limit)
     {
         (_buyer, _seller, _tool) = await Network.StartTradeAsync();
