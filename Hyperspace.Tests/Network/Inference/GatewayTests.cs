@@ -66,14 +66,14 @@ public sealed class GatewayTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Operators_key_is_not_disclosed_or_used_without_a_price_and_a_canceled_prompt_counts()
+    public async Task Operators_key_is_not_disclosed_or_used_without_a_price_and_a_canceled_request_counts_in_full()
     {
         await StartAsync();
         Assert.Equal("Bearer ***", GetError(await AskAsync("leak")));
 
         using var cancel = new CancellationTokenSource(TimeSpan.FromSeconds(5), Network.Time);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Network.RunAsync(SendAsync("responses", Request("wait"), cancel.Token)));
-        Assert.NotEqual(0, await GetSpentAsync());
+        Assert.InRange(await GetSpentAsync(), 0.008192m, 0.02m);
 
         await SellAsync(_peer, Audience.Private, price: 0);
         Assert.Equal("operation_denied", GetError(await AskAsync("Hello")));

@@ -90,7 +90,9 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
                 await ApproveAsync(cost).ConfigureAwait(false);
             }
 
-            ChargeToken(cost);
+            // A provider bills hidden reasoning, and reports it only at the end. Without that report, the token pays for all output that it allowed.
+            var isCutShort = isBilled && last is not ChatEvent.Finished && (last is not ChatEvent.Failed || !cost.IsZero);
+            ChargeToken(isCutShort ? Price.GetCost(job.GetMaxUsage(seller.Offer)) : cost);
             await CommitAsync(cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
         }
     }
