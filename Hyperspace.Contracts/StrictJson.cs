@@ -36,7 +36,8 @@ public static class StrictJson
             throw new JsonException("The JSON text is not valid UTF-8.");
         }
 
-        if (utf8.IndexOf("\\u"u8) < 0)
+        // Only these escapes can be surrogates.
+        if (utf8.IndexOf("\\ud"u8) < 0 && utf8.IndexOf("\\uD"u8) < 0)
         {
             return;
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Runs;
@@ -17,6 +18,10 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class AgentStepMethod(IAgentBackend backend)
 {
     private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
+    private const int MaxCachedLength = 250_000;
+
+    private readonly ConcurrentDictionary<string, string> _signatures = [];
+    private int _cachedLength;
 
     public ApiMethod Create() => ApiMethod.Create((Dto.AgentStep request, CancellationToken ct) => StepAsync(request, ct));
 
@@ -37,8 +42,25 @@ internal sealed class AgentStepMethod(IAgentBackend backend)
         );
     }
 
-    private static Dictionary<string, string>? GetSignatures(Dto.AgentStep request) =>
-        request.Parameters?.ToDictionary(tool => tool.Key, tool => ToolSignature.Create($"{tool.Value}".Split(',', StringSplitOptions.RemoveEmptyEntries)));
+    private Dictionary<string, string>? GetSignatures(Dto.AgentStep request) =>
+        request.Parameters?.ToDictionary(tool => tool.Key, tool => GetSignature(tool.Value));
+
+    // An agent repeats its tools with every request.
+    private string GetSignature(string parameters)
+    {
+        if (_signatures.TryGetValue(parameters, out var known))
+        {
+            return known;
+        }
+
+        if (Interlocked.Add(ref _cachedLength, parameters.Length) > MaxCachedLength)
+        {
+            _signatures.Clear();
+            _cachedLength = 0;
+        }
+
+        return _signatures[parameters] = ToolSignature.Create(parameters.Split(',', StringSplitOptions.RemoveEmptyEntries));
+    }
 
     private static string? GetConversationId(Dto.AgentStep request) =>
         request.Conversation ?? (request.SystemPrompt is null ? request.Task : $"{request.SystemPrompt}\n{request.Task}");
