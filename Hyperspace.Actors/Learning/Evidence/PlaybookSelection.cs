@@ -12,6 +12,12 @@ internal sealed record Contender(string Id, string Author, long StatedMs, CheckE
     /// <summary>The IDs of the lessons that this lesson was written to replace.</summary>
     public IReadOnlyList<string> Replaces { get; init; } = [];
 
+    /// <summary>The ID of the lesson that was edited to make this lesson, or null.</summary>
+    public string? Rewords { get; init; }
+
+    /// <summary>The explanation that applies if the lesson is rejected.</summary>
+    public string Rejection { get; init; } = PlaybookSelection.Rejected;
+
     /// <summary>The reason that only a person can activate the lesson, or null.</summary>
     public string? HeldReason { get; init; }
 
@@ -45,6 +51,9 @@ internal sealed record Selection(LessonStage Stage, CheckCounts Counts)
 /// </summary>
 internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
 {
+    /// <summary>The explanation of a rejected lesson's stage.</summary>
+    public const string Rejected = "a person rejected it";
+
     /// <summary>The reason for holding a lesson whose last run was erased.</summary>
     public const string ErasedReason = "it rests only on erased runs";
 
@@ -101,7 +110,7 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
     private LessonStage Decide(Contender lesson) =>
         lesson switch
         {
-            { IsRejected: true } => new(StageReasons.Rejected, "a person rejected it"),
+            { IsRejected: true } => new(StageReasons.Rejected, lesson.Rejection),
             _ when _replacedBy.ContainsKey(lesson.Id) => new(StageReasons.Replaced),
             { IsApproved: true } => default,
             { Evidence.IsUnfounded: true } when lesson.Evidence.Checks.Any(peer => peer.Check.IsErased) => new(StageReasons.AwaitsPerson, Erased),

@@ -320,12 +320,23 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         var inherited = GetReplaced(old.Id).Where(MayBeShared);
-        lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
+        lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Union(GetUndoneRewordings(old)).Take(PlaybookRules.MaxReplaced));
         lesson.Value.Origin = GetOrigin(old.Origin);
         lesson.Value.Location = old.Location;
         lesson.Value.CorrectedMs = (ulong)(old.FirstLearntAt ?? old.LearntAt ?? now).ToUnixTimeMilliseconds();
         var inheritsHold = scope.Origin != TextOrigin.Person && add.Audience is not { IsPrivate: true };
         return Report(lesson.Value, old.HeldFor is { } held && inheritsHold ? [held] : audiences, add.TrajectoryId);
+    }
+
+    // A rewording that a rollback has undone would otherwise return beside the new text when the playbook resumes.
+    private IEnumerable<string> GetUndoneRewordings(BulletView old)
+    {
+        var id = old.Id;
+        while (PlaybookSections.IsFromFeedback(old) && old.ReplacedBy is null && state.Find(id)?.Lesson.ReplacedBy is { } next && !IsProtected(next))
+        {
+            yield return next;
+            id = next;
+        }
     }
 
     private bool MayBeShared(string id)

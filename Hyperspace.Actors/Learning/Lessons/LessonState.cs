@@ -224,7 +224,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         {
             var before = Evaluate(reports, votes, [.. corrections.Except(derived)]);
             lesson = rules.Count == 0 ? lesson : lesson.Because(StageReasons.Replaced) with { ReplacedBy = lesson.ReplacedBy ?? rules[0].LessonId };
-            lesson = lesson with { Revision = before.IsDelivered ? new(SignedLesson.ToDate(derived.Min(report => report.CreatedMs)), before.Stage) : null };
+            var mayReturn = before.IsDelivered || (PlaybookSections.IsFromFeedback(before) && before.ReplacedBy is null);
+            lesson = lesson with { Revision = mayReturn ? new(SignedLesson.ToDate(derived.Min(report => report.CreatedMs)), before.Stage) : null };
         }
 
         return new LessonEntry(lesson.TaskType, lesson);
@@ -271,6 +272,14 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             later is { Vote.IsRejected: false, Audience.IsPrivate: true } && later.Audience == record.Audience && later.CreatedMs > record.CreatedMs;
     }
 
+    private string ExplainRejection(string id, List<SignedLesson> reports, List<SignedLesson> votes)
+    {
+        var bindsCircle = IsTakenDown(id) || votes.Exists(vote => IsRejection(vote) && FindPolicy(vote.Audience)?.IsEndorsed(vote.Id, vote.Author) == true);
+        return bindsCircle || reports.TrueForAll(report => report.Audience.CircleId is null)
+            ? PlaybookSelection.Rejected
+            : $"{PlaybookSelection.Rejected} here. Other members' agents still receive it, until an admin of the circle takes it down";
+    }
+
     private IEnumerable<Contender> GetContenders(PlaybookKey key)
     {
         foreach (var id in Get(FeedbackKey + key.TaskType).Where(record => GetPlaybookKey(record) == key).Select(record => record.LessonId).Distinct())
@@ -295,6 +304,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                     reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person } or { Basis: null })
                     || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),
                 IsRejected = isRejected,
+                Rejection = ExplainRejection(id, reports, votes),
+                Rewords = first?.Lesson!.Replaces.FirstOrDefault(),
             };
         }
     }
@@ -312,7 +323,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             _ when reports.TrueForAll(report => report.Audience.CircleId is null) && IsTakenDown(lesson.Id) => "an admin took it down",
             _ when isDerived && IsRejected(first.Lesson!, GetPlaybookKey(first)) => "a person rejected a lesson about the same error",
             _ when votes.Exists(vote => IsRejection(vote) && (vote.Audience.IsPrivate || (isDerived && vote.Audience.Owner == first.Audience.Owner))) =>
-                "a person rejected it",
+                ExplainRejection(lesson.Id, reports, votes),
             _ => null,
         };
     }

@@ -36,13 +36,14 @@ internal sealed record Playbook(string TaskType, IReadOnlyList<PlaybookPart> Par
     {
         var isFromFeedback = PlaybookSections.IsFromFeedback(lesson);
         var paused = Parts.Where(part => part.IsPaused && part.Binds(scope)).ToList();
+        if (lesson.Revision is { } revision && paused.Exists(part => part.UndoesRevision(lesson)))
+        {
+            lesson = lesson with { Stage = revision.StageBefore, ReplacedBy = null };
+        }
+
         if (isFromFeedback)
         {
             lesson = ApplySelection(lesson, scope, isKept: paused.Exists(part => part.Kept.Contains(lesson.Id)));
-        }
-        else if (lesson.Revision is { } revision && paused.Exists(part => part.FrozenAt < revision.At))
-        {
-            lesson = lesson with { Stage = revision.StageBefore, ReplacedBy = null };
         }
 
         return lesson switch

@@ -31,6 +31,9 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
     /// <summary>The IDs of the lessons from feedback that the freeze keeps.</summary>
     public IReadOnlySet<string> Kept { get; private init; } = new HashSet<string>();
 
+    /// <summary>The IDs of the kept lessons that were reworded during the freeze.</summary>
+    public IReadOnlySet<string> Reworded { get; private init; } = new HashSet<string>();
+
     /// <inheritdoc cref="Audience.Owner"/>
     public string Owner { get; } = Key.Audience.Owner;
 
@@ -84,7 +87,7 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
         var wasSuspended =
             (copy.IsSuspended && copy.Control?.ResumedMs == control.ResumedMs)
             || Get<HoldoutCounts>(records).Any(known => known.FoundHarm && known.ResumedMs == control.ResumedMs);
-        return new(source.Key, records.Count + source.Lessons.Count > 0, source.IsCircle)
+        var part = new PlaybookPart(source.Key, records.Count + source.Lessons.Count > 0, source.IsCircle)
         {
             Control = control,
             Copy = copy,
@@ -92,12 +95,17 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
             Selections = PlaybookSelection.Select(lessons),
             Kept = control.Lessons.Concat(control.Equals(copy.Control) ? copy.Kept : []).ToHashSet(),
         };
+        return part.KeepRewordings(source.Lessons);
 
         static IEnumerable<T> Get<T>(IEnumerable<PlaybookRecord> records) => records.Select(record => record.Payload).OfType<T>();
     }
 
     /// <summary>Returns whether the controls apply in a scope. They follow an agent into a circle that this peer enters later.</summary>
     public bool Binds(ProjectScope scope) => scope.Includes(Key.Audience) || (IsOrphaned && IsPaused && !Copy.Circles.Contains(scope.Audience.Owner));
+
+    /// <summary>Returns whether the freeze undoes a lesson's <see cref="BulletView.Revision"/>.</summary>
+    public bool UndoesRevision(BulletView lesson) =>
+        PlaybookSections.IsFromFeedback(lesson) ? Kept.Contains(lesson.Id) && !Reworded.Contains(lesson.Id) : FrozenAt < lesson.Revision?.At;
 
     /// <summary>Returns whether a lesson came after the freeze. So did all lessons of a circle that this peer entered after it.</summary>
     public bool FreezesOut(BulletView lesson) =>
@@ -107,6 +115,24 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
                 ? !Kept.Contains(lesson.Id)
                 : (lesson.FirstLearntAt ?? lesson.LearntAt) > FrozenAt || (IsOrphaned && lesson.GetAudiences().TrueForAll(IsLaterCircle))
         );
+
+    // A rollback undoes the rewordings before it. Its own time is that of the new comparison.
+    private PlaybookPart KeepRewordings(IEnumerable<Contender> lessons)
+    {
+        var decidedMs = Math.Max(Control.FrozenMs, Control.ResumedMs);
+        var rewordings = lessons.Where(lesson => lesson.StatedMs >= decidedMs).ToLookup(lesson => lesson.Rewords, lesson => lesson.Id);
+        var kept = Kept.ToList();
+        for (var i = 0; i < kept.Count; i++)
+        {
+            kept.AddRange(rewordings[kept[i]].Where(id => !Kept.Contains(id)));
+        }
+
+        return this with
+        {
+            Kept = kept.ToHashSet(),
+            Reworded = kept.Where(rewordings.Contains).ToHashSet(),
+        };
+    }
 
     private bool IsLaterCircle(Audience audience) => audience.CircleId is { } id && !Copy.Circles.Contains(id);
 }

@@ -92,6 +92,58 @@ public sealed class ReviewLinkTests : VirtualTimeTest
         async Task<ReviewedCorrection> GetLatestAsync() => (await CallAsync(dana, new ReviewNext())).Corrections[0];
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Rewording_takes_effect_in_a_freeze_and_a_rollback_undoes_it(bool hasCircle)
+    {
+        _peer = hasCircle ? _peer : await Network.StartAsync("alone");
+        using var dana = await ConnectAsync("dana");
+        var first = await TeachAsync(dana);
+        await ExpectAsync(first);
+        var before = Network.Time.GetUtcNow();
+
+        await _peer.CallAsPersonAsync(new PlaybookFreeze(TaskType));
+        var second = await CallAsync(dana, new ReviewDecide(first.Id, "Fees go to accounts."));
+        await ExpectAsync(await CallAsync(dana, new ReviewDecide(second.Id, "Charges belong to finance.")));
+
+        await _peer.CallAsPersonAsync(new PlaybookFreeze(TaskType, before.AddSeconds(-1)));
+        await ExpectAsync(first);
+        var last = await CallAsync(dana, new ReviewDecide(first.Id, "The treasury handles any fee."));
+        await ExpectAsync(last);
+
+        await _peer.CallAsPersonAsync(new PlaybookResume(TaskType));
+        await ExpectAsync(last);
+
+        async Task ExpectAsync(ReviewedLesson lesson)
+        {
+            await Network.PollAsync(() => (hasCircle ? _mate : _peer).CallAsync(new PlaybookShow(TaskType)), text => text.Lessons.SequenceEqual([lesson.Id]));
+            await Network.PassAsync(TimeSpan.FromSeconds(5));
+            Assert.Equal([new(lesson.Id, lesson.Text, "active", null)], (await CallAsync(dana, new ReviewNext())).Corrections[0].Lessons);
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Reviewer_is_told_if_a_rejection_does_not_bind_the_circle(bool isAdmin)
+    {
+        _peer = isAdmin ? _peer : _mate;
+        using var dana = await ConnectAsync("dana");
+
+        var rejected = await CallAsync(dana, new ReviewDecide((await TeachAsync(dana)).Id, Reject: true));
+
+        Assert.Equal(!isAdmin, rejected.Explanation!.Contains("until an admin", StringComparison.Ordinal));
+        Assert.Equal([rejected], (await CallAsync(dana, new ReviewNext())).Corrections[0].Lessons);
+    }
+
+    private async Task<ReviewedLesson> TeachAsync(ApiClient reviewer)
+    {
+        await CallAsync(reviewer, (await _desk.AskAsync(_peer, "fees")).Rate());
+        await _desk.LearnAsync(_peer);
+        return Assert.Single((await CallAsync(reviewer, new ReviewNext())).Corrections[0].Lessons);
+    }
+
     private async Task<ApiClient> ConnectAsync(string name, string scope = "review", string taskType = TaskType) =>
         new(_peer.CreateHttpClient(), _peer.Api.Address.Url, (await _peer.CallAsPersonAsync(new TokenCreate(name, scope, TaskTypes: [taskType]))).Secret);
 
