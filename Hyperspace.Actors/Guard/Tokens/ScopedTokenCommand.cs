@@ -28,7 +28,11 @@ internal abstract record ScopedTokenCommand
     }
 
     /// <summary>Replaces a request's reservation with its cost. The command has no reply.</summary>
-    public sealed record Commit(string TokenId, string RequestId, Amount Cost, ChannelKey? Channel = null) : ScopedTokenCommand, IInternalMessage;
+    public sealed record Commit(string TokenId, string RequestId, Amount Cost, ChannelKey? Channel = null) : ScopedTokenCommand, IInternalMessage
+    {
+        /// <summary>Whether a provider bills the cost to the operator. It then counts in full, even beyond the reservation and the limit.</summary>
+        public bool IsBilled { get; init; }
+    }
 
     /// <summary>Returns a refunded cost to the token's limit. The command has no reply, and must not be repeated.</summary>
     public sealed record Refund(string TokenId, Amount Amount, ChannelKey Channel) : ScopedTokenCommand, IInternalMessage;

@@ -132,8 +132,8 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
 
     /// <summary>Replaces a request's reservation with its cost, which may be zero. A reservation that is never committed counts as spent.</summary>
     /// <remarks>If vouchers were signed, pass their channel. The whole reservation counts if that payee might still claim them.</remarks>
-    public void Commit(string tokenId, string requestId, Amount cost, ChannelKey? channel = null) =>
-        registry.Get<ActorKeys.Tokens>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost, channel), ActorRefs.Nobody);
+    public void Commit(string tokenId, string requestId, Amount cost, ChannelKey? channel = null, bool isBilled = false) =>
+        registry.Get<ActorKeys.Tokens>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost, channel) { IsBilled = isBilled }, ActorRefs.Nobody);
 
     /// <summary>Reserves part of a token's limit from any of the peer's processes. Returns a refusal, or null on success.</summary>
     internal static async Task<Refusal?> ReserveAsync(IReadOnlyActorRegistry actors, ScopedTokenCommand.Reserve reserve)

@@ -175,11 +175,12 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             UsedMicro = token.UsedMicro - Math.Min(token.Spent.MicroUnits, refund.Amount.MicroUnits),
         };
 
-    // A request never costs more than its reservation. A restart has already counted the earlier reservation as spent.
+    // Only a provider's bill can exceed its reservation. A restart has already counted the earlier reservation as spent.
     private static ScopedToken Commit(ScopedToken token, ScopedTokenCommand.Commit commit)
     {
         var reserved = token.Reservations.GetValueOrDefault(commit.RequestId);
-        var unused = reserved - Math.Min(reserved, commit.Cost.MicroUnits);
-        return token with { UsedMicro = token.UsedMicro - unused, Reservations = token.Reservations.Remove(commit.RequestId) };
+        var cost = commit.IsBilled && reserved > 0 ? commit.Cost.MicroUnits : Math.Min(reserved, commit.Cost.MicroUnits);
+        var used = Math.Min(token.UsedMicro - reserved + cost, Amount.MaxMicroUnits);
+        return token with { UsedMicro = used, Reservations = token.Reservations.Remove(commit.RequestId) };
     }
 }

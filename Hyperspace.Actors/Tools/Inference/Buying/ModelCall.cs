@@ -92,7 +92,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
             // A provider bills hidden reasoning, and reports it only at the end. Without that report, the token pays for all output that it allowed.
             var isCutShort = isBilled && last is not ChatEvent.Finished && (last is not ChatEvent.Failed || !cost.IsZero);
-            ChargeToken(isCutShort ? Price.GetCost(job.GetMaxUsage(seller.Offer)) : cost);
+            ChargeToken(isCutShort ? Price.GetCost(job.GetMaxUsage(seller.Offer)) : cost, isBilled);
             await CommitAsync(cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
         }
     }
@@ -400,11 +400,11 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         return _reservation.CommitAsync(cost, error);
     }
 
-    private void ChargeToken(Amount cost)
+    private void ChargeToken(Amount cost, bool isBilled = false)
     {
         if (options.TokenId is { } token)
         {
-            tokens.Commit(token, _reservation.Id, cost, _signedChannel);
+            tokens.Commit(token, _reservation.Id, cost, _signedChannel, isBilled);
         }
     }
 }

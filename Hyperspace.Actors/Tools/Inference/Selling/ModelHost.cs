@@ -43,12 +43,15 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         var events = job is ChatJob { Request: var chat }
             ? backend.ChatAsync(chat with { Model = offer.Name, MaxTokens = offer.GetMaxTokens(chat) }, cancellationToken)
             : await EmbedAsync(backend, (EmbeddingJob)job, offer.Name, cancellationToken).ConfigureAwait(false);
+
+        // The bounds protect a buyer from a seller. The operator's own provider bills what it reports.
+        var isBilled = buyer is null && model.Backend.ApiKey is not null;
         await foreach (var evt in events.ConfigureAwait(false))
         {
             yield return evt switch
             {
                 ChatEvent.Output output => WithUsage(output, job.Clamp(output.UsageSoFar, offer)),
-                ChatEvent.Finished finished => finished with { Usage = job.Clamp(finished.Usage, offer) },
+                ChatEvent.Finished finished when !isBilled => finished with { Usage = job.Clamp(finished.Usage, offer) },
                 _ => evt,
             };
         }
