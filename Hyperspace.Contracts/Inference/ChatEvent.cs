@@ -8,7 +8,11 @@ public abstract record ChatEvent
     /// <summary>Precedes the first output. Names the model that serves the request, which matters if the request was for <c>auto</c>.</summary>
     /// <param name="Model">The backend's name for the model.</param>
     /// <param name="Seller">The seller's peer ID.</param>
-    public sealed record Started(string Model, string Seller) : ChatEvent;
+    public sealed record Started(string Model, string Seller) : ChatEvent
+    {
+        /// <summary>Whether the backend is known to ignore <c>tool_choice</c>. Another peer's backend is unknown.</summary>
+        public bool IgnoresToolChoice { get; init; }
+    }
 
     /// <summary>A fragment of the model's output.</summary>
     public abstract record Output : ChatEvent

@@ -53,6 +53,9 @@ public sealed record ChatRequest
     /// <summary>The fields for a provider's account, such as <c>user</c> and <c>store</c>. Only this peer's own backends receive them.</summary>
     public IReadOnlyDictionary<string, JsonElement> AccountFields { get; init; } = ReadOnlyDictionary<string, JsonElement>.Empty;
 
+    /// <summary>Whether <c>tool_choice</c> is set, and is neither <c>auto</c> nor <c>none</c>.</summary>
+    public bool ForcesToolChoice { get; private init; }
+
     /// <summary>The features that a model needs to serve the request.</summary>
     public ModelFeatures Needs { get; private init; }
 
@@ -89,6 +92,7 @@ public sealed record ChatRequest
         {
             Model = (string)json["model"]!,
             Body = body,
+            ForcesToolChoice = HasForcedChoice(json),
             MaxTokens = (int?)GetInteger(GetTokenLimit(json)),
             Needs =
                 ModelFeatures.Chat
@@ -116,6 +120,11 @@ public sealed record ChatRequest
         if (GetTokenLimit(json) is { } limit && GetInteger(limit) is not (> 0 and <= int.MaxValue))
         {
             return ModelError.Invalid("Invalid max_tokens: expected a positive integer.");
+        }
+
+        if (HasForcedChoice(json) && json["tools"] is not JsonArray { Count: > 0 })
+        {
+            return ModelError.Invalid("Invalid tool_choice: the request has no tool to call. Add tools, or remove tool_choice.");
         }
 
         if (json["n"] is { } n && GetInteger(n) != 1)
@@ -191,7 +200,11 @@ public sealed record ChatRequest
 
     private static bool HasRole(JsonNode? node) => node is JsonObject message && GetString(message["role"]) is not null;
 
-    private static JsonNode? GetTokenLimit(JsonObject json) => json["max_completion_tokens"] ?? json["max_tokens"];
+    private static JsonNode? GetTokenLimit(JsonObject json) =>
+        new[] { json["max_completion_tokens"], json["max_tokens"] }.OfType<JsonNode>().MinBy(limit => GetInteger(limit) ?? 0);
+
+    private static bool HasForcedChoice(JsonObject json) =>
+        GetString(json["tool_choice"] is JsonObject choice ? choice["type"] : json["tool_choice"]) is not (null or "auto" or "none");
 
     private static List<string> GetImageUrls(JsonArray messages)
     {

@@ -25,6 +25,10 @@ internal sealed partial record ModelFault(string Result, string Remedy, bool May
     public static ModelFault? Find(ReflectionCommands.End end, int promptTokens, int maxAnswerTokens) =>
         end switch
         {
+            { Error: { } error } when error.StartsWith("Status 402: The token ", StringComparison.Ordinal) => new(
+                "The agent's token has too little left of its limit, or of its share of the daily limit.",
+                "It is retried. Run 'hyperspace token update NAME --limit USDC', or raise 'daily-limit'."
+            ),
             { Error: { } error } when Refused().IsMatch(error) => Refusal,
             { Answer: null } or { Error: not null } => new("The model's request failed.", "It is retried. Check the model's key and quota."),
 

@@ -62,6 +62,7 @@ internal sealed class ChatGateway
             var responder = new ChatResponder(context, createEncoder(ResponseIds.Create(runId)), _time, started =>
             {
                 ModelFields.Report(context, _directory.GetRelation(started.Seller) == PeerRelation.Self ? [] : request.AccountFields.Keys);
+                ModelFields.Report(context, started.IgnoresToolChoice && request.ForcesToolChoice ? ["tool_choice"] : []);
                 return watch(started);
             });
             await (body.IsTrue("stream") ? responder.StreamAsync(events, cancellationToken) : responder.SendWholeAsync(events, cancellationToken));
@@ -172,6 +173,7 @@ internal sealed class ChatGateway
                 ModelFields.Responses.Check(context, body);
 
                 // The peer stores a response and returns its metadata itself.
+                ModelFields.Report(context, ModelFields.ListAccountFields(body).Intersect(["metadata"]));
                 var request = WithAccountFields(response.Chat, body, response.IsStored ? ["metadata", "store"] : ["metadata"]);
                 return (request, id => new ResponsesEncoder(response, id, now, (key, items) => _responses.Add(owner, key, items, origin)));
             default:

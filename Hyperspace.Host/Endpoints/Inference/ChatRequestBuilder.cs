@@ -203,9 +203,9 @@ internal sealed class ChatRequestBuilder(JsonElement source)
         {
             Set("tools", new JsonArray([.. _tools.Values]));
         }
-        else
+        else if (_request["tool_choice"]?.ToString() != "required")
         {
-            // Backends reject these fields in a request without tools.
+            // Backends reject these fields in a request without tools. Validation refuses a required call.
             _request.Remove("tool_choice");
             _request.Remove("parallel_tool_calls");
         }

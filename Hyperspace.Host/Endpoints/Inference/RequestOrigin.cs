@@ -24,8 +24,15 @@ internal sealed class RequestOrigin(Audience audience, string taskType, string? 
     public void AddRun(string runId) => Add([new(audience, taskType, runId, User)]);
 
     /// <summary>Adds the sources of a stored response that the request repeats.</summary>
+    /// <exception cref="ModelRequestException">The response belongs to another end user.</exception>
     public void Include(RequestOrigin earlier)
     {
+        // A run has one user, so an erasure of the other would miss it.
+        if (User is not null && earlier.User is not null && User != earlier.User)
+        {
+            throw ModelRequestException.Invalid("Invalid user: the request continues another user's response. Pass that user, or start a new conversation.");
+        }
+
         User ??= earlier.User;
         Add(earlier.GetSources());
     }

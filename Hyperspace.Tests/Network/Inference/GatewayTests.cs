@@ -19,6 +19,7 @@ public sealed class GatewayTests : VirtualTimeTest
     private readonly Dictionary<string, string> _headers = [];
     private TestPeer _peer = null!;
     private string _key = "";
+    private string[] _ignored = [];
 
     [Fact]
     public async Task Correction_improves_only_its_tenants_answers_and_the_token_pays_for_the_reflection()
@@ -47,7 +48,63 @@ public sealed class GatewayTests : VirtualTimeTest
         await Network.PassAsync(TimeSpan.FromMinutes(2));
 
         Assert.Single(_provider.Requests);
-        Assert.Equal(1, Assert.Single((await _peer.CallAsync(new PlaybookList())).Playbooks).Progress.Unread);
+        var progress = Assert.Single((await _peer.CallAsync(new PlaybookList())).Playbooks).Progress;
+        Assert.Equal(1, progress.Unread);
+        Assert.Equal(!isRevoked, progress.Summary.Contains("hyperspace token update"));
+    }
+
+    [Fact]
+    public async Task Providers_usage_beyond_the_reservation_is_reported_and_spends_the_token()
+    {
+        await StartAsync();
+        await _peer.CallAsync(new TokenUpdate("shop", Limit: 0.03m));
+
+        Assert.Equal(36_835, (int)(await AskAsync("image"))["usage"]!["input_tokens"]!);
+
+        Assert.Equal(_provider.Bill, await GetSpentAsync());
+        Assert.Equal("budget_exceeded", GetError(await AskAsync("Hello")));
+    }
+
+    [Fact]
+    public async Task Response_is_not_continued_as_another_user()
+    {
+        await StartAsync();
+        var first = await AskAsync("Hello", "ada");
+        var reference = JsonNode.Parse($$"""[{"type":"item_reference","id":"{{first["output"]![0]!["id"]}}"}]""")!;
+
+        Assert.Contains("Invalid user", $"{await AskAsync("More", "staff", first)}");
+        Assert.Contains("Invalid user", $"{await PostAsync("responses", Request(reference, "staff"))}");
+        Assert.Null(GetError(await AskAsync("More", "ada", first)));
+    }
+
+    [Fact]
+    public async Task Lower_output_limit_applies_and_a_required_call_needs_a_tool()
+    {
+        await StartAsync();
+        var chat = JsonNode.Parse("""{"model":"m","messages":[{"role":"user","content":"Hi"}],"max_tokens":5,"max_completion_tokens":500}""")!.AsObject();
+        await PostAsync("chat/completions", chat);
+        Assert.Equal(5, (int)Assert.Single(_provider.Requests)["max_completion_tokens"]!);
+
+        var response = Request("Hi");
+        response["tool_choice"] = "required";
+        chat["tool_choice"] = "required";
+        Assert.Contains("Invalid tool_choice", $"{await PostAsync("chat/completions", chat)}");
+        Assert.Contains("Invalid tool_choice", $"{await PostAsync("responses", response)}");
+    }
+
+    [Theory]
+    [InlineData(BackendKind.OpenAiCompatible, "metadata")]
+    [InlineData(BackendKind.Ollama, "metadata tool_choice")]
+    public async Task Fields_without_effect_at_the_backend_are_named(BackendKind kind, string expected)
+    {
+        const string Body = """{"model":"m","input":"Hi","metadata":{"a":"b"},"tools":[{"type":"function","name":"f"}],"tool_choice":"required"}""";
+        _peer = await Network.StartAsync("peer");
+        await SellAsync(_peer, Audience.Private, kind: kind);
+        await UseTokenAsync("shop");
+
+        Assert.Null(GetError(await PostAsync("responses", JsonNode.Parse(Body)!.AsObject())));
+
+        Assert.Equal(expected.Split(' '), _ignored);
     }
 
     [Theory]
@@ -204,10 +261,10 @@ public sealed class GatewayTests : VirtualTimeTest
         await UseTokenAsync("shop");
     }
 
-    private async Task SellAsync(TestPeer seller, Audience audience, ulong price = 1_000_000)
+    private async Task SellAsync(TestPeer seller, Audience audience, ulong price = 1_000_000, BackendKind kind = BackendKind.OpenAiCompatible)
     {
         var url = new Uri((await Network.StartSiteAsync(_provider.Map)).Urls.First());
-        var model = new SoldModel(new("m", default, ModelFeatures.Chat, 0), new(url, BackendKind.OpenAiCompatible, HostedProvider.Key), 16);
+        var model = new SoldModel(new("m", default, ModelFeatures.Chat, 0), new(url, kind, HostedProvider.Key), 16);
         await seller.AskModelsAsync(new AddModels(new(url, [], new ModelPrice(price, price, price), new(audience)), [model]));
         await Network.PollAsync(() => _peer.CallAsync(new ModelsList()), models => models.Available.Count == 1);
     }
@@ -257,6 +314,7 @@ public sealed class GatewayTests : VirtualTimeTest
         using var response = await http.PostAsJsonAsync($"v1/{path}", body, cancellationToken).ConfigureAwait(false);
         var text = await response.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false);
         Assert.DoesNotContain(HostedProvider.Key, text);
+        _ignored = response.Headers.TryGetValues("Hyperspace-Ignored", out var names) ? [.. names] : [];
         return JsonNode.Parse(text)!;
     }
 }

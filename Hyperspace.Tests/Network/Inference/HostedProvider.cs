@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Inference;
 
 /// <summary>
 /// A scripted provider of a reasoning model, which rejects <c>max_tokens</c>. The last message selects its behavior: "call" calls a tool, "think" spends the
-/// whole output limit unseen, "wait" waits for <see cref="Released"/>, and "leak" repeats the key in an error.
+/// whole output limit unseen, "image" has a costly prompt, "wait" waits for <see cref="Released"/>, and "leak" repeats the key in an error.
 /// </summary>
 internal sealed class HostedProvider
 {
@@ -24,7 +24,11 @@ internal sealed class HostedProvider
     /// <summary>The operator's bill in USDC, at one micro-unit per token.</summary>
     public decimal Bill => Interlocked.Read(ref _billed) / 1e6m;
 
-    public void Map(WebApplication app) => app.MapPost("/chat/completions", RespondAsync);
+    public void Map(WebApplication app)
+    {
+        app.MapPost("/chat/completions", RespondAsync);
+        app.MapPost("/api/chat", () => """{"message":{"content":"Hi"},"done":true,"done_reason":"stop"}""" + "\n");
+    }
 
     private static string Answer(JsonNode request, string text) =>
         text switch
@@ -59,12 +63,13 @@ internal sealed class HostedProvider
         Requests.Enqueue(request);
         await (text == "wait" ? Released.Task.WaitAsync(http.RequestAborted) : Task.CompletedTask);
         var output = text == "think" ? (int)request["max_completion_tokens"]! : 10;
-        Interlocked.Add(ref _billed, InputTokens + output);
+        var input = text == "image" ? 36_835 : InputTokens;
+        Interlocked.Add(ref _billed, input + output);
         var delta =
             text == "call"
                 ? """{"tool_calls":[{"id":"call_0","function":{"name":"find","arguments":"{}"}}]}"""
                 : JsonSerializer.Serialize(new { content = Answer(request, text) });
-        var usage = JsonSerializer.Serialize(new { prompt_tokens = InputTokens, completion_tokens = output });
+        var usage = JsonSerializer.Serialize(new { prompt_tokens = input, completion_tokens = output });
         await http.Response.WriteAsync($$"""data: {"choices":[{"delta":{{delta}},"finish_reason":"stop"}],"usage":{{usage}}}""" + "\n\n");
     }
 }
