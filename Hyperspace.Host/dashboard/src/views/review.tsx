@@ -168,7 +168,7 @@ function Lesson({ of: lesson, onChanged }: { of: ReviewedLesson; onChanged(): vo
       {action === 'reword' && <Reword lesson={lesson} {...dialog} />}
       {action === 'reject' && (
         <Confirm title="Reject the lesson" action="Reject" danger subject={<blockquote>{lesson.text}</blockquote>} submit={() => peer.review.decide({ id: lesson.id, reject: true })} {...dialog}>
-          Agents stop receiving it. Only the operator can restore it.
+          This peer’s agents stop receiving it, and so do the circle’s if this peer is an admin. Only the operator can restore it.
         </Confirm>
       )}
     </div>
