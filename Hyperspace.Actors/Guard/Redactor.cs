@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -20,6 +21,9 @@ public sealed partial class Redactor(Audience audience)
 {
     private const int MaxRounds = 8;
     private const int MaxReportedFields = 3;
+
+    // Every rule recognizes a credential of several words within this many characters.
+    private const int MaxPhraseLength = 512;
 
     private static readonly RedactionRule[] CredentialRules = [.. FormatRules.Credentials, .. ContextRules.All];
     private static readonly RedactionRule[] PublicRules = [.. CredentialRules, .. FormatRules.PersonalData];
@@ -88,6 +92,19 @@ public sealed partial class Redactor(Audience audience)
 
         _replacements.AddRange(kinds.CountBy(kind => kind).Select(kind => new Replacement(field, kind.Key, kind.Value)));
         return text;
+    }
+
+    /// <summary>Returns the redacted start of a text, of at most a number of characters. It scans only a little further.</summary>
+    public string RedactStart(string field, string text, int maxLength)
+    {
+        var window = maxLength + MaxPhraseLength;
+        var words = text.Length <= window ? text : DropLastWord(Truncation.GetPrefix(text, window).ToString());
+        var redacted = Redact(field, words);
+
+        // The end of the window can hold the first words of a credential, such as three groups of a card's number.
+        var unsafeLength = text.Length <= window ? 0 : Math.Max(0, words.Length - maxLength);
+        var length = Math.Clamp(redacted.Length - unsafeLength, 0, maxLength);
+        return Truncation.GetPrefix(redacted, length).ToString();
     }
 
     /// <summary>Adds a field that the caller removed to the report.</summary>

@@ -41,13 +41,14 @@ internal static class TrajectoryMapper
             ResultRemoval.Apply(run, redactor);
         }
 
-        // No prompt shows more of a conversation's results. Redaction reads further, so that the cut splits no credential.
+        // No prompt shows more of a conversation's results.
         var results = run.Steps.Where(step => record.Adapter is not null && step.Ok && step.Output.Length > RunLogLimits.MaxResultLength).ToList();
-        results.ForEach(step => step.Output = GetWholeWords(step.Output, 2 * RunLogLimits.MaxResultLength));
+        var starts = results.ConvertAll(step => $"{redactor.RedactStart("result", step.Output, RunLogLimits.MaxResultLength)}\n[truncated]");
+        results.ForEach(step => step.Output = "");
         TrajectoryRedaction.Apply(run, redactor);
-        foreach (var step in results)
+        foreach (var (step, start) in results.Zip(starts))
         {
-            step.Output = $"{Truncation.ToLength(step.Output, RunLogLimits.MaxResultLength)}\n[truncated]";
+            step.Output = start;
         }
 
         var refusal = TrajectoryRules.Validate(run) ?? TrajectoryRules.ValidateSize(run.CalculateSize());
@@ -81,9 +82,6 @@ internal static class TrajectoryMapper
 
         return null;
     }
-
-    private static string GetWholeWords(string text, int maxLength) =>
-        text.Length <= maxLength ? text : Redactor.DropLastWord(Truncation.ToLength(text, maxLength));
 
     private static bool IsMalformed(TrajectoryStepView? step) => step is null || step.Kind is null || step.Name is null || step.Duration < TimeSpan.Zero;
 

@@ -82,6 +82,18 @@ public class RedactionTests
     ];
 
     [Theory]
+    [InlineData("4539 1488 0343 6467")]
+    [InlineData("ghp_4539x7Lm2Np4Rs6Tv9Wy1Ab3Cd5Ef0Gh2Jk4")]
+    [InlineData("postgres://bob:4539x7L!m2Np4Rs6T@db.example/x")]
+    public void Start_of_a_text_holds_no_part_of_a_credential_wherever_it_is_cut(string credential)
+    {
+        var token = $"eyJhbGciOiJIUzI1NiJ9.eyJ{string.Concat(Enumerable.Repeat("4539x7Lm", 80))}.Sg8Kx7Lm2Np4";
+        var text = $"{token} and {credential} {string.Concat(Enumerable.Repeat(". ", 400))}";
+
+        Assert.All(Enumerable.Range(0, 800), length => Assert.DoesNotContain("4539", new Redactor(Audience.Private).RedactStart("text", text, length)));
+    }
+
+    [Theory]
     [InlineData("write to jane.doe+x@mail.example.org now", "write to [redacted:email] now")]
     [InlineData("Authorization: Bearer abcdef0123456789", "Authorization: Bearer [redacted:token]")]
     [InlineData("Authorization: Basic dXNlcjpwYXNz\nAccept: */*", "Authorization: Basic [redacted:token]\nAccept: */*")]

@@ -171,7 +171,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
 
         var stored = $"{(await Owner.CallAsync(new RunsList(Id: recorded.RunId)))[0].Steps[0].Output}";
         Assert.Empty(recorded.Warnings);
-        Assert.InRange(stored.Length, 1000, 1020);
+        Assert.InRange(stored.Length, 950, 1020);
         Assert.DoesNotContain("4539", stored);
     }
 
