@@ -108,7 +108,9 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
         {
-            return new Refusal(ErrorCodes.JournalFailed, $"Failed to access the runs or their checks: {e.Message} Check the disk, then retry.");
+            return e is DatabaseException
+                ? RunFile.ToRefusal(e)
+                : new Refusal(ErrorCodes.JournalFailed, $"Failed to access the runs or their checks: {e.Message} Check the disk, then retry.");
         }
     }
 

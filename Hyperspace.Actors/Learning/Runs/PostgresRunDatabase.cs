@@ -110,7 +110,8 @@ internal sealed partial class PostgresRunDatabase : IRunDatabase, IDisposable
             var command = new NpgsqlBatchCommand(Translations.GetOrAdd(sql, Translate));
             foreach (var value in values)
             {
-                command.Parameters.Add(new NpgsqlParameter { Value = value ?? DBNull.Value });
+                // PostgreSQL's text cannot hold the null character.
+                command.Parameters.Add(new NpgsqlParameter { Value = (value as string)?.Replace('\0', ' ') ?? value ?? DBNull.Value });
             }
 
             _pending.Add(command);

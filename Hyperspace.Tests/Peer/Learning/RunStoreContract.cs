@@ -77,6 +77,7 @@ public abstract class RunStoreContract : IDisposable
         var run = await store.AddAsync(Create(1) with { Failures = new() });
         await store.RateAsync(run!.Locator, [Rate(0, correction: "No.")]);
         Assert.Single(store.ListRated(Key, "model", Reading.Correction, 9));
+        Assert.Empty(store.ListRated(Key, "\0", Reading.Correction, 9));
 
         await store.MarkReadAsync(store.ListRated(Key, null, Reading.Correction, 9), isSkipped: true);
         await store.SetReflectionAsync(Key, new() { Result = "Read." });
