@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.IO.Pipelines;
 using System.Net;
 using System.Text.Json;
 using Akka.Hosting;
@@ -19,6 +21,8 @@ namespace Hyperspace.Host.Process;
 /// <summary>Handles a member's <see cref="RemoteListener"/>. It serves the calls of every run, and forwards all others to the leader.</summary>
 internal sealed class MemberListener : IDisposable
 {
+    private const int MaxUnauthenticatedBytes = 256 * 1024;
+
     // The leader enforces each request's own timeout.
     private static readonly ForwarderRequestConfig Settings = new() { ActivityTimeout = TimeSpan.FromMinutes(15) };
 
@@ -55,25 +59,21 @@ internal sealed class MemberListener : IDisposable
     }
 
     /// <summary>Serves a request. The leader rejects an invalid one, so that all processes answer alike.</summary>
-    public async Task ServeAsync(HttpContext context, RemoteLimiter limiter)
+    public Task ServeAsync(HttpContext context, RemoteLimiter limiter)
     {
-        if (RemoteListener.GetSecret(context.Request) is not { Length: > 0 } secret || RemoteListener.IsUnencrypted(context.Request))
+        if (context.Request.Path != "/rpc" || !HttpMethods.IsPost(context.Request.Method))
         {
-            await ForwardAsync(context);
-            return;
+            return AdmitAsync(context, limiter, _ => ForwardAsync(context));
         }
 
-        var admitted = await _agents.AdmitAsync(secret);
-        if (admitted.Value is not { } pass)
-        {
-            await (admitted.Refusal!.Code == ErrorCodes.OperationDenied ? ForwardAsync(context) : RejectAsync(context));
-            return;
-        }
+        return context.Request.ContentLength <= MaxUnauthenticatedBytes ? ReadAsync() : AdmitAsync(context, limiter, _ => ReadAsync());
 
-        var isCall = pass.Scope is not null && context.Request.Path == "/rpc" && HttpMethods.IsPost(context.Request.Method);
-        await RemoteListener.LimitAsync(context, limiter, pass.TokenId, () =>
-            isCall ? ApiServer.ReadCallAsync(context, call => ServeCallAsync(context, pass, call)) : ForwardAsync(context)
-        );
+        // The pass must be newer than the body. A slow sender could otherwise outlast a revocation.
+        Task ReadAsync() => ApiServer.ReadCallAsync(context, call =>
+            {
+                context.Request.Body = PipeReader.Create(new ReadOnlySequence<byte>(call)).AsStream();
+                return AdmitAsync(context, limiter, pass => ServeCallAsync(context, pass, call));
+            });
     }
 
     public void Dispose() => _leader.Dispose();
@@ -105,18 +105,35 @@ internal sealed class MemberListener : IDisposable
         return null;
     }
 
+    private async Task AdmitAsync(HttpContext context, RemoteLimiter limiter, Func<AgentPass, Task> serve)
+    {
+        if (RemoteListener.GetSecret(context.Request) is not { Length: > 0 } secret || RemoteListener.IsUnencrypted(context.Request))
+        {
+            await ForwardAsync(context);
+            return;
+        }
+
+        var admitted = await _agents.AdmitAsync(secret);
+        if (admitted.Value is not { } pass)
+        {
+            await (admitted.Refusal!.Code == ErrorCodes.OperationDenied ? ForwardAsync(context) : RejectAsync(context));
+            return;
+        }
+
+        await RemoteListener.LimitAsync(context, limiter, pass.TokenId, () => serve(pass));
+    }
+
     private async Task ServeCallAsync(HttpContext context, AgentPass pass, ReadOnlyMemory<byte> call)
     {
         var name = FindMethod(call.Span);
-        if (!_dispatcher.Methods.Any(method => method.Name == name))
+        if (pass.Scope is null || !_dispatcher.Methods.Any(method => method.Name == name))
         {
-            context.Request.Body = new MemoryStream(call.ToArray());
             await ForwardAsync(context);
             return;
         }
 
         context.Response.Headers.CacheControl = "no-store";
-        RequestScope.Begin(new(TokenScope.Remote, pass.Scope!.Audience, pass.TokenId) { Grant = new(pass.Scope.TaskTypes!, []), Pass = pass });
+        RequestScope.Begin(new(TokenScope.Remote, pass.Scope.Audience, pass.TokenId) { Grant = new(pass.Scope.TaskTypes!, []), Pass = pass });
         await ApiServer.DispatchAsync(context, _dispatcher, call, context.RequestAborted);
     }
 

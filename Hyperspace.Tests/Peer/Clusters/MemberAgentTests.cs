@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.Sockets;
+using System.Text;
 using System.Text.Json;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -44,7 +46,17 @@ public sealed class MemberAgentTests(PostgresServer server)
         Assert.False(limited.Allowed);
         Assert.Equal(limited.SessionId, (await agent.CallAsync(new StateGet(limited.SessionId!))).Id);
         Assert.Equal(ErrorCodes.OperationDenied, (await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(Advice with { TaskType = "globex" }))).Code);
+
+        // This request begins before the revocation, and ends after it.
+        const string Call = """{"jsonrpc":"2.0","id":1,"method":"agent.step"}""";
+        using var slow = new TcpClient("127.0.0.1", agent.Address.Url.Port);
+        using var response = new StreamReader(slow.GetStream());
+        slow.Client.Send(Encoding.UTF8.GetBytes($"POST /rpc HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {token.Secret}\r\n"));
+        slow.Client.Send(Encoding.UTF8.GetBytes($"Content-Length: {50_000 + Call.Length}\r\n\r\n{new string(' ', 50_000)}"));
+        await agent.CallAsync(Advice);
         await owner.CallAsync(new TokenRevoke("acme"));
+        slow.Client.Send(Encoding.UTF8.GetBytes(Call));
+        Assert.Contains("401", await response.ReadLineAsync());
         await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(Advice));
     }
 
