@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, openSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
+import { setDefaultCACertificates } from 'node:tls'
 import { promisify } from 'node:util'
 import { Hyperspace } from '@hyperspace/sdk'
 import { HyperspaceMiddleware } from '@hyperspace/sdk/ai'
@@ -32,7 +33,7 @@ function start(name, command, args) {
 }
 
 async function until(what, condition) {
-  for (const end = Date.now() + 300_000; !(await condition().catch(() => false)); await delay(500)) assert(Date.now() < end, `Timed out: ${what}`)
+  for (const end = Date.now() + 150_000; !(await condition().catch(() => false)); await delay(500)) assert(Date.now() < end, `Timed out: ${what}`)
 }
 
 async function startProcess(port) {
@@ -42,9 +43,12 @@ async function startProcess(port) {
   return child
 }
 
-function startBalancer() {
+async function startBalancer() {
+  await run('openssl', ...'req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.pem -subj /CN=peer -addext subjectAltName=IP:127.0.0.1'.split(' '))
+  setDefaultCACertificates([readFileSync(join(folder, 'tls.pem'), 'utf8')])
+  const listen = `listen 127.0.0.1:${balancerPort} ssl; ssl_certificate tls.pem; ssl_certificate_key tls.key;`
   const servers = ports.map(port => `server 127.0.0.1:${port};`).join(' ')
-  const http = `access_log off; upstream peer { least_conn; ${servers} } server { listen 127.0.0.1:${balancerPort}; location / { proxy_pass http://peer; } }`
+  const http = `access_log off; upstream peer { least_conn; ${servers} } server { ${listen} location / { proxy_pass http://peer; } }`
   writeFileSync(join(folder, 'nginx.conf'), `daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { ${http} }`)
   start('nginx', '/usr/sbin/nginx', ['-p', folder, '-c', 'nginx.conf'])
 }
@@ -79,10 +83,10 @@ try {
   await hyperspace(ports[0], 'cluster', 'export', 'keys')
   for (const port of ports.slice(1)) await hyperspace(port, 'cluster', 'import', 'keys')
   const [follower] = await Promise.all(ports.slice(1).map(startProcess))
-  startBalancer()
+  await startBalancer()
   await hyperspace(ports[0], 'lessons', 'add', 'State all amounts in cents.', '--task-type', 'support')
   const token = (await hyperspace(ports[0], 'token', 'create', 'shop', '--scope', 'remote', '--task-type', 'support')).trim()
-  const client = new Hyperspace({ url: `http://127.0.0.1:${balancerPort}`, token })
+  const client = new Hyperspace({ url: `https://127.0.0.1:${balancerPort}`, token })
   const agents = Array.from({ length: 4 }, () => new HyperspaceMiddleware({ client, taskType: 'support' }))
 
   const load = setInterval(() => runs.push(work(agents[runs.length % agents.length])), 100)
@@ -107,12 +111,12 @@ try {
     runs: results.length,
     withLessons: count(result => result.hasLessons),
     storedOnce: count(result => result.stored.length === 1),
-    acknowledgedRatings: count(result => result.isRated),
+    acceptedRatings: count(result => result.isRated),
     ratingsStoredOnce: count(result => result.isRated && result.stored[0]?.feedback.length === 1),
   }
   console.log(figures)
   await Promise.all([owner.close(), client.close()])
-  assert(figures.withLessons >= 0.99 * figures.runs && figures.storedOnce === figures.runs && figures.ratingsStoredOnce === figures.acknowledgedRatings)
+  assert(figures.withLessons >= 0.99 * figures.runs && figures.storedOnce === figures.runs && figures.ratingsStoredOnce === figures.acceptedRatings)
 } finally {
   for (const child of children) child.kill('SIGKILL')
   console.log(`Logs: ${folder}`)
