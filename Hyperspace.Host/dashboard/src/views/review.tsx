@@ -8,6 +8,29 @@ import { Transcript } from './runs'
 
 const pollInterval = 5000
 const maxSkipped = 1000
+const pauseLength = 700
+
+/** Whether the shortcuts pause: after a run appears, and while somebody types a word outside the editor. */
+function usePause(runId = '') {
+  const [strayKeys, setStrayKeys] = useState(0)
+  const [ended, setEnded] = useState('')
+  const cause = `${runId}/${strayKeys}`
+  useLayoutEffect(() => {
+    const timer = setTimeout(() => setEnded(cause), pauseLength)
+    return () => clearTimeout(timer)
+  }, [cause])
+  useLayoutEffect(() => {
+    function notice(event: KeyboardEvent) {
+      if (/^\S$/.test(event.key) && !event.defaultPrevented && !isTyping(event)) setStrayKeys(keys => keys + 1)
+    }
+    // The window receives a key after the document, where the shortcuts claim theirs.
+    addEventListener('keydown', notice)
+    return () => removeEventListener('keydown', notice)
+  }, [])
+  return ended !== cause
+}
+
+const isTyping = (event: KeyboardEvent) => event.target instanceof HTMLTextAreaElement || document.querySelector('dialog[open]')
 
 /** The queue of unrated runs: of all task types, of one (review/TYPE), or starting with one run (review/TYPE/ID). */
 export function Review({ rest: [taskType, firstId] }: { rest: string[] }) {
@@ -55,15 +78,21 @@ export function Review({ rest: [taskType, firstId] }: { rest: string[] }) {
       work.seen.push(runId)
       return load()
     })
-  const back = <Shortcut letter="b" disabled={work.seen.length === 0} onClick={() => move(() => load(work.seen.pop()))}>Back</Shortcut>
   const run = queue?.run
+  const isPaused = usePause(run?.runId ?? undefined)
+  const skipped = new Set(work.seen.filter(id => !work.rated.has(id))).size
+  const progress = work.rated.size > 0 ? `${queue?.reviewer ?? 'You'} rated ${count(work.rated.size, 'run')} since this page loaded` : queue?.reviewer
+  const empty = skipped > 0
+    ? <Empty title={`You skipped ${count(skipped, 'run')}`}>Nothing else is waiting. Reload the page to see skipped runs again.</Empty>
+    : <Empty title="No run is waiting">New runs appear here by themselves.</Empty>
+  const back = <Shortcut letter="b" disabled={isPaused || work.seen.length === 0} onClick={() => move(() => load(work.seen.pop()))}>Back</Shortcut>
   return (
     <div class="review">
       {error && <p class="banner" role="alert">{error}</p>}
       {queue && (
         <div class="columns wide-left">
-          <Card title={run?.taskType ?? 'Queue'} note={<span class="muted"><span role="status">{queue.reviewer ?? 'You'} rated {count(work.rated.size, 'run')}</span> {back}</span>}>
-            {run ? <Rate key={run.runId} run={run} earlier={queue.earlier} onDone={rating => finish(run.runId!, rating)} /> : <Empty title="No run is waiting">New runs appear here by themselves.</Empty>}
+          <Card title={run?.taskType ?? 'Queue'} note={<span class="muted"><span role="status">{progress}</span> {back}</span>}>
+            {run ? <Rate key={run.runId} run={run} earlier={queue.earlier} isPaused={isPaused} onDone={rating => finish(run.runId!, rating)} /> : empty}
           </Card>
           <Card title="Your corrections">
             {queue.corrections.length === 0 && <Empty title="None yet">Correct an answer to see the lesson that the agent draws from it.</Empty>}
@@ -87,18 +116,17 @@ function Shortcut({ letter, children, ...props }: { letter: string; class?: stri
   const button = useRef<HTMLButtonElement>(null)
   useLayoutEffect(() => {
     function press(event: KeyboardEvent) {
-      const isTyping = event.target instanceof HTMLTextAreaElement || document.querySelector('dialog[open]')
-      if (event.key.toLowerCase() !== letter || isTyping || event.repeat || event.ctrlKey || event.metaKey || event.altKey) return
+      if (event.key.toLowerCase() !== letter || button.current!.disabled || isTyping(event) || event.repeat || event.ctrlKey || event.metaKey || event.altKey) return
       event.preventDefault()
       button.current!.click()
     }
-    addEventListener('keydown', press)
-    return () => removeEventListener('keydown', press)
+    document.addEventListener('keydown', press)
+    return () => document.removeEventListener('keydown', press)
   }, [letter])
   return <button ref={button} aria-keyshortcuts={letter} {...props}>{children} <kbd aria-hidden="true">{letter.toUpperCase()}</kbd></button>
 }
 
-function Rate({ run, earlier, onDone }: { run: Run; earlier: TurnCalls[]; onDone(rating?: Rating): void }) {
+function Rate({ run, earlier, isPaused, onDone }: { run: Run; earlier: TurnCalls[]; isPaused: boolean; onDone(rating?: Rating): void }) {
   // A text area normalizes line ends, which must not count as an edit.
   const answer = pretty(run.output ?? '').replace(/\r\n?/g, '\n').trim()
   const [text, setText] = useState(answer)
@@ -117,8 +145,8 @@ function Rate({ run, earlier, onDone }: { run: Run; earlier: TurnCalls[]; onDone
   return (
     <>
       <Transcript of={run} earlier={earlier} isOpen />
-      <Field label="Answer" hint="If it is wrong, edit it, or replace it with a remark.">
-        {id => <textarea id={id} ref={editor} rows={4} value={text} onInput={e => setText(e.currentTarget.value)} onKeyDown={onKeyDown} />}
+      <Field label="Answer" hint="If it is wrong, press E or click it. Then edit it, or replace it with a remark.">
+        {id => <textarea id={id} ref={editor} class={isEdited ? '' : 'unedited'} rows={4} value={text} onInput={e => setText(e.currentTarget.value)} onKeyDown={onKeyDown} />}
       </Field>
       <footer class="verdicts">
         {isEdited ? (
@@ -128,10 +156,10 @@ function Rate({ run, earlier, onDone }: { run: Run; earlier: TurnCalls[]; onDone
           </>
         ) : (
           <>
-            <Shortcut letter="a" class="primary" onClick={() => onDone({ reward: true })}>Accept</Shortcut>
-            <Shortcut letter="e" onClick={edit}>Edit</Shortcut>
-            <Shortcut letter="w" onClick={() => onDone({ reward: false })}>Wrong</Shortcut>
-            <Shortcut letter="s" onClick={() => onDone()}>Skip</Shortcut>
+            <Shortcut letter="a" disabled={isPaused} class="primary" onClick={() => onDone({ reward: true })}>Accept</Shortcut>
+            <Shortcut letter="e" disabled={isPaused} onClick={edit}>Edit</Shortcut>
+            <Shortcut letter="w" disabled={isPaused} onClick={() => onDone({ reward: false })}>Wrong</Shortcut>
+            <Shortcut letter="s" disabled={isPaused} onClick={() => onDone()}>Skip</Shortcut>
           </>
         )}
         <When at={run.recordedAt} />

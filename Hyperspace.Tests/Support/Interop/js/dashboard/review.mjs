@@ -26,8 +26,20 @@ try {
   await page.reload()
   await page.getByText('the kettle or the lamp').waitFor()
   const waitForCount = count => page.getByText(`dana rated ${count} run`).waitFor()
+  const waitForKey = key => page.locator(`[aria-keyshortcuts=${key}]:enabled`).waitFor()
+  const press = key => waitForKey(key).then(() => page.keyboard.press(key))
 
-  await page.keyboard.press('e')
+  // A word outside the editor rates nothing. Its keys arrive within one task, so no pause can end between them.
+  await waitForKey('w')
+  await page.evaluate(async () => {
+    for (const key of 'law') {
+      document.body.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true }))
+      await Promise.resolve()
+      if (document.querySelector('.verdicts button:enabled')) throw new Error(`The shortcuts did not pause after "${key}".`)
+    }
+  })
+
+  await press('e')
   await page.keyboard.type('Always say that a refund takes five days.')
   await page.keyboard.press('Control+Enter')
   await page.getByText('Not read yet').waitFor()
@@ -52,12 +64,12 @@ try {
 
   // The last rating is a slip, which the reviewer takes back.
   for (let count = 2; count <= runs; count++) {
-    await page.keyboard.press(count < runs ? 'a' : 'w')
+    await press(count < runs ? 'a' : 'w')
     await waitForCount(count)
   }
-  await page.keyboard.press('b')
+  await press('b')
   await page.getByLabel('Answer').waitFor()
-  await page.keyboard.press('a')
+  await press('a')
   await page.getByText('No run is waiting').waitFor()
 
   await page.getByRole('button', { name: 'Reject' }).press('Enter')

@@ -243,7 +243,7 @@ try {
   await inspect('Rating')
   await page.getByRole('button', { name: 'Save correction' }).click()
   await page.getByText(messages[1]).waitFor()
-  await page.keyboard.press('a')
+  await page.getByRole('button', { name: 'Accept' }).click()
   await page.getByText('No run is waiting').waitFor()
   await page.goBack()
   await page.getByLabel('Verdict', { exact: true }).selectOption('failed')
