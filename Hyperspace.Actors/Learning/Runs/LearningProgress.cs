@@ -15,7 +15,7 @@ public sealed record LearningProgress(long Rated, long Unread, long Skipped, lon
         {
             { Remedy.Length: > 0 } => Remedy,
             { Unread: > 0 } => "Keep the agent running with the model that served the unread runs, or set 'reflection-model'. "
-                + "Reviewers' corrections are read within an hour, and other failures within a day.",
+                + "Reviewers' corrections usually take a minute, and at most an hour. Other failures are read within a day.",
             _ => "Correct a run as a reviewer.",
         };
 

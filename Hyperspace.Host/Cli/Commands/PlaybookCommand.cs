@@ -61,7 +61,7 @@ internal static class PlaybookCommand
     {
         if (text.Lessons.Count == 0)
         {
-            Print.Notices("The agent receives no lessons. To see each lesson's stage and reason, run 'hyperspace lessons list'.");
+            Print.Notices("The agent receives no lessons. 'hyperspace playbook status' shows unread corrections, and 'hyperspace lessons list' each stage.");
             return;
         }
 
