@@ -170,7 +170,7 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
     {
         var condition = LeadingWord().Replace(VisibleText.Sanitize(proposal.When ?? ""), "").TrimEnd('.', ',', ':', ' ');
         var action = VisibleText.Sanitize(proposal.Do ?? "");
-        condition = batch.Origins.WithoutHosts(condition);
+        condition = batch.Origins.WithoutHosts(LeadingArticle().Replace(condition, article => article.Value.ToLowerInvariant()));
 
         // The first word gives an untrusted lesson its own ID, so that it cannot hold back a reviewer's.
         var opening = batch.First is { IsReviewed: true, HasOutsideText: false } ? "When" : "If";
@@ -216,4 +216,7 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
 
     [GeneratedRegex(@"^(?:when|if)\s+", RegexOptions.IgnoreCase)]
     private static partial Regex LeadingWord();
+
+    [GeneratedRegex("^(?:An?|The) ")]
+    private static partial Regex LeadingArticle();
 }

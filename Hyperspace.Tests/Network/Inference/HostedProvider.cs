@@ -34,7 +34,7 @@ internal sealed class HostedProvider
         text switch
         {
             _ when text.Contains("\"finding\"") => """{"lessons":[{"lesson":1,"finding":"none"}]}""",
-            _ when text.Contains("\"against\"") => $$"""{"lessons":[{"when":"the subject is a voucher","do":"Answer {{Queue}}.","for":[1]}]}""",
+            _ when text.Contains("\"against\"") => $$"""{"lessons":[{"when":"The subject is a voucher","do":"Answer {{Queue}}.","for":[1]}]}""",
             _ => $"{request}".Contains(Queue) ? Queue : "billing",
         };
 
