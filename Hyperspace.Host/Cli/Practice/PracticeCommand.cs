@@ -108,6 +108,13 @@ internal sealed class PracticeCommand(CommandContext cli)
             throw CommandException.Usage(fault);
         }
 
+        if (cli.Get(Apply))
+        {
+            // Without a running peer, fail before any token is spent.
+            using var peer = ApiClient.ForDataDirectory(cli.Data);
+            await peer.CallAsync(new PlaybookList(), cli.Token);
+        }
+
         var cases = ReadCases();
         var given = ReadText(Lessons).Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith(Bullet, StringComparison.Ordinal)).ToList();
         using var model = cli.Get(Model) is { } url ? new PracticeModel(url, Timeout) : null;
