@@ -6,7 +6,7 @@ namespace Hyperspace.Client.Agents;
 /// <summary>Answers the peer's reflection prompts with the agent's models, one at a time. This type is thread-safe.</summary>
 internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions options)
 {
-    private const int MaxModels = 32;
+    public const int MaxModels = 32;
     private const int MaxErrorLength = 900;
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(2);
@@ -22,15 +22,15 @@ internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions opti
     private volatile bool _isStopped;
     private ITimer? _timer;
 
-    /// <summary>Sets the turn whose options a model's reflections use. Polls from now on, because its runs can be rated elsewhere.</summary>
-    public void Remember(Turn turn)
+    /// <summary>Sets the function that sends a model's reflections. Polls from now on, because its runs can be rated elsewhere.</summary>
+    public void Remember(string model, Func<ReflectionRequest, Task<LearningEndReflection>> complete)
     {
-        if (!options.Reflect || _isStopped || (_models.Count >= MaxModels && !_models.ContainsKey(turn.Model)))
+        if (!options.Reflect || _isStopped || (_models.Count >= MaxModels && !_models.ContainsKey(model)))
         {
             return;
         }
 
-        _models[turn.Model] = turn.Complete;
+        _models[model] = complete;
         lock (_gate)
         {
             // The timer must keep neither an abandoned middleware nor the first call's context alive.
@@ -38,6 +38,8 @@ internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions opti
             _timer ??= options.Time.CreateTimer(OnTimer, new WeakReference(this), PollInterval, PollInterval);
         }
     }
+
+    public bool Remembers(string model) => _models.ContainsKey(model);
 
     /// <summary>Polls in the background for one model, or for all. The peer lends a model only the runs that it served.</summary>
     public void Poll(string? model = null)

@@ -337,7 +337,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             {
                 Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured, CallKeys = keys, StartedAt = run.StartedAt },
             };
-            Reflection.Remember(run.Last);
+            Reflection.Remember(run.Last.Model, run.Last.Complete);
             peer.Record(step, onStored: () => Reflection.Poll(step.Model));
             RateDenials(run);
         }

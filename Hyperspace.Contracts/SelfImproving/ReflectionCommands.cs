@@ -14,6 +14,9 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
     /// <summary>The time at which the run began by the application's clock, or null.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 
+    /// <summary>The settings with which the gateway reflects on the run, or null if it did not serve the run.</summary>
+    public string? GatewaySettings { get; init; }
+
     /// <summary>Whether an error ended the run.</summary>
     public bool HasCrashed { get; init; }
 

@@ -20,6 +20,9 @@ public sealed record Reviewer(ProjectScope Scope, string Link, string? Rater)
 /// <summary>A reviewer's correction, with the IDs of the lessons that it supports. The explanation applies if none of those exists.</summary>
 public sealed record TracedCorrection(string RunId, string Task, string Text, IReadOnlyList<string> Lessons, string Explanation);
 
+/// <summary>A model that served a token's runs through the gateway, with the settings for its reflections.</summary>
+public sealed record GatewayModel(PlaybookKey Playbook, string TokenId, string Name, string Settings);
+
 /// <summary>Finds the runs that await a reviewer, and the results of their corrections. This type is thread-safe.</summary>
 public sealed class ReviewDesk
 {
@@ -96,6 +99,15 @@ public sealed class ReviewDesk
             select new TracedCorrection(content.Id, content.Run.Input, item.Correction, read?.Lessons ?? [], Explain(item.Run, read, item.Progress)),
         ];
     }
+
+    /// <summary>Returns the gateway's models whose corrected or failed runs await a reflection.</summary>
+    public IEnumerable<GatewayModel> ListAwaitedModels(string taskType) =>
+        from key in _store.ListPlaybooks(taskType)
+        from reading in (Reading[])[Reading.Correction, Reading.UserCorrection, Reading.Failure]
+        from run in _store.ListRated(key, model: null, reading, MaxCandidates).DistinctBy(run => (run.TokenId, run.Model))
+        let settings = _store.FindContent(run.Number)?.GatewaySettings
+        where !string.IsNullOrEmpty(settings)
+        select new GatewayModel(key, run.TokenId!, run.Model!, settings);
 
     private static string Explain(LoggedRun run, Journal.ReadRun? read, Journal.ReflectionProgress progress) =>
         (run.Reading, read) switch

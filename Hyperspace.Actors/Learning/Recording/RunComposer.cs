@@ -35,6 +35,7 @@ internal sealed class RunComposer(PeerIdentity identity, IRunStore store, Contex
             ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",
+            GatewaySettings = command.Adapter?.GatewaySettings ?? "",
         };
         if (command.Adapter is { } agent)
         {

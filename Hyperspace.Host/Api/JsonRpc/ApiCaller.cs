@@ -56,6 +56,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>The name of the caller's review link, or null for any other caller.</summary>
     public string? ReviewLink { get; init; }
 
+    /// <summary>The settings that the gateway stores with the run that it records, or null for any other caller.</summary>
+    public string? GatewaySettings { get; init; }
+
     public CallerKind Kind { get; init; }
 
     /// <summary>The working directory, or null if it is unknown.</summary>

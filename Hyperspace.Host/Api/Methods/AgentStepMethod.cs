@@ -200,6 +200,7 @@ internal sealed class AgentStepMethod(IAgentBackend backend)
                 HasCrashed = run.Crashed || (run.Structured is { } answer && ViolatesSchema(answer)),
                 IsOpening = IsOpening(request),
                 RunId = run.Id,
+                GatewaySettings = RequestScope.Caller.GatewaySettings,
                 StartedAt = run.StartedAt,
                 CallKeys = run.CallKeys ?? [],
                 Conversation = GetConversationId(request),

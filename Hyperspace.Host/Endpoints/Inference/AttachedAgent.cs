@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client;
 using Hyperspace.Client.Agents;
@@ -25,7 +27,9 @@ internal sealed class AttachedAgent : IHyperspaceApi
 {
     // Translation nests a schema deeper than the client did.
     private const int MaxTranslatedDepth = 128;
+    private const int MaxSettingsLength = 512;
 
+    private readonly ConcurrentDictionary<string, string?> _settingsByModel = new();
     private readonly GatewayServices _services;
     private readonly ApiCaller _caller;
     private readonly PeerReporter _reporter;
@@ -52,7 +56,7 @@ internal sealed class AttachedAgent : IHyperspaceApi
         }
 
         // A method that blocks on a database must not block the model's request.
-        RequestScope.Begin(_caller);
+        RequestScope.Begin(request is AgentStep step ? _caller with { GatewaySettings = _settingsByModel.GetValueOrDefault(step.Model) } : _caller);
         return await Task.Run(() => _services.Api.CallAsync(request, cancellationToken), cancellationToken).WaitAsync(cancellationToken);
     }
 
@@ -68,10 +72,26 @@ internal sealed class AttachedAgent : IHyperspaceApi
         using var document = StrictJson.Parse(request.Body, new() { MaxDepth = MaxTranslatedDepth });
         var body = document.RootElement;
         var retention = request.AccountFields.Where(field => field.Key is "store" or "prompt_cache_retention").ToDictionary();
-        var reflect = CreateReflector(request.Model, body.FindString("reasoning_effort"), retention, options with { SessionId = null });
+        var settings = new ReflectionSettings(body.FindString("reasoning_effort"), options.Seller, retention);
+        if (_settingsByModel.ContainsKey(request.Model) || _settingsByModel.Count < ReflectionPoller.MaxModels)
+        {
+            _settingsByModel[request.Model] = JsonSerializer.Serialize(settings) is { Length: <= MaxSettingsLength } json ? json : null;
+        }
+
+        var reflect = CreateReflector(request.Model, settings, options.Scope);
         var run = await Runs.BeginAsync(ChatTurns.Read(request.Model, body, runOptions, reflect));
         origin.AddRun(run.Id);
         return (run.Id, ObserveAsync(run, ChatTurns.AddInstructions(request, body, run.Instructions), options, origin, cancellationToken));
+    }
+
+    /// <summary>Lets a model reflect that served its runs before this agent existed.</summary>
+    public void Resume(GatewayModel model, ProjectScope scope)
+    {
+        if (!Runs.Reflection.Remembers(model.Name))
+        {
+            Runs.Reflection.Remember(model.Name, CreateReflector(model.Name, JsonSerializer.Deserialize<ReflectionSettings>(model.Settings)!, scope));
+            Runs.Reflection.Poll(model.Name);
+        }
     }
 
     /// <summary>Ends some of the runs that wait for tool results, and waits until all ended runs are recorded.</summary>
@@ -156,22 +176,23 @@ internal sealed class AttachedAgent : IHyperspaceApi
     }
 
     // The function outlives the request, so it must capture none of its text.
-    private Func<ReflectionRequest, Task<LearningEndReflection>> CreateReflector(
-        string model,
-        string? effort,
-        Dictionary<string, JsonElement> retention,
-        InferenceOptions options
-    ) =>
+    private Func<ReflectionRequest, Task<LearningEndReflection>> CreateReflector(string model, ReflectionSettings settings, ProjectScope scope) =>
         reflection =>
         {
             var json = new JsonObject
             {
                 ["model"] = model,
                 ["max_tokens"] = reflection.MaxTokens,
-                ["reasoning_effort"] = effort,
+                ["reasoning_effort"] = settings.Effort,
                 ["messages"] = new JsonArray(new JsonObject { ["role"] = "user", ["content"] = reflection.Prompt }),
             };
-            return ReflectAsync(reflection.Id!, ChatRequestBuilder.Validate(json) with { AccountFields = retention }, options);
+            var options = new InferenceOptions
+            {
+                Scope = scope,
+                Seller = settings.Seller,
+                TokenId = _caller.TokenId,
+            };
+            return ReflectAsync(reflection.Id!, ChatRequestBuilder.Validate(json) with { AccountFields = settings.Retention }, options);
         };
 
     private async Task<LearningEndReflection> ReflectAsync(string id, ChatRequest request, InferenceOptions options)
@@ -199,4 +220,7 @@ internal sealed class AttachedAgent : IHyperspaceApi
 
         return new(id, ChatTurns.ReadText(answer), int.CreateSaturating(usage.Input + usage.Output), int.CreateSaturating(usage.Input));
     }
+
+    /// <summary>The choices of a request that its reflections keep. Runs store them as JSON.</summary>
+    private sealed record ReflectionSettings(string? Effort, string? Seller, Dictionary<string, JsonElement> Retention);
 }

@@ -1,7 +1,9 @@
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Agents;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -57,7 +59,11 @@ internal sealed partial class AttachedAgents(IServiceProvider services, TimeProv
     public Task PrepareErasureAsync(ErasureTarget target) =>
         Task.WhenAll(Find(target.Covers).Select(agent => agent.RecordAsync(run => target.Names(run.Id, run.First.Options.User))));
 
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _timer = time.CreateTimer(state => _ = MaintainAsync(), null, SweepInterval, SweepInterval);
+        return Task.CompletedTask;
+    }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.WhenAll(Find((_, _) => true).Select(agent => agent.RecordAsync(_ => true)));
 
@@ -70,7 +76,6 @@ internal sealed partial class AttachedAgents(IServiceProvider services, TimeProv
     private AttachedAgent Create(ScopedToken token, Key key)
     {
         using var flow = ExecutionContext.SuppressFlow();
-        _timer ??= time.CreateTimer(_ => Sweep(), null, SweepInterval, SweepInterval);
         var options = new MiddlewareOptions
         {
             TaskType = key.TaskType,
@@ -79,6 +84,30 @@ internal sealed partial class AttachedAgents(IServiceProvider services, TimeProv
             OnWarning = warning => LogWarning(token.Name, warning),
         };
         return new(token, key.Audience, options, services.GetRequiredService<GatewayServices>(), lifetime.ApplicationStopping);
+    }
+
+    // A run can be corrected after a restart or an eviction has removed its agent.
+    private async Task MaintainAsync()
+    {
+        try
+        {
+            Sweep();
+            var tokens = services.GetRequiredService<ScopedTokens>();
+            var taskTypes = (await tokens.ListAsync()).SelectMany(token => token.Grant?.TaskTypes ?? []).Distinct();
+            foreach (var model in taskTypes.SelectMany(services.GetRequiredService<ReviewDesk>().ListAwaitedModels))
+            {
+                if (tokens.Find(model.TokenId) is { } token)
+                {
+                    RequestScope.Begin(ApiCaller.For(token) with { Audience = model.Playbook.Audience });
+                    var scope = services.GetRequiredService<IPeerDirectory>().GetRequestScope();
+                    Get(token, scope, model.Playbook.TaskType, requestBytes: 0).Resume(model, scope);
+                }
+            }
+        }
+        catch (Exception e) when (!lifetime.ApplicationStopping.IsCancellationRequested)
+        {
+            LogResumeFailed(e.Message);
+        }
     }
 
     private void Remove(Key key)
@@ -108,6 +137,9 @@ internal sealed partial class AttachedAgents(IServiceProvider services, TimeProv
 
     [LoggerMessage(EventId = 4090, Level = LogLevel.Warning, Message = "Agent of the token '{Token}': {Warning}")]
     private partial void LogWarning(string token, string warning);
+
+    [LoggerMessage(EventId = 4091, Level = LogLevel.Warning, Message = "Failed to look for unread corrections. Retrying in a minute: {Reason}")]
+    private partial void LogResumeFailed(string reason);
 
     private sealed record Key(string TokenId, Audience Audience, string TaskType);
 }

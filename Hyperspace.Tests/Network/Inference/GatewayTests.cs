@@ -36,6 +36,37 @@ public sealed class GatewayTests : VirtualTimeTest
         Assert.DoesNotContain(HostedProvider.Queue, $"{await AskAsync("Where is my voucher?")}");
     }
 
+    [Fact]
+    public async Task Correction_after_a_restart_is_read_without_another_request_and_with_the_runs_settings()
+    {
+        await StartAsync();
+        var request = Request("My voucher fails.");
+        request["store"] = false;
+        var response = await PostAsync("responses", request);
+        await _peer.RestartAsync();
+
+        await CorrectAsync(response);
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+
+        Assert.Contains("When the subject is a voucher", (await _peer.CallAsync(new PlaybookShow("shop"))).Instructions);
+        Assert.All(_provider.Requests, sent => Assert.False((bool?)sent["store"]));
+        Assert.Equal(_provider.Bill, await GetSpentAsync());
+    }
+
+    [Fact]
+    public async Task Run_of_a_middleware_never_reaches_the_gateways_model_of_the_same_name()
+    {
+        await StartAsync();
+        await UseTokenAsync("sdk", "remote");
+        await CallWithTokenAsync(new AgentStep("sdk", "m", [], "My voucher fails.", Run: new([], Answer: "billing")));
+
+        var run = Assert.Single(await ListRunsAsync());
+        await _peer.CallAsync(new LearningFeedback(run.RunId!, JsonElement.Parse("0"), JsonSerializer.SerializeToElement(HostedProvider.Queue), "reviewer"));
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+
+        Assert.Empty(_provider.Requests);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
