@@ -39,20 +39,13 @@ internal sealed class ProtocolHandlers(TimeSpan negotiationTimeout, TimeProvider
             var open = _open.AddOrUpdate(key, 1, static (_, count) => count + 1);
             try
             {
+                // The reset follows the release, so that a rejected stream cannot take the place of the peer's next one.
                 if (open > registration.MaxInboundPerPeer)
                 {
-                    logger.LogDebug(
-                        "Inbound stream rejected: {Peer} exceeded the limit of {Limit} streams for {Protocol}",
-                        stream.RemotePeer,
-                        registration.MaxInboundPerPeer,
-                        stream.Protocol
-                    );
-                    stream.Reset();
+                    throw new IOException($"The peer exceeded the limit of {registration.MaxInboundPerPeer} streams.");
                 }
-                else
-                {
-                    await registration.Handler(stream, closed).ConfigureAwait(false);
-                }
+
+                await registration.Handler(stream, closed).ConfigureAwait(false);
             }
             finally
             {
