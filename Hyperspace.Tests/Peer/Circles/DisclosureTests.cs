@@ -60,6 +60,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "matrix.unregister",
         "memory.get",
         "micropayments.channel.open",
+        "review.decide",
         "skills.add",
         "skills.follow",
         "skills.install",
