@@ -132,6 +132,7 @@ internal sealed class AgentStepMethod(IAgentBackend backend)
         var session = new SessionId(usage.SessionId ?? DeriveSessionId(usage));
         var report = new SessionCommands.ReportUsage(session, usage.MeterId, (cost ?? 0).ToAmount(Currency.Usdc.Code), usage.Tokens ?? 0)
         {
+            Scope = backend.Scope,
             ServesEndUsers = true,
         };
         var allowance = await ReportAsync(report, usage, cancellationToken);
@@ -166,6 +167,7 @@ internal sealed class AgentStepMethod(IAgentBackend backend)
         {
             var begin = new SessionCommands.Begin(report.SessionId, "middleware", (usage.Budget ?? 0).ToAmount(Currency.Usdc.Code), null)
             {
+                Scope = backend.Scope,
                 MaxTokens = usage.MaxTokens,
             };
             await backend.AskSessionAsync<SessionView>(begin, cancellationToken);

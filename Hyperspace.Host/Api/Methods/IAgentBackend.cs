@@ -76,11 +76,7 @@ internal sealed class MemberAgentBackend(MemberAgents agents, IReadOnlyActorRegi
 
     public async Task<TReply> AskSessionAsync<TReply>(ScopedCommand command, CancellationToken cancellationToken)
         where TReply : class =>
-        ApiResults.Require(
-            await registry
-                .Get<ActorKeys.Sessions>()
-                .AskEntityAsync<TReply>(command with { Scope = Scope }, SessionTimeout, (_, _) => NoResponse, cancellationToken)
-        );
+        ApiResults.Require(await registry.Get<ActorKeys.Sessions>().AskEntityAsync<TReply>(command, SessionTimeout, (_, _) => NoResponse, cancellationToken));
 
     public async Task<AgentLessons> AdviseAsync(Occasion.Run run, Conversation? conversation, CancellationToken cancellationToken) =>
         ApiResults.Require(await agents.AdviseAsync(Pass, run, conversation));
