@@ -16,7 +16,7 @@ from .api import Amount
 from .errors import HAPError
 
 # The most that a model writes in a call without a limit.
-_MAX_MODEL_OUTPUT = 128_000
+MAX_MODEL_OUTPUT = 128_000
 # Providers reject a limit above the model's own, which is unknown.
 SAFE_MAX_OUTPUT = 4096
 # An estimate assumes four characters per token, but each character can be a token.
@@ -89,7 +89,7 @@ class Meter:
 
     def plan(self, input_tokens: int, max_output: Optional[int], choices: int = 1) -> Reservation:
         """Return a model call's reservation. Its limit changes only if the remainder does not pay for it. Raises BUDGET_EXCEEDED."""
-        requested = max_output or _MAX_MODEL_OUTPUT
+        requested = max_output or MAX_MODEL_OUTPUT
         affordable = self._get_affordable_output(input_tokens) / choices
         if affordable < 1:
             raise self._create_error(f"The budget is spent, and the next call needs about {input_tokens} tokens before its answer")
@@ -114,6 +114,11 @@ class Meter:
             if not wait([admitted], _MAX_WAIT).done:
                 raise self._create_error(_ALL_RESERVED)
         return admitted
+
+    def try_reserve(self, input_tokens: int, max_output: int) -> Optional[Reservation]:
+        """Reserve a model call if it fits beside the calls in flight."""
+        with self._lock:
+            return self.reserve(lambda: self._estimate(input_tokens, max_output)) if self.can_afford(input_tokens, max_output) else None
 
     async def areserve(self, plan: Callable[[], Reservation]) -> Reservation:
         """Reserve without blocking a thread."""

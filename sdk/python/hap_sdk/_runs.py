@@ -203,10 +203,21 @@ class RunTracker:
             raise
 
     def begin_side_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
-        """Reserve a model call outside any run, whose limit cannot be lowered. Return the function that ends it. Raises BUDGET_EXCEEDED."""
+        """Reserve a model call beside the agent's own, whose limit cannot be lowered. Return the function that ends it. Raises BUDGET_EXCEEDED."""
         self.peer.step_briefly({})
-        reservation = self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, choices))
+        return self._hold(self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, choices)), input_tokens, max_output)
 
+    async def abegin_side_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
+        await asyncio.to_thread(self.peer.step_briefly, {})
+        return self._hold(await self._meter.areserve(lambda: self._meter.plan(input_tokens, max_output, choices)), input_tokens, max_output)
+
+    def begin_nested_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
+        """Reserve a side call whose caller holds a reservation, and so cannot wait for the calls in flight."""
+        if reservation := self._meter.try_reserve(input_tokens, choices * max_output):
+            return self._hold(reservation, input_tokens, max_output)
+        raise HAPError("BUDGET_EXCEEDED", "A model call is outside the budget. List HyperspaceMiddleware last, after fallbacks and retries.")
+
+    def _hold(self, reservation: Reservation, input_tokens: int, max_output: int) -> Callable[[Optional[Reply]], None]:
         def end(reply: Optional[Reply]) -> None:
             if reply:
                 self.count(input_tokens, reply)
@@ -214,7 +225,8 @@ class RunTracker:
 
         if reservation.max_output:
             end(None)
-            raise HAPError("BUDGET_EXCEEDED", f"The budget does not cover a wrapped model's {max_output} output tokens. Set a larger budget.")
+            remedy = "Give that model a lower limit, pass it through hyperspace.wrap(), or set a larger budget."
+            raise HAPError("BUDGET_EXCEEDED", f"The budget does not cover the {max_output} output tokens of a middleware's or tool's model. {remedy}")
         return end
 
     def send(self, request: Callable[[], _T]) -> _T:

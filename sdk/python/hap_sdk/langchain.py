@@ -2,31 +2,36 @@
 
 from __future__ import annotations
 
-import math
 import weakref
 from base64 import b64encode
-from contextlib import contextmanager
-from contextvars import ContextVar
+from contextlib import ExitStack, contextmanager
+from contextvars import Context, ContextVar
 from dataclasses import asdict, replace
-from typing import Any, Awaitable, Callable, Iterator
+from functools import cached_property
+from types import SimpleNamespace
+from typing import Annotated, Any, Awaitable, Callable, Iterator, NamedTuple
 
 from langchain.agents.middleware import AgentMiddleware, ModelRequest, ModelResponse
+from langchain.agents.middleware.types import AgentState, PrivateStateAttr
 from langchain.agents.structured_output import StructuredOutputError
 from langchain_core.callbacks import BaseCallbackHandler
 from langchain_core.language_models import BaseChatModel
 from langchain_core.messages import AIMessage, HumanMessage, SystemMessage, ToolMessage
 from langchain_core.messages.utils import count_tokens_approximately
 from langchain_core.runnables import RunnableBinding
+from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tools import BaseTool, StructuredTool, ToolException
 from langchain_core.tracers.context import register_configure_hook
+from langgraph.channels import UntrackedValue
 from langgraph.config import get_config
 from langgraph.errors import GraphBubbleUp
 from langgraph.prebuilt.tool_node import ToolCallRequest
+from typing_extensions import TypedDict
 
 from . import api
 from ._calls import ToolCall, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
-from ._meter import SAFE_MAX_OUTPUT
+from ._meter import MAX_MODEL_OUTPUT, SAFE_MAX_OUTPUT
 from ._middleware import Middleware, for_reflection, lower_limits, read_choices, read_limit
 from ._rpc import to_recordable
 from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, read_run_options
@@ -36,6 +41,7 @@ from .files import File
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
 
 _RUN = "hyperspace"
+_BUDGET = "hyperspace_budget"
 _ROLES = {"human": "user", "ai": "assistant", "AIMessageChunk": "assistant"}
 _EXECUTED = "hyperspace_executed"
 # LangChain has no common name for a model's limit of output tokens.
@@ -53,18 +59,27 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     conversation is the thread. The only error that the middleware adds to a model call is a HAPError with the code BUDGET_EXCEEDED.
     """
 
-    _has_wrapped_model = False
+    @cached_property
+    def state_schema(self) -> type:
+        """Adds an empty channel to the agent's graph, through which each of its steps finds the budget."""
+        if not self._runs.has_limit:
+            return AgentState
+        channel = type("BudgetChannel", (UntrackedValue,), {"side_calls": self._side_calls})
+        return TypedDict("BudgetState", {_BUDGET: Annotated[Any, PrivateStateAttr, channel]}, total=False)
+
+    @cached_property
+    def _side_calls(self) -> _SideCalls:
+        return _SideCalls(self._runs)
 
     def wrap(self, model: BaseChatModel) -> BaseChatModel:
-        """Return a copy of another middleware's model, such as that of summaries, whose calls the budget covers. Its default limit is 4,096 output tokens."""
+        """Return a copy of another model, such as that of summaries, that the budget covers even outside a run. Its default limit is 4,096 output tokens."""
         if not isinstance(model, BaseChatModel):
             raise TypeError("Expected a provider's chat model, such as ChatOpenAI().")
         if not self._runs.has_limit:
             return model
-        self._has_wrapped_model = True
         limit = read_limit(vars(model)) or SAFE_MAX_OUTPUT
         handlers = getattr(model.callbacks, "handlers", model.callbacks) or []
-        return _limit_model(model, limit).model_copy(update={"callbacks": [*handlers, _SideCalls(self._runs, limit, read_choices(vars(model)))]})
+        return _limit_model(model, limit).model_copy(update={"callbacks": [*handlers, self._side_calls.async_start, self._side_calls]})
 
     def get_tools(self, *include: str) -> list[BaseTool]:
         """Return the circle's tools. Paid tools are included only with a budget.
@@ -75,15 +90,15 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
 
     def wrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], ModelResponse]) -> ModelResponse:
         call = self._runs.begin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
-        with self._watch(call, request):
+        with self._watch(call, request) as check:
             response = self._runs.send(lambda: handler(_prepare(request, call)))
-        return self._finish(call, response)
+        return self._finish(check, response)
 
     async def awrap_model_call(self, request: ModelRequest, handler: Callable[[ModelRequest], Awaitable[ModelResponse]]) -> ModelResponse:
         call = await self._runs.abegin_call(_read_turn(request), self._estimate_input(request), _read_limit(request))
-        with self._watch(call, request):
+        with self._watch(call, request) as check:
             response = await self._runs.asend(lambda: handler(_prepare(request, call)))
-        return self._finish(call, response)
+        return self._finish(check, response)
 
     def wrap_tool_call(self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Any]) -> Any:
         with self._observe(request) as call:
@@ -104,16 +119,19 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         return runs
 
     @contextmanager
-    def _watch(self, call: ModelCall, request: ModelRequest) -> Iterator[None]:
-        token = _request_check.set(_RequestCheck(self._runs, call, call.reservation.max_output or _read_limit(request) or math.inf))
+    def _watch(self, call: ModelCall, request: ModelRequest) -> Iterator[_RequestCheck]:
+        if self._runs.has_limit and _find_side_calls() is None:
+            self._runs.warn("The budget cannot see the model calls of other middleware. Pass their models through hyperspace.wrap().")
+        check = _RequestCheck(self._runs, call, call.reservation.max_output or _read_limit(request) or MAX_MODEL_OUTPUT)
+        token = _request_check.set(check)
         try:
-            yield
+            yield check
         except StructuredOutputError as error:
             # An answer that violates its schema was paid for.
-            self._runs.finish(call, replace(_read_reply(error.ai_message), requested=(), has_failed=True))
+            check.finish(replace(_read_reply(error.ai_message), requested=(), has_failed=True))
             raise
         except BaseException as error:
-            self._runs.fail(call, error)
+            check.fail(error)
             raise
         finally:
             _request_check.reset(token)
@@ -131,18 +149,16 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     def _estimate_input(self, request: ModelRequest) -> int:
         if not self._runs.has_limit:
             return 0
-        if not self._has_wrapped_model and any(message.additional_kwargs.get("lc_source") == "summarization" for message in request.messages):
-            raise HAPError("BUDGET_EXCEEDED", "The budget cannot limit summaries. Pass their model through hyperspace.wrap().")
         tools = [(tool.name, tool.description, tool.args) if isinstance(tool, BaseTool) else tool for tool in request.tools]
         return count_tokens_approximately([request.system_message or "", *request.messages, str(tools)])
 
-    def _finish(self, call: ModelCall, response: ModelResponse) -> ModelResponse:
+    def _finish(self, check: _RequestCheck, response: ModelResponse) -> ModelResponse:
         message = next((message for message in response.result if isinstance(message, AIMessage)), AIMessage(""))
         reply = _read_reply(message)
         # A structured answer can be the call of a tool that is never run.
         if response.structured_response is not None:
             reply.text, reply.requested = reply.text or str(reply.requested[0].input), ()
-        message.response_metadata[_RUN] = asdict(self._runs.finish(call, reply))
+        message.response_metadata[_RUN] = asdict(check.finish(reply))
         return response
 
     def _to_native(self, tool: api.Tool) -> BaseTool:
@@ -157,63 +173,138 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
         return StructuredTool(name=tool.name, description=tool.description, args_schema=schema, func=call, handle_tool_error=True)
 
 
-class _SideCalls(BaseCallbackHandler):
-    """Reserves and counts the calls of a wrapped model."""
-
+class _Handler(BaseCallbackHandler):
+    run_inline = True
     raise_error = True
+    ignore_chain = True
 
-    def __init__(self, runs: RunTracker, limit: int, choices: int) -> None:
-        self._begin = lambda prompt: runs.begin_side_call(count_tokens_approximately(prompt), limit, choices)
-        self._calls: dict[Any, Callable[[Reply | None], None]] = {}
 
-    def on_chat_model_start(self, serialized: Any, messages: Any, *, run_id: Any, **_: Any) -> None:
-        # The agent's own call has its reservation.
-        if _request_check.get() is None:
-            self._calls[run_id] = self._begin(messages[0])
-            # LangChain reports no end of a canceled call.
-            weakref.finalize(messages[0][-1], self._end, run_id, Reply(""))
+class _SideCalls(_Handler):
+    """Reserves and counts the model calls beside the agent's own: those of its steps, and of wrapped models."""
+
+    def __init__(self, runs: RunTracker) -> None:
+        self._runs = runs
+        self._calls: dict[str, Callable[[Reply | None], None] | None] = {}
+        # An asynchronous call awaits this handler first, and so blocks no thread. A synchronous call runs it last, and ignores its errors.
+        self.async_start = _Handler()
+        self.async_start.on_chat_model_start = self._astart
+
+    def on_chat_model_start(self, serialized: Any, messages: Any, *, run_id: Any, **details: Any) -> None:
+        if self._claim(run_id):
+            with _protect_conversation(**details):
+                self._calls[str(run_id)] = self._runs.begin_side_call(*_read_size(serialized, messages, **details))
+
+    async def _astart(self, serialized: Any, messages: Any, *, run_id: Any, **details: Any) -> None:
+        if self._claim(run_id):
+            with _protect_conversation(**details):
+                self._calls[str(run_id)] = await self._runs.abegin_side_call(*_read_size(serialized, messages, **details))
 
     def on_llm_end(self, response: Any, *, run_id: Any, **_: Any) -> None:
-        self._end(run_id, _read_reply(response.generations[0][0].message))
+        self._end(str(run_id), _read_result(response))
 
     def on_llm_error(self, error: BaseException, *, run_id: Any, **_: Any) -> None:
-        self._end(run_id, None)
+        self._end(str(run_id), None)
 
-    def _end(self, run_id: Any, reply: Reply | None) -> None:
+    def _claim(self, run_id: Any) -> bool:
+        if str(run_id) in self._calls:
+            return False
+        self._calls[str(run_id)] = None
+        # LangChain reports no end of a canceled call.
+        weakref.finalize(run_id, self._end, str(run_id), Reply(""))
+        # The agent's own call has its reservation.
+        return _request_check.get() is None
+
+    def _end(self, run_id: str, reply: Reply | None) -> None:
         if end := self._calls.pop(run_id, None):
             end(reply)
 
 
-class _RequestCheck(BaseCallbackHandler):
-    """Warns if a later middleware replaces the prompt that has the lessons, and rejects a call that the budget has not reserved."""
+class _RequestCheck(_Handler):
+    """Warns if a later middleware replaces the prompt that has the lessons, and reserves the calls that the agent's reservation does not cover."""
 
-    run_inline = True
-    raise_error = True
-
-    def __init__(self, runs: RunTracker, call: ModelCall, reserved: float) -> None:
+    def __init__(self, runs: RunTracker, call: ModelCall, reserved: int) -> None:
         self._runs = runs
         self._call = call
         self._reserved = reserved
-        self._paid: list[AIMessage] = []
+        self._paid: Reply | None = None
+        self._nested = ExitStack()
+
+    def finish(self, reply: Reply) -> RunInfo:
+        # Only the last call is not counted yet, and it need not be the one that gave the answer.
+        usage = {name: getattr(self._paid or reply, name) for name in ("input_tokens", "output_tokens", "cache_write", "total_tokens")}
+        with self._nested:
+            return self._runs.finish(self._call, replace(reply, **usage))
+
+    def fail(self, error: BaseException) -> None:
+        with self._nested:
+            self._count_paid()
+            self._runs.fail(self._call, error)
 
     def on_llm_end(self, response: Any, **_: Any) -> None:
-        self._paid = [choice.message for choice in response.generations[0][:1] if hasattr(choice, "message")]
+        self._count_paid()
+        self._paid = _read_result(response)
         self._reserved = 0
 
-    def on_chat_model_start(self, serialized: Any, messages: Any, *, invocation_params: Any = None, metadata: Any = None, **_: Any) -> None:
-        options = invocation_params or {}
-        texts = [options.get("instructions") or "", *(message.text for message in messages[0])]
+    def on_chat_model_start(self, serialized: Any, messages: Any, **details: Any) -> None:
+        texts = [(details.get("invocation_params") or {}).get("instructions") or "", *(message.text for message in messages[0])]
         if not any((self._call.run.instructions or "") in text for text in texts):
             self._runs.warn("A model call lacks the lessons. List HyperspaceMiddleware last, after any middleware that replaces the prompt.")
+        self._count_paid()
+        if self._runs.has_limit and (size := _read_size(serialized, messages, **details)).max_output > self._reserved:
+            self._nested.callback(self._runs.begin_nested_call(*size), None)
+
+    def _count_paid(self) -> None:
         if self._paid:
-            self._runs.count(self._call.input_tokens, _read_reply(self._paid.pop()))
-        limit = read_limit(options) or (metadata or {}).get("ls_max_tokens") or read_limit(serialized.get("kwargs", {}))
-        if self._runs.has_limit and (limit if limit > 0 else math.inf) > self._reserved:
-            raise HAPError("BUDGET_EXCEEDED", "A model call lacks the budget's limit. List HyperspaceMiddleware last, after fallbacks and retries.")
+            self._runs.count(self._call.input_tokens, self._paid)
+        self._paid = None
+
+
+class _CallSize(NamedTuple):
+    input_tokens: int
+    max_output: int
+    choices: int
+
+
+def _read_size(serialized: Any, messages: Any, invocation_params: Any = None, metadata: Any = None, **_: Any) -> _CallSize:
+    options = invocation_params or {}
+    limit = read_limit(options) or (metadata or {}).get("ls_max_tokens") or read_limit(serialized.get("kwargs", {}))
+    input_tokens = count_tokens_approximately([*messages[0], str(options.get("tools", ""))])
+    return _CallSize(input_tokens, limit if limit > 0 else MAX_MODEL_OUTPUT, read_choices(options))
+
+
+def _read_result(response: Any) -> Reply | None:
+    return next((_read_reply(choice.message) for choice in response.generations[0] if hasattr(choice, "message")), None)
+
+
+def _get_step() -> dict[str, Any]:
+    return (var_child_runnable_config.get() or {}).get("configurable", {})
+
+
+def _find_side_calls() -> _SideCalls | None:
+    # Only a step's function for reading has its graph's channels.
+    arguments = getattr(_get_step().get("__pregel_read"), "args", ())
+    return next((getattr(channels[_BUDGET], "side_calls", None) for channels in arguments if isinstance(channels, dict) and _BUDGET in channels), None)
+
+
+@contextmanager
+def _protect_conversation(metadata: Any = None, **_: Any) -> Iterator[None]:
+    """Fail the step of a rejected summary, because LangChain would replace the conversation with the error's text."""
+    try:
+        yield
+    except HAPError as error:
+
+        def reject_writes(_: Any, cause: HAPError = error) -> None:
+            raise cause
+
+        if (metadata or {}).get("lc_source") == "summarization":
+            _get_step()["__pregel_send"] = reject_writes
+        raise
 
 
 _request_check: ContextVar[BaseCallbackHandler | None] = ContextVar("hyperspace", default=None)
-register_configure_hook(_request_check, inheritable=False)
+# A middleware cannot set a variable for the steps of the others, so these hooks look their handlers up.
+register_configure_hook(SimpleNamespace(get=lambda: None if _request_check.get() else getattr(_find_side_calls(), "async_start", None)), inheritable=False)
+register_configure_hook(SimpleNamespace(get=lambda: _request_check.get() or _find_side_calls()), inheritable=False)
 
 
 def _to_block(file: File) -> dict[str, Any]:
@@ -249,7 +340,8 @@ def _read_turn(request: ModelRequest) -> Turn:
         tools={tool.name: {"properties": {name: {} for name in tool.args}} for tool in request.tools if isinstance(tool, BaseTool)} | hosted,
         calls=_read_calls(request),
         choices=max(map(read_choices, (vars(getattr(model, "bound", model)), getattr(model, "kwargs", {}), request.model_settings))),
-        complete=lambda prompt, max_tokens: _complete(model, request.model_settings, prompt, max_tokens),
+        # A reflection belongs to no step.
+        complete=lambda prompt, max_tokens: Context().run(_complete, model, request.model_settings, prompt, max_tokens),
     )
 
 

@@ -1,5 +1,7 @@
 """Tests the adapters with their real frameworks and OpenAI's Responses API. Each class needs its framework's environment."""
 
+import asyncio
+import itertools
 import json
 import logging
 import threading
@@ -143,19 +145,51 @@ class LangChainTests(FeatureTest):
         self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.create(later=lambda model: [ModelFallbackMiddleware(model)]), "Hi.")
         self.assertEqual(len(self.requests), 1)
 
-    def test_budget_covers_the_summaries_of_a_wrapped_model_and_rejects_others(self):
-        from langchain.agents.middleware import SummarizationMiddleware
+    def create_model(self, max_tokens=None):
         from langchain_openai import ChatOpenAI
 
-        def summarize(wrap):
-            self.create(later=lambda model: [SummarizationMiddleware(wrap(model), trigger=("messages", 2), keep=("messages", 1))])("One.", "Two.", "Three.")
+        clients = {"http_client": httpx.Client(transport=self.transport), "http_async_client": httpx.AsyncClient(transport=self.transport)}
+        return ChatOpenAI(model="m", api_key="none", use_responses_api=True, max_tokens=max_tokens, **clients)
 
-        self.assertRaisesRegex(Exception, "hyperspace.wrap", summarize, lambda model: model)
-        summarize(lambda model: self.hyperspace.wrap(model))
-        self.hyperspace.flush()
-        self.assertEqual((self.requests[1]["max_output_tokens"], self.sent("usage")[-1]["tokens"]), (4096, 180))
-        verbose = ChatOpenAI(api_key="none", max_tokens=9000, http_client=httpx.Client(transport=self.transport))
-        self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.hyperspace.wrap(verbose).invoke, "Summarize.")
+    async def test_model_of_another_middleware_is_counted_once_or_rejected_unpaid(self):
+        from langchain.agents import create_agent
+        from langchain.agents.middleware import LLMToolSelectorMiddleware, SummarizationMiddleware, before_agent
+        from langgraph.checkpoint.memory import InMemorySaver
+
+        others = {
+            "summary": lambda model: SummarizationMiddleware(model, trigger=("messages", 2), keep=("messages", 1)),
+            "selector": lambda model: LLMToolSelectorMiddleware(model=model),
+            "guard": lambda model: before_agent(lambda state, runtime: model.invoke("Is it safe?") and None, name="guard"),
+        }
+        thread = {"configurable": {"thread_id": "thread"}}
+        texts = ["One.", "Two.", "Three."]
+
+        def build(model):
+            return create_agent(self.create_model(100), [route], middleware=[others[name](model), self.hyperspace][::order], checkpointer=InMemorySaver())
+
+        async def run(agent):
+            self.outputs = [[{**ANSWER, "content": [{**ANSWER["content"][0], "text": '{"tools": ["route"]}'}]}]]
+            return await agent.ainvoke({"messages": texts}, thread) if is_async else agent.invoke({"messages": texts}, thread)
+
+        for name, order, is_async in itertools.product(others, (1, -1), (False, True)):
+            with self.subTest(name=name, order=order, is_async=is_async):
+                self.create()
+                self.requests.clear()
+                unlimited = build(self.create_model())
+                with self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED"):
+                    await run(unlimited)
+                self.assertEqual((self.requests, [message.text for message in unlimited.get_state(thread).values["messages"]]), ([], texts))
+                for model in (self.create_model(100), self.hyperspace.wrap(self.create_model())):
+                    self.assertEqual(list(await run(build(model))), ["messages"])
+                self.hyperspace.flush()
+                self.assertEqual((len(self.requests), max(usage["tokens"] for usage in self.sent("usage"))), (4, 360))
+                self.calls.clear()
+
+    async def test_calls_of_a_wrapped_model_take_turns_without_blocking_threads(self):
+        self.create()
+        model = self.hyperspace.wrap(self.create_model(5000))
+        await asyncio.gather(*(model.ainvoke("Summarize.") for _ in range(40)))
+        self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.hyperspace.wrap(self.create_model(6000)).invoke, "Summarize.")
 
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]

@@ -1,10 +1,10 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
 import { type ToolCall, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent } from './conversations.js'
-import { HyperspaceError } from './errors.js'
+import { type StepHandler, getStepConfig, getStepHandler, leaveStep, observeSteps } from './langchain-steps.js'
 import { safeMaxOutput } from './meter.js'
 import { Middleware, copyOptions, copySettings, lowerLimits, readChoices, readLimit } from './middleware.js'
-import { type MiddlewareOptions, type ModelCall, type Reply, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
+import { type MiddlewareOptions, type ModelCall, type Reply, type RunOptions, RunTracker, type SideCall, type Turn, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -40,6 +40,16 @@ interface ModelResult {
   generations: { message: Message }[][]
 }
 
+type ModelStart = [
+  model: { kwargs?: object },
+  prompts: [Message[]],
+  id: string,
+  parent?: string,
+  extra?: { invocation_params?: object },
+  tags?: string[],
+  metadata?: { lc_source?: string },
+]
+
 interface Request {
   model: Model
   responseFormat?: unknown
@@ -52,45 +62,30 @@ interface Request {
 
 // LangChain has no common name for a model's limit of output tokens.
 const outputLimits = ['maxTokens', 'maxCompletionTokens', 'maxOutputTokens', 'numPredict']
-// The prompts of the agents' own calls. LangChain runs a step's callbacks before those of its model.
+// The prompts of the calls that a handler has reserved.
 const observedPrompts = new WeakSet<object>()
+// The trackers that have a budget, by their middleware's name. Only that name shows which middleware a step's graph has.
+const budgets = new Map<string, WeakRef<RunTracker>>()
 
 /**
  * Middleware for LangChain's `createAgent` that records the agent's runs, adds its lessons to its instructions, and enforces a budget. A call passes its
  * `RunOptions` in `configurable.hyperspace`. The only error that it adds to a model call has BUDGET_EXCEEDED as its `cause`.
  */
 export class HyperspaceMiddleware extends Middleware<AgentResult> {
-  readonly name = 'HyperspaceMiddleware'
-  #hasWrappedModel = false
+  readonly name: string
 
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options, true))
+    this.name = this.runs.meter.hasLimit ? registerBudget(this.runs) : 'HyperspaceMiddleware'
   }
 
-  /** Returns a copy of another middleware's model, such as that of summaries, whose calls the budget covers. Its default limit is 4,096 output tokens. */
+  /** Returns a copy of another model, such as that of summaries, that the budget covers even outside a run. Its default limit is 4,096 output tokens. */
   wrap<M extends { invoke: unknown }>(model: M): M {
     const inner = model as unknown as Model
     if (!inner.invoke || inner._getModelInstance) throw new TypeError("Expected a provider's chat model, such as new ChatOpenAI().")
-    if (!this.runs.meter.usage) return model
-    this.#hasWrappedModel = true
-    const limit = readLimit(inner) ?? safeMaxOutput
-    const calls = new Map<string, (reply?: Reply) => void>()
-    const end = (id: string, reply?: Reply) => {
-      calls.get(id)?.(reply)
-      calls.delete(id)
-    }
-    const callbacks = addHandler(inner.callbacks, {
-      name: 'hyperspace-budget',
-      awaitHandlers: true,
-      raiseError: true,
-      handleChatModelStart: async (_: unknown, [prompt]: Message[][], id: string) => {
-        // The agent's own call has its reservation.
-        if (!observedPrompts.has(prompt!)) calls.set(id, await this.runs.beginSideCall(prompt!.map(({ content }) => content), limit, readChoices(inner)))
-      },
-      handleLLMEnd: (result: ModelResult, id: string) => end(id, readResult(result)),
-      handleLLMError: (_: unknown, id: string) => end(id),
-    })
-    return copyModel(inner, limit, false, { callbacks }) as unknown as M
+    if (!this.runs.meter.hasLimit) return model
+    const callbacks = addHandler(inner.callbacks, new SideCalls('hyperspace-model', () => this.runs))
+    return copyModel(inner, readLimit(inner) ?? safeMaxOutput, false, { callbacks }) as unknown as M
   }
 
   // A wrapToolCall hook would make the exceptions of tools fatal, so the results are read from the messages.
@@ -99,8 +94,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const model = (await request.model._getModelInstance?.()) ?? request.model
     const content = [request.systemMessage.content, request.messages.map(message => [message.content, message.tool_calls])]
     const tools = request.tools.map(tool => [tool.name, tool.description])
-    if (this.runs.meter.usage && !this.#hasWrappedModel && request.messages.some(message => message.additional_kwargs.lc_source === 'summarization')) {
-      throw new HyperspaceError('BUDGET_EXCEEDED', 'The budget cannot limit summaries. Pass their model through hyperspace.wrap().')
+    if (this.runs.meter.usage && !getStep()?.hasNode?.(`${this.name}.after_agent`)) {
+      this.runs.warn('The budget cannot see the model calls of other middleware. Pass their models through hyperspace.wrap().')
     }
     const call = await this.runs.beginCall(readTurn(model, request), [content, tools], readLimit(model), request.runtime.signal)
     const changed = {
@@ -109,7 +104,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       ...(call.instructions && { systemMessage: request.systemMessage.concat(`${request.systemMessage.text && '\n\n'}${call.instructions}`) }),
     }
     const countsRejected = this.runs.meter.usage && request.responseFormat && 'clientConfig' in model
-    const observer = new ModelObserver(call, this.runs.meter.usage ? (call.maxOutput ?? readLimit(model) ?? Infinity) : undefined)
+    const observer = new ModelObserver(this.runs, call, this.runs.meter.usage ? (call.maxOutput ?? readLimit(model) ?? Infinity) : undefined)
     let response: Response
     try {
       const fields = countsRejected ? this.#countRejectedAnswers(model, call) : undefined
@@ -117,8 +112,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
       response = await call.send(() => observer.observe(() => handler(changed as never)))
     } catch (error) {
       const rejected = findRejectedAnswer(error)
-      if (rejected) call.finish({ ...rejected, requested: [], hasFailed: true })
-      else call.fail()
+      if (rejected) observer.finish({ ...rejected, requested: [], hasFailed: true })
+      else observer.fail()
       throw error
     }
     if (observer.prompt?.every(({ text }) => !text.includes(call.instructions))) {
@@ -130,8 +125,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     message.response_metadata.hyperspace = call.info
     const reply = readReply(message)
     // A later middleware can turn the model's error into an answer.
-    if (observer.hasFailed) call.fail()
-    else call.finish(structured.messages ? { ...reply, text: JSON.stringify(structured.structuredResponse) ?? '', requested: [] } : reply)
+    if (observer.hasFailed) observer.fail()
+    else observer.finish(structured.messages ? { ...reply, text: JSON.stringify(structured.structuredResponse) ?? '', requested: [] } : reply)
     return response
   }
 
@@ -170,44 +165,115 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   }
 }
 
-/** A callback handler that sees the model calls below all later middleware, and rejects those that the budget has not reserved. */
+/** A callback handler that reserves and counts the model calls beside the agent's own: those of one step, or of a wrapped model. */
+class SideCalls implements StepHandler {
+  readonly awaitHandlers = true
+  readonly raiseError = true
+  /** Whether the step holds the reservation of the agent's own call. */
+  isInAgentCall = false
+  readonly #calls = new Map<string, (reply?: Reply) => void>()
+  #summaryError: unknown
+
+  constructor(
+    readonly name: string,
+    private readonly findRuns: () => RunTracker | undefined,
+    readonly hasNode?: (name: string) => boolean,
+  ) {}
+
+  copy(): this {
+    return this
+  }
+
+  async handleChatModelStart(...start: ModelStart): Promise<void> {
+    const [, [prompt], id, , , , metadata] = start
+    // LangChain starts all handlers together. The agent's observer has the first choice, then the step, and then the model.
+    await Promise.resolve()
+    if (!this.hasNode) await Promise.resolve()
+    const runs = observedPrompts.has(prompt) ? undefined : this.findRuns()
+    if (!runs) return
+    observedPrompts.add(prompt)
+    try {
+      this.#calls.set(id, await runs.beginSideCall(readSideCall(start), this.isInAgentCall))
+    } catch (error) {
+      if (metadata?.lc_source === 'summarization') this.#summaryError = error
+      throw error
+    }
+  }
+
+  handleLLMEnd(result: ModelResult, id: string): void {
+    this.#calls.get(id)?.(readResult(result))
+    this.#calls.delete(id)
+  }
+
+  handleLLMError(_: unknown, id: string): void {
+    this.#calls.get(id)?.()
+    this.#calls.delete(id)
+  }
+
+  end(): void {
+    // LangChain reports no end of an abandoned stream.
+    for (const end of this.#calls.values()) end({ text: '' })
+    // LangChain would replace the conversation with the error's text.
+    if (this.#summaryError) throw new Error(`The summary was not requested. ${this.#summaryError}`, { cause: this.#summaryError })
+  }
+}
+
+/** A callback handler that sees the model calls below all later middleware, and reserves those that the agent's reservation does not cover. */
 class ModelObserver {
   readonly name = `hyperspace-${crypto.randomUUID()}`
   readonly awaitHandlers = true
+  readonly raiseError = true
   prompt: Message[] | undefined
   hasFailed = false
-  readonly raiseError = true
+  // The last answer, which is not counted yet.
   #paid: Reply | undefined
+  readonly #releases: (() => void)[] = []
 
   /** @param reserved The reserved output tokens, or undefined without a budget. */
   constructor(
+    private readonly runs: RunTracker,
     private readonly call: ModelCall,
     private reserved: number | undefined,
   ) {}
 
   async observe<T>(callModel: () => T | Promise<T>): Promise<T> {
     const config = getStepConfig()
+    const step = getStep()
     const { callbacks } = config
     config.callbacks = addHandler(callbacks, this)
+    if (step) step.isInAgentCall = true
     try {
       return await callModel()
     } finally {
       config.callbacks = callbacks
+      if (step) step.isInAgentCall = false
     }
   }
 
-  handleChatModelStart(model: { kwargs?: object }, [prompt]: Message[][], _id: string, _parent: string, extra?: { invocation_params?: object }): void {
-    this.prompt = prompt
-    observedPrompts.add(prompt!)
-    if (this.#paid) this.call.count(this.#paid)
-    this.#paid = undefined
-    this.hasFailed = (readLimit(extra?.invocation_params) ?? readLimit(model.kwargs) ?? Infinity) > (this.reserved ?? Infinity)
-    if (this.hasFailed) {
-      throw new HyperspaceError('BUDGET_EXCEEDED', 'A model call is outside the budget. List HyperspaceMiddleware last, after fallbacks and retries.')
-    }
+  finish(reply: Reply): void {
+    // The last call need not be the one that gave the answer.
+    this.call.finish({ ...reply, usage: this.#paid?.usage ?? reply.usage })
+    for (const release of this.#releases) release()
+  }
+
+  fail(): void {
+    this.#countPaid()
+    this.call.fail()
+    for (const release of this.#releases) release()
+  }
+
+  async handleChatModelStart(...start: ModelStart): Promise<void> {
+    this.prompt = start[1][0]
+    observedPrompts.add(this.prompt)
+    this.#countPaid()
+    const next = readSideCall(start)
+    this.hasFailed = (next.maxOutput ?? Infinity) > (this.reserved ?? Infinity)
+    if (this.hasFailed) this.#releases.push(await this.runs.beginSideCall(next, true))
+    this.hasFailed = false
   }
 
   handleLLMEnd(result: ModelResult): void {
+    this.#countPaid()
     this.#paid = readResult(result)
     this.reserved &&= 0
   }
@@ -215,11 +281,35 @@ class ModelObserver {
   handleLLMError(): void {
     this.hasFailed = true
   }
+
+  #countPaid(): void {
+    if (this.#paid) this.call.count(this.#paid)
+    this.#paid = undefined
+  }
 }
 
-// A middleware does not receive its step's callbacks. All copies of LangChain share them through these symbols.
-function getStepConfig(): { callbacks?: unknown } {
-  return Object(globalThis)[Symbol.for('ls:tracing_async_local_storage')]?.getStore()?.extra?.[Symbol.for('lc:child_config')] ?? {}
+// Checkpoints store the names of nodes, so a middleware takes the first free name.
+function registerBudget(runs: RunTracker): string {
+  let number = 1
+  while (budgets.get(`HyperspaceBudget${number}`)?.deref()) number++
+  const name = `HyperspaceBudget${number}`
+  budgets.set(name, new WeakRef(runs))
+  observeSteps(createStep)
+  return name
+}
+
+function createStep(hasNode: (name: string) => boolean): SideCalls {
+  return new SideCalls('hyperspace-step', () => [...budgets].find(([name]) => hasNode(`${name}.after_agent`))?.[1].deref(), hasNode)
+}
+
+function getStep(): SideCalls | undefined {
+  return getStepHandler() as SideCalls | undefined
+}
+
+function readSideCall([model, [prompt], , , extra]: ModelStart): SideCall {
+  const options = extra?.invocation_params
+  const content = [prompt.map(message => message.content), Object(options).tools]
+  return { content, maxOutput: readLimit(options) ?? readLimit(model.kwargs), choices: readChoices(options, model.kwargs) }
 }
 
 function addHandler(callbacks: unknown, handler: object): unknown {
@@ -248,7 +338,7 @@ function readTurn(model: Model, { systemMessage, messages, tools, modelSettings,
       const options = { ...copyOptions(modelSettings), callbacks: [], signal: new AbortController().signal }
       // Anthropic rejects a limit below the thinking budget.
       const thinking = (model.thinking as { budget_tokens?: number } | undefined)?.budget_tokens ?? 0
-      return readReply(await copyModel(model, maxTokens + thinking, true).invoke(prompt, options))
+      return readReply(await leaveStep(() => copyModel(model, maxTokens + thinking, true).invoke(prompt, options)))
     },
   }
 }

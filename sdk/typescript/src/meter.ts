@@ -34,7 +34,7 @@ export interface CallSize {
 }
 
 // The most that a model writes in a call without a limit.
-const maxModelOutput = 128_000
+export const maxModelOutput = 128_000
 // Providers reject a limit above the model's own, which is unknown.
 export const safeMaxOutput = 4096
 // An estimate assumes four characters per token, but each character can be a token.
@@ -72,10 +72,15 @@ export class Meter {
     return (this.#id ??= crypto.randomUUID())
   }
 
+  get hasLimit(): boolean {
+    const { budget, maxTokens, sessionId } = this.#options
+    return (budget ?? maxTokens ?? sessionId) !== undefined
+  }
+
   /** The totals to report, or undefined if there is no limit. */
   get usage(): AgentStepParams['usage'] {
     const { budget, maxTokens, price, sessionId } = this.#options
-    if ((budget ?? maxTokens ?? sessionId) === undefined) return undefined
+    if (!this.hasLimit) return undefined
     return { meterId: this.id, tokens: this.#tokens, cost: price && this.#cost.toFixed(6), budget: budget?.toFixed(6), maxTokens, sessionId }
   }
 

@@ -5,7 +5,7 @@ import { type Conversation, Conversations, type Transcript, readTask, remember, 
 import { HyperspaceError, readToolError } from './errors.js'
 import { Hyperspace } from './hyperspace.js'
 import { type ToolOutput, readFiles, withoutFiles } from './tool-output.js'
-import { type BudgetOptions, type CallSize, Meter, type Reservation } from './meter.js'
+import { type BudgetOptions, type CallSize, Meter, type Reservation, maxModelOutput } from './meter.js'
 import { type Completion, ReflectionPoller } from './reflection.js'
 import { PeerReporter, withTimeout } from './reporter.js'
 
@@ -144,6 +144,11 @@ export interface ModelCall {
   finish(reply: Reply): void
   /** Reports an error or a cancellation, with the text that arrived before it. A stream that ends early was canceled, unless it has an error. */
   fail(partialText?: string, hasError?: boolean): void
+}
+
+/** A model call beside the agent's own, whose limit cannot be lowered. */
+export interface SideCall extends Pick<CallSize, 'maxOutput' | 'choices'> {
+  content: unknown
 }
 
 type Timer = ReturnType<typeof setTimeout>
@@ -308,14 +313,21 @@ export class RunTracker {
     }
   }
 
-  /** Reserves a model call outside any run, whose limit cannot be lowered. Returns the function that ends it. Throws BUDGET_EXCEEDED. */
-  async beginSideCall(content: unknown, maxOutput: number, choices: number | undefined): Promise<(reply?: Reply) => void> {
+  /**
+   * Reserves a call, and returns the function that ends it. Throws BUDGET_EXCEEDED.
+   * @param isNested Whether the caller holds a reservation, and so cannot wait for the calls in flight.
+   */
+  async beginSideCall({ content, maxOutput = maxModelOutput, choices = 1 }: SideCall, isNested: boolean): Promise<(reply?: Reply) => void> {
     const size = { input: estimateTokens(content), maxOutput, choices }
-    await this.#peer.stepBriefly({})
+    if (!isNested) await this.#peer.stepBriefly({})
+    else if (!this.meter.canAfford(size.input, choices * maxOutput)) {
+      throw new HyperspaceError('BUDGET_EXCEEDED', 'A model call is outside the budget. List HyperspaceMiddleware last, after fallbacks and retries.')
+    }
     const reservation = await this.meter.reserve(size)
     if (reservation.maxOutput) {
       this.meter.release(reservation)
-      throw new HyperspaceError('BUDGET_EXCEEDED', `The budget does not cover a wrapped model's ${maxOutput} output tokens. Set a larger budget.`)
+      const remedy = 'Give that model a lower limit, pass it through hyperspace.wrap(), or set a larger budget.'
+      throw new HyperspaceError('BUDGET_EXCEEDED', `The budget does not cover the ${maxOutput} output tokens of a middleware's or tool's model. ${remedy}`)
     }
     return reply => {
       if (reply) this.#count(size, reply)

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
+import { MemorySaver } from '@langchain/langgraph'
 import { ChatOpenAI } from '@langchain/openai'
 import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
 import { Output, generateText, stepCountIs, tool } from 'ai'
 import { createAgent, dynamicSystemPromptMiddleware, modelRetryMiddleware, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
-import { modelFallbackMiddleware, summarizationMiddleware } from 'langchain'
+import { llmToolSelectorMiddleware, modelFallbackMiddleware, summarizationMiddleware } from 'langchain'
 import { z } from 'zod'
 
 const answer = { type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Done.', annotations: [] }] }
@@ -167,7 +168,7 @@ for (const [adapter, feature, script, agent, expected] of [
   ['langchain', 'an answer that is not JSON', [], retrying(true), { crashed: true, warnings: 1, tokens: 2, requests: 1 }],
   ['langchain', 'a completion that is not JSON', [], retrying(false), { crashed: true, warnings: 1, tokens: 2, requests: 1 }],
   ['langchain', 'a rejected answer', [[say('{}')]], { responseFormat: providerStrategy(schema) }, { crashed: true, tokens: 2 }],
-  ['langchain', 'a rejected answer tool', [route(1)], { responseFormat: toolStrategy(schema, { handleError: false }) }, { crashed: true, warnings: 1 }],
+  ['langchain', 'a rejected answer tool', [route(1)], { responseFormat: toolStrategy(schema, { handleError: false }) }, { crashed: true, tokens: 2 }],
   ['langchain', 'arguments that are not JSON', [[{ ...callOf('route'), arguments: '{' }]], routing, { crashed: true, parsed: '"{"' }],
 ]) {
   test(`${adapter} records one true run with ${feature}`, async () => {
@@ -205,17 +206,37 @@ test('langchain limits an earlier fallback, and rejects a later fallback or repe
   assert.deepEqual(requests.map(request => request.max_output_tokens < 3000), [true, true, true, true])
 })
 
-test('langchain keeps the summaries of a wrapped model within the budget, and rejects others', async () => {
-  const { sent, hyperspace } = await attach('langchain', 'triage', 3000)
-  const summarize = model => {
-    const middleware = [summarizationMiddleware({ model, trigger: { messages: 2 }, keep: { messages: 1 } }), hyperspace]
-    return createAgent({ model, middleware }).invoke({ messages: ['One.', 'Two.', 'Three.'] })
-  }
-  await assert.rejects(summarize(createChat()), /hyperspace.wrap/)
-  await summarize(hyperspace.wrap(createChat({ maxTokens: 100 })))
-  await hyperspace.flush()
-  assert.equal(sent.at(-1).usage.tokens, 2 * usage.total_tokens)
+const summarizing = model => summarizationMiddleware({ model, trigger: { messages: 2 }, keep: { messages: 1 } })
+const selecting = model => llmToolSelectorMiddleware({ model })
+const guarding = model => ({ name: 'guarding', beforeAgent: async () => void (await model.invoke('Is it safe?')) })
+const drafting = model => ({ name: 'drafting', wrapModelCall: (request, handler) => model.invoke('Draft it.').then(() => handler(request)) })
+
+for (const create of [summarizing, selecting, guarding, drafting]) {
+  test(`langchain counts the model of a ${create.name} middleware once, or rejects it unpaid`, async () => {
+    for (const order of ['slice', 'toReversed']) {
+      const { sent, warnings, hyperspace } = await attach('langchain', 'triage', 9000)
+      const thread = { configurable: { thread_id: 'thread' } }
+      const build = model =>
+        createAgent({ ...routing, model: createChat({ maxTokens: 100 }), middleware: [create(model), hyperspace][order](), checkpointer: new MemorySaver() })
+      const input = { messages: ['One.', 'Two.', 'Three.'] }
+      const unlimited = build(createChat())
+      requests.length = 0
+      await assert.rejects(unlimited.invoke(input, thread), /BUDGET_EXCEEDED/)
+      assert.deepEqual([requests, (await unlimited.graph.getState(thread)).values.messages.map(({ text }) => text)], [[], input.messages])
+      for (const model of [createChat({ maxTokens: 100 }), hyperspace.wrap(createChat())]) {
+        outputs.push([say('{"tools":["route"]}')])
+        await build(model).invoke(input, thread)
+      }
+      await hyperspace.flush()
+      assert.deepEqual([requests.length, sent.at(-1).usage.tokens, warnings], [4, 4 * usage.total_tokens, []])
+    }
+  })
+}
+
+test('langchain limits a wrapped model outside a run, and leaves other agents alone', async () => {
+  const { hyperspace } = await attach('langchain', 'triage', 3000)
   await assert.rejects(hyperspace.wrap(createChat()).invoke('Summarize.'), /BUDGET_EXCEEDED/)
+  await createAgent({ model: createChat(), middleware: [guarding(createChat())] }).invoke({ messages: ['Hi.'] })
 })
 
 const limited = stream => () => ({ tools: [agentsTool(routeTool)], options: { maxTurns: 1, stream } })
