@@ -12,6 +12,8 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
     private const string OutageTopic = "outage";
     private const string BackgroundTopic = "background";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RecoveryTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(15);
 
     private readonly ConcurrentDictionary<string, bool> _warned = new();
     private readonly ConcurrentDictionary<string, bool> _warnedInOutage = new();
@@ -19,6 +21,9 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
     private volatile Task _overdue = Task.CompletedTask;
     private volatile bool _hasAnswered;
     private Outbox? _outbox;
+    private volatile bool _isSilent;
+    private DateTime _silentSince;
+    private DateTime _lastDelay;
 
     public UsageMeter Meter { get; } = new(options);
 
@@ -69,7 +74,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         if (pending.Count > 0)
         {
             _overdue = Task.WhenAll(pending);
-            ReportOutage("The peer did not respond in time. Run 'hyperspace status'.");
+            ReportDelay("The peer did not respond in time. Run 'hyperspace status'.");
         }
 
         return _lessons.Find(step);
@@ -145,7 +150,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         catch (HyperspaceException e) when (e.Code is null or "TIMEOUT" or "NO_PEER")
         {
             // One outage gives one warning, whichever request meets it first.
-            ReportOutage(e.Message);
+            ReportDelay(e.Message);
         }
         catch (Exception e)
         {
@@ -184,8 +189,9 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
             var result = await CallAsync(request).ConfigureAwait(false);
             IsPeerDown = false;
             _hasAnswered = true;
+            _isSilent = false;
 
-            // A slow peer, or one hanging process of a cluster, is one outage.
+            // A slow peer is one outage.
             if (_overdue.IsCompleted && options.Time.GetElapsedTime(start) <= options.MaxWait)
             {
                 _warnedInOutage.Clear();
@@ -195,12 +201,12 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         }
         catch (Exception e)
         {
-            ReportFailure(e);
+            ReportFailure(e, options.Time.GetElapsedTime(start));
             return (default, e);
         }
     }
 
-    private void ReportFailure(Exception error)
+    private void ReportFailure(Exception error, TimeSpan elapsed)
     {
         var code = (error as HyperspaceException)?.Code;
         if (code is "UNAUTHORIZED" or "OPERATION_DENIED")
@@ -213,10 +219,33 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         {
             Warn($"The peer rejected a request, and the agent continues. {error.Message}", topic: code ?? "REFUSED");
         }
+        else if (elapsed > options.MaxWait)
+        {
+            ReportDelay(error.Message);
+        }
         else
         {
             ReportOutage(error.Message);
         }
+    }
+
+    // A hanging process of a cluster delays some requests between successes. A delay is a new outage only after a recovery, or if nothing succeeds.
+    private void ReportDelay(string cause)
+    {
+        var now = options.Time.GetUtcNow().UtcDateTime;
+        IsPeerDown = true;
+        if (!_isSilent)
+        {
+            _silentSince = now;
+            _isSilent = true;
+        }
+
+        if (now - _lastDelay >= RecoveryTime || now - _silentSince >= MaxSilence)
+        {
+            ReportOutage(cause);
+        }
+
+        _lastDelay = now;
     }
 
     private void ReportOutage(string cause)

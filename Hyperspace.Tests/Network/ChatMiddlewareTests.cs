@@ -289,6 +289,27 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
         Assert.Equal([0.1, 0.1, 0, 0, 0], _api.Runs.Select(run => run.Exposure!.Share));
     }
 
+    [Fact]
+    public async Task Hanging_process_warns_once_and_a_later_outage_warns_again()
+    {
+        await AskAsync("First.");
+        for (var round = 0; round < 8; round++)
+        {
+            await Network.RunAsync(Middleware.FlushAsync());
+            _api.Hangs = 1;
+            await AskAsync("Delayed.");
+            await Network.RunAsync(Middleware.FlushAsync());
+            await AskAsync("Answered.");
+        }
+
+        Assert.Single(_warnings);
+        _api.Hangs = int.MaxValue;
+        await AskAsync("Unanswered.");
+        await Network.PassAsync(TimeSpan.FromSeconds(50));
+
+        Assert.Equal(2, _warnings.Count);
+    }
+
     private async Task<RunInfo> AskAsync(string task) => Middleware.GetRun(await Network.RunAsync(Model.GetResponseAsync(task)));
 
     private static ChatResponse Answer() => new(new ChatMessage(ChatRole.Assistant, "Done.")) { ConversationId = $"resp_{Guid.NewGuid()}" };

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import threading
 import time
 from concurrent.futures import FIRST_COMPLETED, Future, wait
@@ -17,6 +18,8 @@ from .errors import HAPError
 from .records import Record
 
 _REQUEST_TIMEOUT = 10.0
+_RECOVERY_TIME = 60.0
+_MAX_SILENCE = 15.0
 _LESSON_LIFETIME = 3600.0
 _MAX_CACHED_LESSONS = 1000
 _REVOKED_CODES = ("UNAUTHORIZED", "OPERATION_DENIED")
@@ -54,6 +57,8 @@ class PeerReporter:
         self._overdue: Set[Future[Any]] = set()
         self._warned_in_outage: Set[str] = set()
         self._has_answered = False
+        self._last_delay = -math.inf
+        self._silent_since = math.inf
 
     def call(self, method: str, params: Mapping[str, Any]) -> Any:
         """Call a method with a short timeout. Raises HAPError."""
@@ -84,7 +89,7 @@ class PeerReporter:
         for request in pending:
             self._overdue.add(request)
             request.add_done_callback(self._overdue.discard)
-            self._report_outage("The peer did not respond in time. Run 'hyperspace status'.")
+            self._report_delay("The peer did not respond in time. Run 'hyperspace status'.")
         return self._find_cached(params)
 
     def record(self, params: Mapping[str, Any], length: int) -> Future[bool]:
@@ -117,15 +122,16 @@ class PeerReporter:
         try:
             result = self.call(method, params)
         except Exception as error:
-            return self._report_failure(error)
+            return self._report_failure(error, time.monotonic() - started)
         self.is_peer_down = False
         self._has_answered = True
-        # A slow peer, or one hanging process of a cluster, is one outage.
+        self._silent_since = math.inf
+        # A slow peer is one outage.
         if not self._overdue and time.monotonic() - started <= self._max_wait:
             self._warned_in_outage.clear()
         return Attempt(result)
 
-    def _report_failure(self, error: Exception) -> Attempt:
+    def _report_failure(self, error: Exception, elapsed: float) -> Attempt:
         code = error.code if isinstance(error, HAPError) else "REFUSED"
         if code in _REVOKED_CODES:
             self.is_peer_down = True
@@ -133,6 +139,8 @@ class PeerReporter:
                 self._lessons.clear()
         if code in (*_FINAL_CODES, "RATE_LIMITED"):
             self._warn(f"The peer rejected a request, and the agent continues. {error}", code)
+        elif elapsed > self._max_wait:
+            self._report_delay(error)
         else:
             self._report_outage(error)
         return Attempt(rejection=error if code in _FINAL_CODES else None)
@@ -150,6 +158,15 @@ class PeerReporter:
             entries = [self._lessons[key] for key in _get_cache_keys(params) if key in self._lessons]
         fresh = [guidance for guidance, stored_at in entries if time.time() - stored_at < _LESSON_LIFETIME]
         return fresh[0] if fresh and params.get("lessons") is not False else {}
+
+    def _report_delay(self, cause: object) -> None:
+        """A hanging process of a cluster delays some requests between successes. A delay is a new outage only after a recovery, or if nothing succeeds."""
+        now = time.monotonic()
+        self.is_peer_down = True
+        self._silent_since = min(self._silent_since, now)
+        if now - self._last_delay >= _RECOVERY_TIME or now - self._silent_since >= _MAX_SILENCE:
+            self._report_outage(cause)
+        self._last_delay = now
 
     def _report_outage(self, cause: object) -> None:
         self.is_peer_down = True

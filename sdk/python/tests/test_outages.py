@@ -28,6 +28,27 @@ class OutageTests(unittest.TestCase):
                 self.assertIsNone(ask("expired"))
         self.assertEqual(len(logs.output), 2)
 
+    @patch("hap_sdk._reporter.time")
+    def test_hanging_process_warns_once_and_a_later_outage_warns_again(self, clock):
+        def call(method, params, **_):
+            if params["task"] == "+":
+                return Record({"warnings": []})
+            clock.monotonic.return_value += 10 if params["task"] == "-" else 0
+            raise HAPError("CONNECTION_LOST", "No answer.")
+
+        def send(requests):
+            """A request succeeds (+), times out (-) or is refused (x)."""
+            for task in requests:
+                peer.step({"task": task})
+            return len(logs.output)
+
+        clock.monotonic.return_value = 0
+        peer = PeerReporter(Mock(**{"_caller.call": call}), Mock(), 0.8, self.fail, self.fail)
+        with self.assertLogs("hap_sdk") as logs:
+            self.assertEqual([send("-++" * 40), send("----+"), send("xx+")], [1, 2, 3])
+            clock.monotonic.return_value += 60
+            self.assertEqual(send("-"), 4)
+
     @patch("hap_sdk._outbox._INITIAL_BACKOFF", 0.001)
     def test_waiting_run_is_sent_without_a_flush(self):
         sent = threading.Event()

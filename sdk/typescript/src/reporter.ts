@@ -22,6 +22,8 @@ interface Attempt<T> {
 }
 
 const requestTimeoutMs = 10_000
+const recoveryMs = 60_000
+const maxSilenceMs = 15_000
 const lessonLifetimeMs = 3_600_000
 const maxCachedLessons = 1000
 const revokedCodes = ['UNAUTHORIZED', 'OPERATION_DENIED']
@@ -37,6 +39,8 @@ export class PeerReporter {
   readonly #overdue = new Set<Promise<unknown>>()
   readonly #warnedInOutage = new Set<string>()
   #hasAnswered = false
+  #lastDelay = -Infinity
+  #silentSince: number | undefined
 
   constructor(host: ReporterHost) {
     this.#host = host
@@ -64,7 +68,7 @@ export class PeerReporter {
       if (first?.result) return first.result
     }
     for (const request of pending) addUntilSettled(this.#overdue, request)
-    if (pending.size > 0) this.#reportOutage("The peer did not respond in time. Run 'hyperspace status'.")
+    if (pending.size > 0) this.#reportDelay("The peer did not respond in time. Run 'hyperspace status'.")
     return this.#findCached(params)
   }
 
@@ -98,7 +102,8 @@ export class PeerReporter {
       const result = await send(this.#host.getClient())
       this.isPeerDown = false
       this.#hasAnswered = true
-      // A slow peer, or one hanging process of a cluster, is one outage.
+      this.#silentSince = undefined
+      // A slow peer is one outage.
       if (this.#overdue.size === 0 && Date.now() - start <= this.#host.maxWaitMs) this.#warnedInOutage.clear()
       return { result }
     } catch (error) {
@@ -109,6 +114,7 @@ export class PeerReporter {
       }
       const isFinal = finalCodes.includes(code)
       if (isFinal || code === 'RATE_LIMITED') this.#host.warn(`The peer rejected a request, and the agent continues. ${error}`, code)
+      else if (Date.now() - start > this.#host.maxWaitMs) this.#reportDelay(error)
       else this.#reportOutage(error)
       return isFinal ? { rejection: error } : {}
     }
@@ -126,6 +132,15 @@ export class PeerReporter {
     if (params.lessons === false) return undefined
     const entries = getCacheKeys(params).map(key => this.#lessons.get(key))
     return entries.find(entry => entry && Date.now() - entry.storedAt < lessonLifetimeMs)?.guidance
+  }
+
+  // A hanging process of a cluster delays some requests between successes. A delay is a new outage only after a recovery, or if nothing succeeds.
+  #reportDelay(cause: unknown): void {
+    const now = Date.now()
+    this.isPeerDown = true
+    this.#silentSince ??= now
+    if (now - this.#lastDelay >= recoveryMs || now - this.#silentSince >= maxSilenceMs) this.#reportOutage(cause)
+    this.#lastDelay = now
   }
 
   #reportOutage(cause: unknown): void {

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { Output, generateText, jsonSchema, stepCountIs, tool } from 'ai'
 import { HyperspaceMiddleware } from '../dist/esm/ai.js'
 import { Outbox } from '../dist/esm/outbox.js'
+import { PeerReporter } from '../dist/esm/reporter.js'
 
 const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
@@ -116,6 +117,25 @@ test('a hanging process costs neither the first run nor a later one its lessons'
     peer.delays = [new Promise(() => {})]
     assert.deepEqual((await hyperspace.getRun(await run())).lessons, ['lesson-1'])
   }
+})
+
+test('a hanging process warns once, and a later outage warns again', async t => {
+  t.mock.timers.enable({ apis: ['Date'] })
+  let warnings = 0
+  const step = async ({ task }) => {
+    if (task === '+') return { warnings: [] }
+    t.mock.timers.tick(task === '-' ? 10_000 : 0)
+    throw new Error('No answer.')
+  }
+  const peer = new PeerReporter({ meter: { update() {} }, maxWaitMs: 800, getClient: () => ({ agent: { step } }), log: () => warnings++ })
+  // A request succeeds (+), times out (-) or is refused (x).
+  const send = async requests => {
+    for (const task of requests) await peer.step({ task })
+    return warnings
+  }
+  assert.deepEqual([await send('-++'.repeat(40)), await send('----+'), await send('xx+')], [1, 2, 3])
+  t.mock.timers.tick(60_000)
+  assert.equal(await send('-'), 4)
 })
 
 test('a run is sent again if the peer could not store it', async () => {
