@@ -1,43 +1,56 @@
 namespace Hyperspace.Client.Agents;
 
-/// <summary>A call to a tool of the network, with its idempotency key.</summary>
-internal sealed class KeyedCall(ObservedCall execution)
-{
-    public string Key { get; } = PreparedCall.NewCallKey();
-
-    public ObservedCall Execution { get; set; } = execution;
-}
-
 /// <summary>Links the idempotency keys of calls to their runs, so that an erasure finds the stored results. This type is thread-safe.</summary>
 internal sealed class CallKeys
 {
-    private const int MaxUnclaimed = 10_000;
+    private const int MaxKeys = 10_000;
     private readonly Lock _gate = new();
     private readonly List<KeyedCall> _unclaimed = [];
 
-    public KeyedCall Create(ObservedCall execution)
+    // A server can repeat call IDs, so a claimed key can still belong to another run.
+    private readonly List<KeyedCall> _claimed = [];
+
+    /// <summary>The number of keys so far.</summary>
+    public long Count { get; private set; }
+
+    public string Create(ObservedCall execution)
     {
         lock (_gate)
         {
-            _unclaimed.RemoveRange(0, Math.Max(0, _unclaimed.Count + 1 - MaxUnclaimed));
-            _unclaimed.Add(new(execution));
-            return _unclaimed[^1];
+            Add(_unclaimed, new(PreparedCall.NewCallKey(), Count++, execution));
+            return _unclaimed[^1].Key;
         }
     }
 
-    /// <summary>Takes one key for each of a run's calls. A run that went on after a flush keeps its earlier keys.</summary>
-    public List<KeyedCall> Claim(IEnumerable<ObservedCall> calls, List<KeyedCall> earlier)
+    /// <summary>Returns every key from <paramref name="firstIndex"/> on that may belong to a run's calls.</summary>
+    public List<string> Claim(IEnumerable<ObservedCall> calls, long firstIndex)
     {
         lock (_gate)
         {
-            List<KeyedCall> unmatched = [.. earlier];
-            return [.. earlier, .. calls.Where(call => Take(unmatched, call) is null).Select(call => Take(_unclaimed, call)).OfType<KeyedCall>()];
+            var candidates = _claimed.Concat(_unclaimed).Where(entry => entry.Index >= firstIndex).ToList();
+            var found = calls.SelectMany(call => Find(candidates, call)).ToList();
+            foreach (var entry in found.Where(_unclaimed.Remove))
+            {
+                Add(_claimed, entry);
+            }
+
+            return found.ConvertAll(entry => entry.Key);
         }
     }
 
-    private static KeyedCall? Take(List<KeyedCall> entries, ObservedCall call)
+    // Only the request itself tells apart the equal calls of concurrent runs.
+    private static List<KeyedCall> Find(List<KeyedCall> entries, ObservedCall call)
     {
-        var execution = call.FindExecution(entries.Select(entry => entry.Execution));
-        return entries.Find(entry => entry.Execution == execution) is { } found && entries.Remove(found) ? found : null;
+        var named = entries.FindAll(entry => entry.Execution.Name == call.Name);
+        var own = named.FindAll(entry => call.Request is not null && entry.Execution.Request == call.Request);
+        return own.Count > 0 ? own : named.FindAll(entry => entry.Execution.HasUniqueId ? entry.Execution.Id == call.Id : entry.Execution.Input == call.Input);
     }
+
+    private static void Add(List<KeyedCall> entries, KeyedCall entry)
+    {
+        entries.RemoveRange(0, Math.Max(0, entries.Count + 1 - MaxKeys));
+        entries.Add(entry);
+    }
+
+    private sealed record KeyedCall(string Key, long Index, ObservedCall Execution);
 }

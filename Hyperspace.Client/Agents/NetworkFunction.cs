@@ -22,10 +22,8 @@ internal sealed class NetworkFunction(Tool tool, IHyperspaceApi api, PeerReporte
 
     protected override async ValueTask<object?> InvokeCoreAsync(AIFunctionArguments arguments, CancellationToken cancellationToken)
     {
-        var call = keys.Create(ToolLoop.GetExecution(Name, arguments));
-        var content = ToContent(await BuyAsync(call.Key, arguments, cancellationToken).ConfigureAwait(false));
-        call.Execution = ChatTranscript.WithOutput(call.Execution, content);
-        return content;
+        var key = keys.Create(ToolLoop.GetExecution(Name, arguments));
+        return ToContent(await BuyAsync(key, arguments, cancellationToken).ConfigureAwait(false));
     }
 
     private async Task<ToolResult> BuyAsync(string key, AIFunctionArguments arguments, CancellationToken cancellationToken)

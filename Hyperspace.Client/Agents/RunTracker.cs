@@ -50,7 +50,10 @@ internal sealed class TrackedRun(Turn first, TrackedConversation conversation)
 
     public List<ObservedCall> Calls { get; } = [];
 
-    public List<KeyedCall> Keyed { get; set; } = [];
+    /// <summary>The index of the first call key that the run can own.</summary>
+    public long FirstKey { get; init; }
+
+    public List<string> Keys { get; set; } = [];
 
     /// <summary>The last calls that the model requested, whose results resume the run.</summary>
     public List<ObservedCall> Requested { get; set; } = [.. first.Calls.TakeLast(1)];
@@ -271,7 +274,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             turn = turn with { Options = turn.Options with { Lessons = true } };
         }
 
-        var run = new TrackedRun(turn, conversation) { StartedAt = options.Time.GetUtcNow() };
+        var run = new TrackedRun(turn, conversation) { StartedAt = options.Time.GetUtcNow(), FirstKey = turn.Calls.Count > 0 ? 0 : Keys.Count };
         run.Calls.AddRange(turn.Calls.Select(Verify));
         return run;
     }
@@ -331,11 +334,10 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             }
 
             run.IsRecorded = true;
-            run.Keyed = Keys.Claim(run.Calls.Concat(run.Awaited), run.Keyed);
-            var keys = run.Keyed.TakeLast(MaxCalls).Select(call => call.Key).ToList();
+            run.Keys = [.. run.Keys.Union(Keys.Claim(run.Calls.Concat(run.Awaited), run.FirstKey)).TakeLast(MaxCalls)];
             var step = Describe(run) with
             {
-                Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured, CallKeys = keys, StartedAt = run.StartedAt },
+                Run = Shorten(run, answer) with { Crashed = crashed, Structured = structured, CallKeys = run.Keys, StartedAt = run.StartedAt },
             };
             Reflection.Remember(run.Last.Model, run.Last.Complete);
             peer.Record(step, onStored: () => Reflection.Poll(step.Model));

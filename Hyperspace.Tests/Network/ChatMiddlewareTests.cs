@@ -52,6 +52,22 @@ public sealed class ChatMiddlewareTests : VirtualTimeTest
         Assert.Equal(_api.Requests.OfType<ToolInvoke>().Select(invoke => invoke.IdempotencyKey), _api.Runs.Select(run => Assert.Single(run.CallKeys!)));
     }
 
+    [Fact]
+    public async Task Overlapping_identical_calls_of_an_applications_loop_share_their_keys()
+    {
+        var call = new ChatMessage(ChatRole.Assistant, [new FunctionCallContent("call_0", "find", new Dictionary<string, object?>())]);
+        _serve = (text, _) => Task.FromResult(text.Length > 0 ? new ChatResponse(call) : Answer());
+        var find = (AIFunction)Assert.Single(await Middleware.GetToolsAsync());
+        await Model.GetResponseAsync("One.");
+        await Model.GetResponseAsync("Two.");
+        await find.InvokeAsync([]);
+        await find.InvokeAsync([]);
+
+        await Middleware.FlushAsync();
+
+        Assert.Equal([2, 2], _api.Runs.Select(run => run.CallKeys!.Count));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

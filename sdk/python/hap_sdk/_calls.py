@@ -10,10 +10,11 @@ from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from typing import Any, Dict, Generator, Iterable, List, Literal, Mapping, Optional
 
+from ._conversations import remember
 from ._rpc import new_key
 
 _MAX_ENTRIES = 1000
-_MAX_UNCLAIMED = 10_000
+_MAX_KEYS = 10_000
 _MIN_UNIQUE_ID_LENGTH = 16
 _BUILT_IN_CALLS = ("web_search_call", "file_search_call", "code_interpreter_call", "image_generation_call")
 
@@ -93,27 +94,30 @@ class CallKeys:
     """Links the idempotency keys of calls to their runs, so that an erasure finds the stored results. This class is thread-safe."""
 
     def __init__(self) -> None:
-        self._unclaimed: Dict[str, ToolCall] = {}
+        self.count = 0
+        self._unclaimed: Dict[str, tuple[int, ToolCall]] = {}
+        # A server can repeat call IDs, so a claimed key can still belong to another run.
+        self._claimed: Dict[str, tuple[int, ToolCall]] = {}
         self._lock = threading.Lock()
 
     def create(self, name: str, params: Mapping[str, Any]) -> str:
         key = new_key("tool.invoke")
+        # A copy does not retain the call's result.
+        call = replace(_running.get() or ToolCall(None, name, params))
         with self._lock:
-            if len(self._unclaimed) >= _MAX_UNCLAIMED:
-                del self._unclaimed[next(iter(self._unclaimed))]
-            self._unclaimed[key] = _running.get() or ToolCall(None, name, params)
+            remember(self._unclaimed, key, (self.count, call), _MAX_KEYS)
+            self.count += 1
         return key
 
-    def claim(self, calls: Iterable[ToolCall], claimed: Dict[str, ToolCall]) -> None:
-        """Add the keys of a run's calls to those that it has claimed before."""
+    def claim(self, calls: List[ToolCall], first_index: int) -> List[str]:
+        """Return every key from first_index on that may belong to a run's calls, or to their retries."""
         with self._lock:
-            candidates = {**claimed, **self._unclaimed}
-            for call in calls:
-                found = [key for key, entry in candidates.items() if _matches(entry, call)]
-                # A random ID also identifies the call's retries.
-                for key in found if call.has_unique_id else found[:1]:
-                    claimed[key] = candidates.pop(key)
-                    self._unclaimed.pop(key, None)
+            entries = {**self._claimed, **self._unclaimed}
+            found = [key for key, (index, entry) in entries.items() if index >= first_index and any(_matches(entry, call) for call in calls)]
+            for key in found:
+                self._unclaimed.pop(key, None)
+                remember(self._claimed, key, entries[key], _MAX_KEYS)
+        return found
 
 
 def parse_input(text: Optional[str]) -> Any:

@@ -117,8 +117,9 @@ class Run:
     instructions: Optional[str] = None
     exposure: Optional[Dict[str, Any]] = None
     is_watched: bool = False
-    keyed: Dict[str, ToolCall] = field(default_factory=lambda: {})
-    """The calls to the network's tools, by their idempotency keys."""
+    first_key: int = 0
+    """The index of the first call key that the run can own."""
+    keys: List[str] = field(default_factory=lambda: [])
     is_recorded: bool = False
     has_failed: bool = False
     """Whether the last model call failed."""
@@ -391,7 +392,7 @@ class RunTracker:
         if conversation.id is None and first.lessons is None:
             self.warn("A call continues a response that this process has not seen, so it is left out of the measured effect. Pass the option 'conversation'.")
             first = replace(first, lessons=True)
-        return Run(turn, first, conversation, calls, requested=calls[-1:])
+        return Run(turn, first, conversation, calls, requested=calls[-1:], first_key=0 if calls else self._keys.count)
 
     def _retry(self, turn: Turn) -> Optional[Run]:
         """A run whose first call failed has crashed only if no retry follows."""
@@ -482,9 +483,8 @@ class RunTracker:
         if run.is_recorded or (answer is None and not run.calls and not (crashed and run.is_compared)):
             return None
         run.is_recorded = True
-        self._keys.claim([*run.calls, *run.awaited], run.keyed)
-        keys = list(run.keyed)[-_MAX_CALLS:]
-        ending = {"crashed": crashed, "structured": structured, "callKeys": keys, "startedAt": run.started_at}
+        run.keys = list(dict.fromkeys([*run.keys, *self._keys.claim([*run.calls, *run.awaited], run.first_key)]))[-_MAX_CALLS:]
+        ending = {"crashed": crashed, "structured": structured, "callKeys": run.keys, "startedAt": run.started_at}
         return {**self._describe(run), "run": {**self._shorten(run, answer), **ending}}
 
     def _end(self, run: Run, answer: Optional[str] = None) -> None:

@@ -1,6 +1,7 @@
 """Tests the adapters with their real frameworks and OpenAI's Responses API. Each class needs its framework's environment."""
 
 import asyncio
+import contextvars
 import itertools
 import json
 import logging
@@ -101,6 +102,17 @@ class LangChainTests(FeatureTest):
         self.hyperspace.flush()
         first, second = (call.kwargs["idempotency_key"] for call in invoke.call_args_list)
         self.assertEqual({run["crashed"]: run["callKeys"] for run in self.sent("run")}, {True: [first], False: [second]})
+
+    def test_overlapping_identical_calls_with_a_repeated_id_never_lose_their_keys(self):
+        run = self.create(lambda: self.hyperspace.get_tools(), max_tokens=100)
+        call = {**call_of("find", "{}"), "call_id": "call_0"}
+        self.outputs = [[call], lambda: contextvars.Context().run(run, "Second.") and [ANSWER], [call]]
+        with patch.object(self.client.tool, "invoke", return_value=Record({"ok": True, "content": "Found.", "blocks": []})) as invoke:
+            run("First.")
+        self.hyperspace.flush()
+        first, second = (call.kwargs["idempotency_key"] for call in invoke.call_args_list)
+        keys = {step["task"]: set(step["run"]["callKeys"]) for step in self.calls if "run" in step}
+        self.assertEqual(keys, {"First.": {first, second}, "Second.": {second}})
 
     def test_budget_lowers_the_providers_own_limit(self):
         self.create(max_tokens=10, extra_body={"max_output_tokens": 50_000})("Hi.")

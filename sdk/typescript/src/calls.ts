@@ -1,4 +1,5 @@
 import { newCallKey } from './connection.js'
+import { remember } from './conversations.js'
 
 /** A tool call that a model requested. */
 export interface RequestedCall {
@@ -25,8 +26,10 @@ export interface Execution {
 }
 
 /** A call to a tool of the network, with its idempotency key. */
-export interface KeyedCall extends Execution {
+interface KeyedCall extends Execution {
   key: string
+  /** The number of earlier keys. */
+  index: number
 }
 
 interface Entry extends Execution {
@@ -34,7 +37,7 @@ interface Entry extends Execution {
 }
 
 const maxEntries = 1000
-const maxUnclaimed = 10_000
+const maxKeys = 10_000
 const minUniqueIdLength = 16
 
 /** Holds the true results of wrapped tools until their runs read them. */
@@ -108,29 +111,28 @@ export class CallLog {
 
 /** Links the idempotency keys of calls to their runs, so that an erasure finds the stored results. */
 export class CallKeys {
-  readonly #unclaimed = new Set<KeyedCall>()
+  /** The number of keys so far. */
+  count = 0
+  readonly #unclaimed = new Map<string, KeyedCall>()
+  // A server can repeat call IDs, so a claimed key can still belong to another run.
+  readonly #claimed = new Map<string, KeyedCall>()
 
   create(call: Execution): string {
-    if (this.#unclaimed.size >= maxUnclaimed) this.#unclaimed.delete(this.#unclaimed.values().next().value!)
     const key = newCallKey()
-    this.#unclaimed.add({ ...call, key })
+    remember(this.#unclaimed, key, { ...call, key, index: this.count++ }, maxKeys)
     return key
   }
 
-  /** Takes the keys of a run's calls. A run that went on after a flush keeps its earlier keys. */
-  claim(calls: RequestedCall[], earlier: KeyedCall[] = []): KeyedCall[] {
-    const candidates = new Set([...earlier, ...this.#unclaimed])
-    const claimed = new Set(earlier)
-    for (const call of calls) {
-      const found = [...candidates].filter(entry => matches(entry, call) || entry.id?.startsWith(`${call.id}:`))
-      // A random ID also identifies the call's retries, and the calls that its code made.
-      for (const entry of isUniqueId(call.id) ? found : found.slice(0, 1)) {
-        candidates.delete(entry)
-        this.#unclaimed.delete(entry)
-        claimed.add(entry)
-      }
+  /** Returns every key from `firstIndex` on that may belong to a run's calls, to their retries, or to the calls that their code made. */
+  claim(calls: RequestedCall[], firstIndex: number): string[] {
+    if (firstIndex === this.count) return []
+    const candidates = [...this.#claimed.values(), ...this.#unclaimed.values()].filter(entry => entry.index >= firstIndex)
+    const found = candidates.filter(entry => calls.some(call => matches(entry, call) || entry.id?.startsWith(`${call.id}:`)))
+    for (const entry of found) {
+      this.#unclaimed.delete(entry.key)
+      remember(this.#claimed, entry.key, entry, maxKeys)
     }
-    return [...claimed]
+    return found.map(entry => entry.key)
   }
 }
 

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from '#node'
 import type { AgentStepParams, FeedbackReceipt, LessonExposure, StructuredAnswer, Tool } from './api.js'
-import { CallKeys, CallLog, type Execution, type KeyedCall, type RequestedCall, type ToolCall, isUniqueId, toJson } from './calls.js'
+import { CallKeys, CallLog, type Execution, type RequestedCall, type ToolCall, isUniqueId, toJson } from './calls.js'
 import { type Conversation, Conversations, type Transcript, readTask, remember, shorten } from './conversations.js'
 import { HyperspaceError, readToolError } from './errors.js'
 import { Hyperspace } from './hyperspace.js'
@@ -124,7 +124,9 @@ export interface Run {
   instructions?: string | undefined
   exposure?: LessonExposure | undefined
   isWatched?: boolean
-  keyed?: KeyedCall[]
+  /** The index of the first call key that the run can own. */
+  firstKey: number
+  keys?: string[]
   isRecorded?: boolean
   /** Whether the last model call failed. */
   hasFailed?: boolean
@@ -358,8 +360,8 @@ export class RunTracker {
     const crashed = run.hasFailed || run.calls.slice(answered).some(call => call.status === 'failed')
     if (run.isRecorded || (answer === undefined && run.calls.length === 0 && !(crashed && run.exposure?.share))) return
     run.isRecorded = true
-    run.keyed = this.#keys.claim([...run.calls, ...run.awaited], run.keyed)
-    const callKeys = run.keyed.slice(-maxCalls).map(call => call.key)
+    run.keys = [...new Set([...(run.keys ?? []), ...this.#keys.claim([...run.calls, ...run.awaited], run.firstKey)])]
+    const callKeys = run.keys.slice(-maxCalls)
     const request = { ...this.#describe(run), run: { ...this.#shorten(run, answer), crashed, structured, callKeys, startedAt: run.startedAt } }
     const recorded = this.#peer.record(request, lengthOf(request))
     this.#latestTurns.set(run.turn.model, run.turn)
@@ -482,7 +484,8 @@ export class RunTracker {
       lessons = true
     }
     const startedAt = new Date().toISOString()
-    return { id: crypto.randomUUID(), startedAt, turn: { ...turn, lessons }, conversation, task: '', calls, requested: calls.slice(-1), awaited: [] }
+    const firstKey = calls.length > 0 ? 0 : this.#keys.count
+    return { id: crypto.randomUUID(), startedAt, firstKey, turn: { ...turn, lessons }, conversation, task: '', calls, requested: calls.slice(-1), awaited: [] }
   }
 
   // A framework retries above the middleware, and its retry continues the run.

@@ -10,7 +10,7 @@ import { PeerReporter } from '../dist/esm/reporter.js'
 const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
 /** Returns an agent whose model calls the tool `find` a number of times, and then answers. */
-function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', serve, ...options } = {}) {
+function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', serve, callId, ...options } = {}) {
   const peer = { isUp: true, steps: [], runs: [], feedback: [], polls: [], prompts: [], reflections: [], keys: [], warnings: [] }
   const client = {
     tool: { invoke: async ({ idempotencyKey }) => ({ ok: true, content: `Result ${peer.keys.push(idempotencyKey)}` }) },
@@ -42,7 +42,7 @@ function createAgent(callCount = 0, guidance = {}, { modelId = 'scripted', serve
     async doGenerate(request) {
       await serve?.(request, request.maxOutputTokens === 100)
       const response = { id: crypto.randomUUID() }
-      const call = { type: 'tool-call', toolCallId: crypto.randomUUID(), toolName: 'find', input: '{}' }
+      const call = { type: 'tool-call', toolCallId: callId ?? crypto.randomUUID(), toolName: 'find', input: '{}' }
       const [part, unified] = callCount-- > 0 ? [call, 'tool-calls'] : [{ type: 'text', text: 'Done.' }, 'stop']
       return { response, content: [part], finishReason: { unified }, usage: { inputTokens: { total: 1 }, outputTokens: { total: 1 } }, warnings: [] }
     },
@@ -73,6 +73,19 @@ test('a run lists the keys of only its own calls, even if no model reads their r
   await run({ tools })
   await hyperspace.flush()
   assert.deepEqual(peer.runs.map(({ run }) => run.callKeys), [[peer.keys[1]], [peer.keys[0]]])
+})
+
+test('overlapping identical calls with a repeated ID share their keys', async () => {
+  for (const callId of ['call_0', 'functions.find:0']) {
+    const { peer, hyperspace, run } = createAgent(3, { sessionId: 'session' }, { callId })
+    const agent = { tools: await hyperspace.tools(), stopWhen: stepCountIs(1) }
+    await Promise.all([run(agent), run(agent)])
+    await hyperspace.flush()
+    await run(agent)
+    await hyperspace.flush()
+    const [first, second, later] = peer.keys
+    assert.deepEqual(peer.runs.map(({ run }) => run.callKeys), [[first, second], [first, second], [later]])
+  }
 })
 
 test('a limit covers the thinking budget that a provider derives from the reasoning option', async () => {
