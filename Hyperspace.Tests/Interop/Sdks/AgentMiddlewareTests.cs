@@ -58,6 +58,29 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
 
     [ThoroughFact]
     [Partner("AI SDK, LangChain and Microsoft Agent Framework")]
+    public async Task Agent_in_each_language_learns_from_the_previous_one_and_teaches_the_next()
+    {
+        var peers = await Network.StartCircleAsync(2);
+        (string Language, string Tool)[] agents = [("csharp", "refund"), ("typescript", "credit"), ("python", "reship")];
+        List<string> known = [];
+        foreach (var (language, tool) in agents)
+        {
+            string[] tasks = [$"{tool} order 4711", $"{tool} parcel 5822 soon", .. known.Select(name => $"{name} order 9")];
+            var report = await (CreateAgent(peers[known.Count % 2], tasks) with { Reflect = true, Streams = true }).RunAsync(language);
+            Assert.All(report.Answers[2..], answer => Assert.Equal("Done after 1 calls.", answer));
+
+            known.Add(tool);
+            var guidance = await Network.PollAsync(
+                () => peers[known.Count % 2].CallAsync(new AgentStep(Tools: known)),
+                step => known.Select(SupportModel.GetLesson).All(step.Instructions.Contains)
+            );
+            Assert.DoesNotMatch("Quillfeather|4711", guidance.Instructions);
+        }
+
+        Assert.Equal(["Done after 1 calls."], (await CreateAgent(peers[1], "reship order 9").RunAsync("csharp")).Answers);
+    }
+
+    [ThoroughFact]
     public async Task Agent_in_each_language_teaches_the_other_two_across_peers()
     {
         var peers = await Network.StartCircleAsync(3);

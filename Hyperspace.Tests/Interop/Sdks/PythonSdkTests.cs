@@ -13,7 +13,7 @@ public class PythonSdkTests
     [InlineData("test_calls")]
     [InlineData("test_outages")]
     [InlineData("test_streams")]
-    [InlineData("test_real_peers")]
+    [InlineData("test_real_peers.RealPeers")]
     [Partner("Python")]
     public async Task Python_SDK_test_module_passes(string module)
     {
@@ -22,6 +22,9 @@ public class PythonSdkTests
         Assert.True(exitCode == 0, output);
         Assert.DoesNotContain("skipped", output, StringComparison.Ordinal);
     }
+
+    [ThoroughFact]
+    public Task Python_SDK_starts_and_restarts_peers() => Python_SDK_test_module_passes("test_real_peers.FurtherPeers");
 
     [ThoroughFact]
     public async Task Python_SDK_passes_type_checking_for_its_minimum_Python_version()

@@ -15,7 +15,14 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
     {
         sdk.SkipIfUnavailable();
         TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "generate.mjs", "--check"));
-        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "--test", "test/"));
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "env", "HYPERSPACE_SKIP_RESTARTS=1", "node", "--test", "test/"));
+    }
+
+    [ThoroughFact]
+    public async Task Worker_resumes_after_its_peer_restarts()
+    {
+        sdk.SkipIfUnavailable();
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "test/real-peers.test.mjs"));
     }
 
     [ThoroughFact]

@@ -67,7 +67,7 @@ def eventually(probe: Callable[[], T], description: str) -> T:
 
 
 @unittest.skipUnless(PROGRAM, "HYPERSPACE_PROGRAM is not set.")
-class RealPeers(unittest.TestCase):
+class TwoPeers(unittest.TestCase):
     """Runs a provider and a second peer that bootstraps from it and joins its circle."""
 
     directory: TemporaryDirectory[str]
@@ -114,6 +114,8 @@ class RealPeers(unittest.TestCase):
             asyncio.run(run())
         return names
 
+
+class RealPeers(TwoPeers):
     def test_announcement_sample_runs_unmodified(self) -> None:
         text = Path(__file__).with_name("announcement.txt").read_text("utf-8")
         self.find("code-review")
@@ -123,14 +125,6 @@ class RealPeers(unittest.TestCase):
         self.assertEqual([0.002], [step.cost for step in names["session"].trace])
         received = eventually(lambda: self.provider.runs.list(task_type="code-review", include_public=True), "trajectory at the other peer")
         self.assertEqual((0.75, {"repo": "github.com/my/repo", "pr": 42}), (received[0].reward, received[0].steps[0].input))
-
-    def test_announcement_sample_runs_on_a_new_isolated_peer(self) -> None:
-        text = Path(__file__).with_name("announcement.txt").read_text("utf-8")
-        with self.start("fresh") as fresh:
-            own = f"{fresh.node.info().peer_id}/code-review"
-            names = self.run_sample(text[text.index("from hap_sdk import") : text.index("# Install and join")], "fresh")
-            # Check only that the local tool ran. Its success depends on access to github.com.
-            self.assertEqual([own], [step.name for step in names["session"].trace])
 
     def test_data_for_the_circle_is_listed(self) -> None:
         self.assertEqual(["online", "this peer"], sorted(member.status for member in self.peer.circle.members("team")))
@@ -312,38 +306,6 @@ class RealPeers(unittest.TestCase):
             self.assertEqual(1_000_000, len(self.provider.recursive.run("1000000", task_type="repeat").output))
             self.assertRegex(self.provider.recursive.run("3000000", task_type="repeat").error or "", "^TOO_LARGE")
 
-    def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
-        ended: List[str] = []
-
-        async def shout(task: AsyncTask) -> str:
-            if task.task != "wait":
-                return task.task.upper()
-            try:
-                # The cancellation can arrive before the reply to this call.
-                await task.progress("Waiting.")
-                await asyncio.sleep(600)
-            finally:
-                ended.append(task.task)
-            return ""
-
-        async def run() -> None:
-            options = [*ANY_PORTS, *NO_TOOLS, "--bootstrap", self.peer.node.info().listen[0]]
-            async with HAPClient(Path(self.directory.name, "worker"), autostart=options, command=PROGRAM) as client:
-                self.peer.trust.set((await client.node.info()).peer_id)
-                async with client.recursive.serve("shout", shout, audience="public"):
-                    ask = asyncio.get_running_loop().run_in_executor
-                    await ask(None, eventually, lambda: self.peer.tool.discover(capabilities=["task.shout"]), "worker")
-                    waiting = self.peer.recursive.run("wait", task_type="shout", budget=0, wait=False)
-                    await ask(None, eventually, lambda: self.peer.recursive.get(waiting.task_id).steps[0].progress == "Waiting.", "progress")
-                    self.peer.recursive.cancel(waiting.task_id)
-                    await ask(None, eventually, lambda: ended, "task cancellation")
-                    assert client._program is not None
-                    client._program.kill()
-                    again = lambda: self.peer.recursive.run("hello", task_type="shout", budget=0, share=False).output == "HELLO"  # noqa: E731
-                    await ask(None, eventually, again, "result after the crash")
-
-        asyncio.run(run())
-
     def test_channel_pays_a_remote_peer(self) -> None:
         # The other tests pay over the shared peer's channel, so exact totals need a separate payer.
         provider = self.provider.node.info()
@@ -388,6 +350,50 @@ class RealPeers(unittest.TestCase):
     def test_settling_a_session_without_debt_pays_nothing(self) -> None:
         session = self.peer.state.begin(budget={"max": 1})
         self.assertEqual("none", self.peer.bridge.settle_mpp(session_id=session.id, amount=0.05, currency="USD").payment)
+
+
+class FurtherPeers(TwoPeers):
+    """Tests that start or restart peers of their own."""
+
+    def test_announcement_sample_runs_on_a_new_isolated_peer(self) -> None:
+        text = Path(__file__).with_name("announcement.txt").read_text("utf-8")
+        with self.start("fresh") as fresh:
+            own = f"{fresh.node.info().peer_id}/code-review"
+            names = self.run_sample(text[text.index("from hap_sdk import") : text.index("# Install and join")], "fresh")
+            # Check only that the local tool ran. Its success depends on access to github.com.
+            self.assertEqual([own], [step.name for step in names["session"].trace])
+
+    def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
+        ended: List[str] = []
+
+        async def shout(task: AsyncTask) -> str:
+            if task.task != "wait":
+                return task.task.upper()
+            try:
+                # The cancellation can arrive before the reply to this call.
+                await task.progress("Waiting.")
+                await asyncio.sleep(600)
+            finally:
+                ended.append(task.task)
+            return ""
+
+        async def run() -> None:
+            options = [*ANY_PORTS, *NO_TOOLS, "--bootstrap", self.peer.node.info().listen[0]]
+            async with HAPClient(Path(self.directory.name, "worker"), autostart=options, command=PROGRAM) as client:
+                self.peer.trust.set((await client.node.info()).peer_id)
+                async with client.recursive.serve("shout", shout, audience="public"):
+                    ask = asyncio.get_running_loop().run_in_executor
+                    await ask(None, eventually, lambda: self.peer.tool.discover(capabilities=["task.shout"]), "worker")
+                    waiting = self.peer.recursive.run("wait", task_type="shout", budget=0, wait=False)
+                    await ask(None, eventually, lambda: self.peer.recursive.get(waiting.task_id).steps[0].progress == "Waiting.", "progress")
+                    self.peer.recursive.cancel(waiting.task_id)
+                    await ask(None, eventually, lambda: ended, "task cancellation")
+                    assert client._program is not None
+                    client._program.kill()
+                    again = lambda: self.peer.recursive.run("hello", task_type="shout", budget=0, share=False).output == "HELLO"  # noqa: E731
+                    await ask(None, eventually, again, "result after the crash")
+
+        asyncio.run(run())
 
     def test_concurrent_autostarts_share_one_peer_and_restart_it_after_a_crash(self) -> None:
         async def run() -> None:

@@ -139,6 +139,23 @@ test('a large result is delivered, and a result beyond the limit fails the task'
   await serving
 })
 
+test("the documentation's worker sample serves tasks until it is interrupted", { skip }, async () => {
+  const page = readFileSync(new URL('../../../docs/sdk.md', import.meta.url), 'utf8')
+  const sample = page.split('```js\n').map(text => text.split('```')[0]).find(text => text.includes('recursive.serve'))
+  const file = join(folder, 'sample.mjs')
+  writeFileSync(file, sample.replace('@hyperspace/sdk', new URL('../dist/esm/index.js', import.meta.url).href))
+  const program = spawn(process.execPath, [file], { env: { ...process.env, HYPERSPACE_DATA: join(folder, 'worker') }, stdio: 'inherit' })
+  const exited = once(program, 'exit')
+  try {
+    await waitForWorker('count-words')
+    const { output, spent } = await caller.recursive.run({ task: 'How many words are these?', taskType: 'count-words', budget: 1 })
+    assert.deepEqual([output, spent], [5, 0.001])
+  } finally {
+    program.kill('SIGINT')
+  }
+  assert.deepEqual(await exited, [0, null])
+})
+
 test('a caller receives progress and can cancel a task, and the output is optional', { skip }, async () => {
   const aborted = []
   const serving = worker.recursive.serve('wait', async ({ task, signal, progress }) => {
@@ -157,7 +174,7 @@ test('a caller receives progress and can cancel a task, and the output is option
   await serving
 })
 
-test('a worker resumes serving after its peer restarts', { skip }, async () => {
+test('a worker resumes serving after its peer restarts', { skip: skip || process.env.HYPERSPACE_SKIP_RESTARTS }, async () => {
   const ended = new AbortController()
   const serving = worker.recursive.serve('shout', ({ task }) => task.toUpperCase(), { signal: ended.signal })
   await waitForWorker('shout')
@@ -167,22 +184,4 @@ test('a worker resumes serving after its peer restarts', { skip }, async () => {
   await eventually(async () => (await shout()) === 'HELLO', 'result after the restart')
   ended.abort()
   await serving
-})
-
-test("the documentation's worker sample serves tasks until it is interrupted", { skip }, async () => {
-  const page = readFileSync(new URL('../../../docs/sdk.md', import.meta.url), 'utf8')
-  const sample = page.split('```js\n').map(text => text.split('```')[0]).find(text => text.includes('recursive.serve'))
-  const file = join(folder, 'sample.mjs')
-  writeFileSync(file, sample.replace('@hyperspace/sdk', new URL('../dist/esm/index.js', import.meta.url).href))
-  await worker.node.info()
-  const program = spawn(process.execPath, [file], { env: { ...process.env, HYPERSPACE_DATA: join(folder, 'worker') }, stdio: 'inherit' })
-  const exited = once(program, 'exit')
-  try {
-    await waitForWorker('count-words')
-    const { output, spent } = await caller.recursive.run({ task: 'How many words are these?', taskType: 'count-words', budget: 1 })
-    assert.deepEqual([output, spent], [5, 0.001])
-  } finally {
-    program.kill('SIGINT')
-  }
-  assert.deepEqual(await exited, [0, null])
 })
