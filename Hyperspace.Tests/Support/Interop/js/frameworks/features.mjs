@@ -3,12 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
-import { MemorySaver } from '@langchain/langgraph'
+import { Command, MemorySaver } from '@langchain/langgraph'
 import { ChatOpenAI } from '@langchain/openai'
 import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
 import { Output, generateText, stepCountIs, tool } from 'ai'
 import { createAgent, dynamicSystemPromptMiddleware, modelRetryMiddleware, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
-import { llmToolSelectorMiddleware, modelFallbackMiddleware, summarizationMiddleware } from 'langchain'
+import { humanInTheLoopMiddleware, llmToolSelectorMiddleware, modelFallbackMiddleware, summarizationMiddleware, toolEmulatorMiddleware } from 'langchain'
 import { z } from 'zod'
 
 const answer = { type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Done.', annotations: [] }] }
@@ -232,6 +232,19 @@ for (const create of [summarizing, selecting, guarding, drafting]) {
     }
   })
 }
+
+test("langchain counts a tool emulator's model in a stream that resumes after an approval", async () => {
+  const { sent, hyperspace } = await attach('langchain', 'triage', 3000)
+  const model = createChat({ maxTokens: 100 })
+  const middleware = [humanInTheLoopMiddleware({ interruptOn: { route: true } }), toolEmulatorMiddleware({ model }), hyperspace]
+  const agent = createAgent({ ...routing, model, middleware, checkpointer: new MemorySaver() })
+  const thread = { configurable: { thread_id: 'thread' } }
+  outputs.push(route('fraud'))
+  await agent.invoke({ messages: ['Hi.'] }, thread)
+  await Array.fromAsync(await agent.stream(new Command({ resume: { decisions: [{ type: 'approve' }] } }), { ...thread, streamMode: 'messages' }))
+  await hyperspace.flush()
+  assert.equal(sent.at(-1).usage.tokens, 3 * usage.total_tokens)
+})
 
 test('langchain limits a wrapped model outside a run, and leaves other agents alone', async () => {
   const { hyperspace } = await attach('langchain', 'triage', 3000)
