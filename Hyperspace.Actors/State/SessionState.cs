@@ -328,7 +328,8 @@ internal sealed partial record SessionState
             return ReservationNotFound(commit.ReservationId);
         if (commit.Cost.Currency != open.Amount.Currency)
             return CurrencyMismatch(commit.Cost);
-        if (commit.Cost > open.Amount)
+        var maxExcess = commit.IsBilled ? Amount.MaxMicroUnits - (Spent + Reserved).MicroUnits : 0;
+        if (commit.Cost.MicroUnits > open.Amount.MicroUnits + maxExcess)
             return new Refusal(
                 ErrorCodes.BudgetExceeded,
                 $"The operation cost {commit.Cost}, but only {open.Amount} was reserved. Reserve the full price first."

@@ -81,7 +81,7 @@ public static class SessionCommands
     public sealed record LookUpIdempotencyKey(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ScopedCommand, ISessionMessage;
 
     /// <summary>
-    /// Completes a budget reservation by charging <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with a
+    /// Completes a budget reservation by charging <paramref name="Cost"/>, which is normally at most that amount. This command is idempotent. Replies with a
     /// <see cref="SessionView"/>. The reply includes the step that was added to the session's trace, unless the reservation had already been completed.
     /// </summary>
     public sealed record Commit(SessionId SessionId, string ReservationId, Amount Cost, TraceStep Step) : ISessionMessage
@@ -96,6 +96,9 @@ public static class SessionCommands
         /// The result of the operation, or null if the result was lost. The result is stored for <see cref="LookUpIdempotencyKey"/> unless it is too large.
         /// </summary>
         public KeptAnswer? Result { get; init; }
+
+        /// <summary>Whether a provider has already billed the cost, which then counts even beyond the reservation and the budget.</summary>
+        public bool IsBilled { get; init; }
 
         /// <summary>The input and output tokens of a model request.</summary>
         public long Tokens { get; init; }

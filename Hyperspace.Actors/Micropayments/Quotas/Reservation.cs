@@ -49,6 +49,9 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <inheritdoc cref="SessionCommands.Commit.Tokens"/>
     public long Tokens { get; set; }
 
+    /// <inheritdoc cref="SessionCommands.Commit.IsBilled"/>
+    public bool IsBilled { get; set; }
+
     public DateTimeOffset StartedAt { get; init; } = time.GetUtcNow();
 
     /// <summary>Whether the last <see cref="OpenAsync"/> failed because another operation holds the ID or the idempotency key.</summary>
@@ -112,6 +115,7 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
             MayBeRefunded = mayBeRefunded,
             Result = result,
             Tokens = Tokens,
+            IsBilled = IsBilled,
         });
 
     /// <summary>Returns the amount to the budget, and returns <paramref name="reason"/>. The key stays in use only if the operation may have run.</summary>

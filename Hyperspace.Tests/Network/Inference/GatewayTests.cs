@@ -97,6 +97,23 @@ public sealed class GatewayTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Providers_usage_beyond_the_reservation_counts_in_the_session_and_the_daily_total()
+    {
+        await StartAsync();
+        await UseTokenAsync("app", "remote");
+        var session = new StateGet((await CallWithTokenAsync(new StateBegin(0.03m))).Id);
+        _headers["Hyperspace-Session"] = session.SessionId;
+
+        Assert.Null(GetError(await AskAsync("image")));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        await _peer.RestartAsync();
+
+        Assert.Equal(_provider.Bill, (await CallWithTokenAsync(session)).Budget.Spent);
+        Assert.Equal(_provider.Bill, (await _peer.CallAsync(new LedgerToday())).Spent);
+        Assert.Equal("budget_exceeded", GetError(await AskAsync("Hello")));
+    }
+
+    [Fact]
     public async Task Response_is_not_continued_as_another_user()
     {
         await StartAsync();

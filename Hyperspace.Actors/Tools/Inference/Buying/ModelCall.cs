@@ -93,7 +93,9 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             // A provider bills hidden reasoning, and reports it only at the end. Without that report, the token pays for all output that it allowed.
             var isCutShort = isBilled && last is not ChatEvent.Finished && (last is not ChatEvent.Failed || !cost.IsZero);
             ChargeToken(isCutShort ? Price.GetCost(job.GetMaxUsage(seller.Offer)) : cost, isBilled);
-            await CommitAsync(cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
+            tools.Seller.Quotas.Spending.Record(isBilled ? cost.MicroUnits : 0);
+            _reservation.IsBilled = isBilled;
+            await CommitAsync(isBilled || cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
         }
     }
 
