@@ -18,7 +18,7 @@ public static class TokensJournal
             .Map<ScopedToken, Journal.TokenRecord>("inference-key:1", ToMessage, ToToken)
             .Map<TokensState, Journal.TokenRecords>(
                 "inference-keys:1",
-                state => new() { Tokens = { state.Tokens.Values.Where(token => token.IsPersistent).Select(ToMessage) } },
+                state => new() { Tokens = { state.Tokens.Values.Concat(state.Ended).Where(token => token.IsPersistent).Select(ToMessage) } },
                 message => message.Tokens.Select(ToToken).Aggregate(TokensState.Empty, (state, token) => state.Apply(token))
             );
 

@@ -18,6 +18,9 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     public static TokensState Empty { get; } = new(ImmutableDictionary<string, ScopedToken>.Empty);
 
+    /// <summary>The revoked and expired tokens that spent recently. They still count, so that a new token does not renew a tenant's share.</summary>
+    public ImmutableList<ScopedToken> Ended { get; private init; } = [];
+
     /// <summary>Returns the state without the tokens that have expired.</summary>
     public TokensState WithoutExpired(DateTimeOffset now) =>
         new(Tokens.RemoveRange(Tokens.Values.Where(token => token.IsExpired(now)).Select(token => token.Id)));
@@ -51,8 +54,19 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     /// <summary>Returns the state after an event. A new token removes the expired ones.</summary>
     public TokensState Apply(ScopedToken token)
     {
-        var others = Tokens.ContainsKey(token.Id) ? Tokens : WithoutExpired(token.CreatedAt).Tokens;
-        return new(token.IsRevoked ? Tokens.Remove(token.Id) : others.SetItem(token.Id, token));
+        if (token.IsRevoked)
+        {
+            return End(token);
+        }
+
+        var expired = Tokens.ContainsKey(token.Id) ? [] : Tokens.Values.Where(other => other.IsExpired(token.CreatedAt));
+        return expired.Aggregate(this with { Tokens = Tokens.SetItem(token.Id, token) }, (state, other) => state.End(other));
+    }
+
+    private TokensState End(ScopedToken token)
+    {
+        var spenders = Ended.Add(token with { IsRevoked = true }).Where(other => other.GetUsedMicroOn(token.Day) > 0);
+        return new(Tokens.Remove(token.Id)) { Ended = [.. spenders.TakeLast(TokenLimits.MaxTokens)] };
     }
 
     private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
@@ -111,7 +125,8 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     {
         var taskTypes = token.GetGrant()!.TaskTypes.ToHashSet();
         var used = Tokens
-            .Values.Where(other => other.GetUsedMicroOn(daily.Day) > 0)
+            .Values.Concat(Ended)
+            .Where(other => other.GetUsedMicroOn(daily.Day) > 0)
             .ToLookup(other => taskTypes.SetEquals(other.GetGrant()!.TaskTypes), other => (decimal)other.GetUsedMicroOn(daily.Day));
         var others = Math.Max(used[false].Sum(), peerSpentMicro - used[true].Sum());
         return (ulong)Math.Max(0, ((daily.MicroUnits - others) / 2) - used[true].Sum());

@@ -82,6 +82,21 @@ public class TokensStateTests
         Assert.Null(state.Decide(reserve, new(Day: 2, 200)).Refusal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Replacing_a_revoked_or_expired_token_does_not_renew_the_daily_share(bool isRevoked)
+    {
+        var next = CreateKey("app", 1);
+        var spent = Key with { UsedMicro = 100, Day = 1, ExpiresAt = next.CreatedAt };
+        var state = RoundTrip(TokensState.Empty.Apply(spent).Apply(spent with { IsRevoked = isRevoked }).Apply(next));
+        var reserve = new ScopedTokenCommand.Reserve(next.Id, "r", Amount.MicroUsdc(1));
+
+        Assert.Equal([next.Id], state.Tokens.Keys);
+        Assert.Equal(ErrorCodes.BudgetExceeded, state.Decide(reserve, new(Day: 1, 200)).Refusal?.Code);
+        Assert.Null(state.Decide(reserve, new(Day: 2, 200)).Refusal);
+    }
+
     [Fact]
     public void Expired_token_frees_its_name_and_slot()
     {
