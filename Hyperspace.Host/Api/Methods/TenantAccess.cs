@@ -74,12 +74,14 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
     public static Dto.IRequest ConfineTaskType(Dto.IRequest request, TokenGrant grant) =>
         WithTaskType(request, taskType => ResolveTaskType(grant, taskType ?? TaskTypes.Default));
 
-    // These requests reach their session without the caller's scope, or return a cached result without asking it.
+    // These requests only cite their session, reach it without the caller's scope, or return a cached result without asking it.
     private static string? FindUncheckedSession(Dto.IRequest request) =>
         request switch
         {
             Dto.ToolInvoke invoke => invoke.SessionId,
             Dto.ToolStream stream => stream.SessionId,
+            // A note can have a free label instead, such as the ID of an MCP run.
+            Dto.MemoryStore note when note.SessionId?.StartsWith("ses_", StringComparison.OrdinalIgnoreCase) == true => note.SessionId,
             Dto.MicropaymentsChannelPay pay => pay.SessionId,
             Dto.RecursiveResume resume => resume.SessionId,
             Dto.SelfImprovingRecordTrajectory run => run.SessionId,

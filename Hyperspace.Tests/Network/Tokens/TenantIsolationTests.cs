@@ -268,6 +268,16 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Note_cites_no_session_of_another_tenant()
+    {
+        var note = new MemoryStore(ToJson(Order), (await CallAsync(_acme, new StateBegin(1m))).Id);
+
+        await CallAsync(_acme, note);
+        await CallAsync(_acme, note with { SessionId = "label" });
+        Assert.Equal(ErrorCodes.SessionNotFound, await CallAsync(await ConnectAsync(new("rival")), note).ErrorCodeAsync());
+    }
+
+    [Fact]
     public async Task Run_cites_no_lesson_of_another_tenant()
     {
         var own = await CallAsync(_acme, new LessonsAdd(Order));
