@@ -94,6 +94,8 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
             Dto.AgentTools tools => tools.Include ?? [],
             Dto.ToolInvoke { Fallback: not null } => throw Denied("The token is limited to its tools, and 'fallback' selects others. Omit it."),
             Dto.MicropaymentsChannelOpen or Dto.MicropaymentsChannelPay => throw Denied("The token pays only for its tools. Call tool.invoke."),
+            // A skill's ID has three parts, and needs no grant.
+            Dto.MatrixFeedback vote when (vote.Id ?? vote.Result?.Id) is { } id && id.Split('/').Length == 2 => [id],
             Dto.ToolInvoke invoke => [invoke.ToolId],
             Dto.ToolStream stream => [stream.ToolId],
             _ => [],

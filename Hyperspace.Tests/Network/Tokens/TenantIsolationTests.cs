@@ -167,6 +167,16 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Token_that_names_tools_votes_on_no_other()
+    {
+        var vote = new MatrixFeedback(-1, $"{_mate.Id}/count", Topic);
+        var narrow = await ConnectAsync(new("narrow", TaskTypes: ["narrow"], Tools: ["track"]));
+
+        await CallAsync(await ConnectAsync(new("granted", TaskTypes: ["granted"], Tools: [vote.Id!])), vote);
+        Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(narrow, vote).ErrorCodeAsync());
+    }
+
+    [Fact]
     public async Task Token_that_names_tools_finds_no_other_private_tool_and_pays_nobody()
     {
         await ServeAsync(new ToolServe("payroll", Secret, ToJson(new { type = "object" }), Audience: "private"), _peer.Api);
