@@ -194,7 +194,7 @@ public sealed class MemberAgents : IDisposable
                 .ConfigureAwait(false);
         }
 
-        return await erasure.ConfigureAwait(false) is { } refusal ? refusal : new TrajectoryRecorded(id, Audience.Private, HasOutline: false);
+        return await erasure.ConfigureAwait(false) ?? _composer.Confirm(added, run);
     }
 
     // A run nearly always cites only its snapshot's lessons, which spares the leader a request.

@@ -3,7 +3,10 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -67,6 +70,15 @@ internal sealed class RunComposer(PeerIdentity identity, IRunStore store, Contex
             HasCrashed = command.Adapter is { HasCrashed: true },
             Failures = command.SkipsReflection ? null : MaskFailures(command, run.HasOutsideText),
         };
+    }
+
+    /// <summary>Confirms a conversation's run if it was stored now, or earlier by its token. An erased ID and another caller's ID are refused alike.</summary>
+    public Reply<TrajectoryRecorded> Confirm(NewRun added, LoggedRun? stored)
+    {
+        stored ??= store.Find(added.Run.Locator);
+        return stored is { IsConversation: true } && stored.TokenId == added.Run.TokenId && stored.Playbook.TaskType == added.Run.Playbook.TaskType
+            ? new TrajectoryRecorded(added.Content.Id, Audience.Private, HasOutline: false)
+            : new Refusal(ErrorCodes.Conflict, "The run's ID is not available. Give each run a new random ID.");
     }
 
     private static Conversation GetConversation(string runId, TrajectoryCommands.Record command) =>

@@ -68,7 +68,7 @@ internal sealed class RunRecorder(
             await feedback.CollectAsync(run.Locator).ConfigureAwait(false);
         }
 
-        return new TrajectoryRecorded(added.Content.Id, Audience.Private, HasOutline: false);
+        return composer.Confirm(added, run);
     }
 
     private async Task<Reply<TrajectoryRecorded>> RecordExampleAsync(TrajectoryCommands.Record command, Trajectory redacted)

@@ -220,7 +220,8 @@ internal sealed class AgentStepMethod(IAgentBackend backend)
         }
         catch (JsonRpcException e)
         {
-            var isFinal = e.StableCode is ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.OperationDenied or ErrorCodes.NotFound;
+            var isFinal =
+                e.StableCode is ErrorCodes.InvalidParams or ErrorCodes.TooLarge or ErrorCodes.OperationDenied or ErrorCodes.NotFound or ErrorCodes.Conflict;
             return Warn(guidance with { Retry = !isFinal }, $"Recording the run failed. {e.Message}");
         }
     }

@@ -288,6 +288,20 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Repeated_run_is_confirmed_but_a_foreign_and_an_erased_id_are_refused_alike()
+    {
+        await CallAsync(_acme, Converse(RunId));
+        Assert.Equal(RunId, (await CallAsync(_acme, Converse(RunId))).RunId);
+
+        var foreign = await CallAsync(await ConnectAsync(new("rival")), Converse(RunId));
+        await CallAsync(_acme, new RunsErase(Id: RunId));
+        var erased = await CallAsync(_acme, Converse(RunId));
+
+        Assert.All([foreign, erased], reply => Assert.True(reply is { RunId: null, Retry: false }));
+        Assert.Equal(Assert.Single(foreign.Warnings), Assert.Single(erased.Warnings));
+    }
+
+    [Fact]
     public async Task Run_cites_no_lesson_of_another_tenant()
     {
         var own = await CallAsync(_acme, new LessonsAdd(Order));

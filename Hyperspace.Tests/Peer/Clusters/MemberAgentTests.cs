@@ -89,6 +89,9 @@ public sealed class MemberAgentTests(PostgresServer server)
 
         Assert.Equal(ErrorCodes.NotFound, (await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(rating))).Code);
         Assert.Equal([own.Id], (await owner.CallAsync(new RunsList("acme")))[0].Exposure!.Lessons);
+
+        var taken = await owner.CallAsync(new AgentStep("globex", Run: new([], "Done.")));
+        Assert.Null((await agent.CallAsync(Advice with { Run = new([], "Mine.", taken.RunId) })).RunId);
     }
 
     private static async Task AssertRunsTeachAsync(ApiClient owner, ApiClient agent)
