@@ -60,7 +60,6 @@ public sealed partial class DisclosureTests : RealTimeTest
         "matrix.unregister",
         "memory.get",
         "micropayments.channel.open",
-        "review.decide",
         "skills.add",
         "skills.follow",
         "skills.install",
@@ -194,6 +193,11 @@ public sealed partial class DisclosureTests : RealTimeTest
         var channelId = (await user.CallAsync("micropayments.channel.open", new { payee = stranger.Id, budget = 0.5 }))["channelId"]!.ToString();
 
         var lessonId = (await user.CallAsync("lessons.add", new { text = planter.Plant("lessons.add text") }))["id"]!.ToString();
+        var convention = await AddConventionAsync();
+        await user.CallAsPersonAsync(new Client.Api.ReviewDecide((await AddConventionAsync()).Id, Reject: true));
+
+        Task<Client.Api.Lesson> AddConventionAsync() =>
+            user.CallAsPersonAsync(new Client.Api.LessonsAdd(planter.Plant("review.decide lesson"), taskType, Convention: true));
 
         // Parameters that must name something real. All others get markers.
         JsonObject GetFixed(ApiMethod method, string toolId)
@@ -225,6 +229,7 @@ public sealed partial class DisclosureTests : RealTimeTest
                     },
                     "tool.price" or "tool.unregister" => new { name = "own" },
                     "lessons.review" => new { ids = new[] { lessonId }, decision = "confirm" },
+                    "review.decide" => new { id = convention.Id },
                     "learning.follow" => new { publisher = stranger.Id },
                     "selfImproving.recordTrajectory" => new { taskType, input = planter.Plant("selfImproving.recordTrajectory input") },
                     "matrix.feedback" => new { id = toolId, query = planter.Plant("matrix.feedback query") },
