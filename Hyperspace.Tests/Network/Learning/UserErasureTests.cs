@@ -94,6 +94,24 @@ public sealed class UserErasureTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    public async Task Erasure_reports_that_a_task_in_the_runs_session_stays_and_retention_deletes_it()
+    {
+        var session = (await _ada.CallAsync(new AgentStep(Usage: new("meter", Budget: 1), User: "jane"))).SessionId;
+        var plan = new TaskPlan([new("book", Tool: await OfferAsync(_ada, "own", 0), Input: ToJson(new { text = "zebra1x" }))]);
+        var task = new RecursiveGet((await _ada.CallAsync(new RecursiveRun(ToJson("zebra2x"), Plan: plan, Budget: 0.1m, SessionId: session))).TaskId);
+        await FailAsync("jane", "Closed");
+
+        Assert.Contains((await _ada.CallAsync(new RunsErase("jane"))).Left, left => left.Contains("tasks") && left.Contains("name no user"));
+        Assert.Contains("zebra1x", JsonSerializer.Serialize(await _ada.CallAsync(task)));
+
+        // One sweep dates the events, and two delete them.
+        await Network.PassAsync(TimeSpan.FromMinutes(6));
+        await RestartAsync(TimeSpan.FromDays(4));
+        await Network.PassAsync(TimeSpan.FromMinutes(11));
+        await AssertNoMarkerAsync();
+    }
+
+    [ThoroughFact]
     public async Task Credential_in_a_call_is_in_neither_the_trace_nor_the_sellers_history()
     {
         var session = await _ada.CallAsync(new StateBegin(1));
