@@ -38,7 +38,7 @@ internal sealed class ToolsRuntime
     {
         var state = (await WaitAsync(cancellationToken).ConfigureAwait(false)).Services.Catalog.State;
         var tools = state.Tools.Values.Select(tool => tool.Definition).Where(tool => tool.Audience.IsPublic).ToList();
-        var models = state.Models.Values.Select(model => model.Offer).Where(model => model.Audience.IsPublic).ToList();
+        var models = state.Models.Values.Select(model => model.Describe()).Where(model => model.Audience.IsPublic).ToList();
         var hasPrices = tools.Exists(tool => !tool.Price.IsZero) || models.Exists(model => !model.Price.IsZero);
         return new PublicOffers(tools.Count > 0, models.Count > 0, hasPrices);
     }

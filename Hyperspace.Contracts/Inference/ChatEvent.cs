@@ -10,7 +10,7 @@ public abstract record ChatEvent
     /// <param name="Seller">The seller's peer ID.</param>
     public sealed record Started(string Model, string Seller) : ChatEvent
     {
-        /// <summary>Whether the backend is known to ignore <c>tool_choice</c>. Another peer's backend is unknown.</summary>
+        /// <summary>Whether the backend is known to ignore <c>tool_choice</c>.</summary>
         public bool IgnoresToolChoice { get; init; }
     }
 

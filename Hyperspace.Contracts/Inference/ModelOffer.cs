@@ -26,13 +26,20 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
     /// <summary>The peers that can discover and use the model.</summary>
     public Audience Audience { get; init; } = Audience.Public;
 
+    /// <summary>Whether the backend cannot force a tool call.</summary>
+    public bool IgnoresToolChoice { get; init; }
+
     /// <summary>The name under which the ledger and the activity feed list the model's earnings.</summary>
     public string LedgerName => $"model:{Name}";
 
     /// <summary>Converts an untrusted descriptor, or returns null if it is invalid.</summary>
     public static ModelOffer? FromWire(ModelDescriptor wire, Audience audience) =>
         IsValidName(wire.Name) && ModelPrice.FromWire(wire.Prices) is { IsValid: true } price && wire.ContextTokens <= int.MaxValue
-            ? new ModelOffer(wire.Name, price, (ModelFeatures)wire.Features, (int)wire.ContextTokens) { Audience = audience }
+            ? new ModelOffer(wire.Name, price, (ModelFeatures)wire.Features, (int)wire.ContextTokens)
+            {
+                Audience = audience,
+                IgnoresToolChoice = wire.IgnoresToolChoice,
+            }
             : null;
 
     /// <summary>Converts the offer to its wire format, which omits the audience.</summary>
@@ -43,6 +50,7 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
             Prices = Price.ToWire(),
             Features = (uint)Features,
             ContextTokens = (uint)ContextTokens,
+            IgnoresToolChoice = IgnoresToolChoice,
         };
 
     /// <summary>Returns whether a string is a valid model name: printable, without leading or trailing spaces, and not <see cref="Auto"/>.</summary>
@@ -74,4 +82,8 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
 /// <param name="Offer">The announced part.</param>
 /// <param name="Backend">The server that runs the model.</param>
 /// <param name="Concurrency">The maximum number of requests that run on the backend at the same time.</param>
-public sealed record SoldModel(ModelOffer Offer, BackendAddress Backend, int Concurrency);
+public sealed record SoldModel(ModelOffer Offer, BackendAddress Backend, int Concurrency)
+{
+    /// <summary>Returns the offer with the limitations of its backend.</summary>
+    public ModelOffer Describe() => Offer with { IgnoresToolChoice = Backend.Kind == BackendKind.Ollama };
+}

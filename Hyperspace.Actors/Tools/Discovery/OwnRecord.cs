@@ -240,7 +240,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
 
     private IEnumerable<DescribedCapability> GetDescribed(Audience audience) => State.Described.Values.Where(other => IsListed(other.Audience, audience));
 
-    private IEnumerable<ModelOffer> GetModels(Audience audience) => State.Models.Values.Select(m => m.Offer).Where(m => IsListed(m.Audience, audience));
+    private IEnumerable<ModelOffer> GetModels(Audience audience) => State.Models.Values.Select(m => m.Describe()).Where(m => IsListed(m.Audience, audience));
 
     private bool IsListed(Audience capability, Audience record) => capability == record || (capability.IsPublic && ListsPublicInCircles);
 

@@ -77,6 +77,8 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
         ModelFields.Chat.Check(context, json ?? default);
         ModelFields.Report(context, ModelFields.ListAccountFields(json ?? default));
         var chat = json is { } root ? ChatRequestBuilder.Validate(JsonObject.Create(root)!) : null;
+        var ignoresChoice = chat is { ForcesToolChoice: true } && sales.Offers.Any(offer => offer.Name == chat.Model && offer.IgnoresToolChoice);
+        ModelFields.Report(context, ignoresChoice ? ["tool_choice"] : []);
         var includeUsage = json is { } options && ChatCompletionsEncoder.IncludesUsage(options);
 
         // mppx sends this header when it reads the stream itself. An OpenAI client that only uses its fetch would mistake payment events for chunks.

@@ -143,11 +143,14 @@ public sealed class GatewayTests : VirtualTimeTest
     [Theory]
     [InlineData(BackendKind.OpenAiCompatible, "metadata")]
     [InlineData(BackendKind.Ollama, "metadata tool_choice")]
-    public async Task Fields_without_effect_at_the_backend_are_named(BackendKind kind, string expected)
+    [InlineData(BackendKind.Ollama, "metadata tool_choice", true)]
+    public async Task Fields_without_effect_at_the_backend_are_named(BackendKind kind, string expected, bool isAtMember = false)
     {
         const string Body = """{"model":"m","input":"Hi","metadata":{"a":"b"},"tools":[{"type":"function","name":"f"}],"tool_choice":"required"}""";
         _peer = await Network.StartAsync("peer");
-        await SellAsync(_peer, Audience.Private, kind: kind);
+        var member = await Network.StartAsync("member");
+        await Network.CreateCircleAsync([_peer, member]);
+        await SellAsync(isAtMember ? member : _peer, Audience.Public, kind: kind);
         await UseTokenAsync("shop");
 
         Assert.Null(GetError(await PostAsync("responses", JsonNode.Parse(Body)!.AsObject())));

@@ -151,7 +151,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
                     else if (firstOutput is null)
                     {
                         firstOutput = time.GetElapsedTime(started);
-                        yield return CreateStarted(seller);
+                        yield return new ChatEvent.Started(seller.Offer.Name, seller.Id) { IgnoresToolChoice = seller.Offer.IgnoresToolChoice };
                     }
 
                     if (evt is ChatEvent.Finished finished)
@@ -205,7 +205,4 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         return ranked.Find(seller => !failures.Exists(failure => failure.Seller.Key == seller.Key))
             ?? ranked.Find(seller => failures.FindAll(failure => failure.Seller.Key == seller.Key) is [{ MayRetry: true }]);
     }
-
-    private ChatEvent.Started CreateStarted(ModelSeller seller) =>
-        new(seller.Offer.Name, seller.Id) { IgnoresToolChoice = seller.Record is null && host.Find(seller.Offer.Name)?.Backend.Kind == BackendKind.Ollama };
 }

@@ -30,7 +30,7 @@ internal sealed class ModelDirectory(ToolComponents tools)
         var own = services.Catalog.State.Models.Values.Select(model => new ModelSeller(
             services.Catalog.Self.ToString(),
             SellerRelation.Own,
-            model.Offer with
+            model.Describe() with
             {
                 Price = default,
             },

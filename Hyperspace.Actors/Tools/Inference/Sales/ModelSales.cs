@@ -69,7 +69,8 @@ public sealed class ModelSales
     }
 
     /// <summary>The models that are for sale, ordered by name.</summary>
-    public IEnumerable<ModelOffer> Offers => _host.Models.Select(model => model.Offer).Where(IsForSale).OrderBy(offer => offer.Name, StringComparer.Ordinal);
+    public IEnumerable<ModelOffer> Offers =>
+        _host.Models.Select(model => model.Describe()).Where(IsForSale).OrderBy(offer => offer.Name, StringComparer.Ordinal);
 
     /// <summary>Returns the reason that a chat request cannot be sold, or null. A model that is not public gets the same error as a missing one.</summary>
     private static ModelError? Validate(ChatRequest chat, SoldModel? model)
