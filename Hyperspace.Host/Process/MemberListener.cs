@@ -21,7 +21,7 @@ namespace Hyperspace.Host.Process;
 /// <summary>Handles a member's <see cref="RemoteListener"/>. It serves the calls of every run, and forwards all others to the leader.</summary>
 internal sealed class MemberListener : IDisposable
 {
-    private const int MaxUnauthenticatedBytes = 256 * 1024;
+    private const int MaxRoutineBytes = 256 * 1024;
 
     // The leader enforces each request's own timeout.
     private static readonly ForwarderRequestConfig Settings = new() { ActivityTimeout = TimeSpan.FromMinutes(15) };
@@ -66,7 +66,9 @@ internal sealed class MemberListener : IDisposable
             return AdmitAsync(context, limiter, _ => ForwardAsync(context));
         }
 
-        return context.Request.ContentLength <= MaxUnauthenticatedBytes ? ReadAsync() : AdmitAsync(context, limiter, _ => ReadAsync());
+        // A known token's small request needs only the check after its body, which spares a round trip to the leader.
+        var isRoutine = context.Request.ContentLength <= MaxRoutineBytes && _agents.WasAdmitted(RemoteListener.GetSecret(context.Request));
+        return isRoutine ? ReadAsync() : AdmitAsync(context, limiter, _ => ReadAsync());
 
         // The pass must be newer than the body. A slow sender could otherwise outlast a revocation.
         Task ReadAsync() => ApiServer.ReadCallAsync(context, call =>
@@ -109,14 +111,14 @@ internal sealed class MemberListener : IDisposable
     {
         if (RemoteListener.GetSecret(context.Request) is not { Length: > 0 } secret || RemoteListener.IsUnencrypted(context.Request))
         {
-            await ForwardAsync(context);
+            await ForwardHeadersAsync(context);
             return;
         }
 
         var admitted = await _agents.AdmitAsync(secret);
         if (admitted.Value is not { } pass)
         {
-            await (admitted.Refusal!.Code == ErrorCodes.OperationDenied ? ForwardAsync(context) : RejectAsync(context));
+            await (admitted.Refusal!.Code == ErrorCodes.OperationDenied ? ForwardHeadersAsync(context) : RejectAsync(context));
             return;
         }
 
@@ -135,6 +137,16 @@ internal sealed class MemberListener : IDisposable
         context.Response.Headers.CacheControl = "no-store";
         RequestScope.Begin(new(TokenScope.Remote, pass.Scope.Audience, pass.TokenId) { Grant = new(pass.Scope.TaskTypes!, []), Pass = pass });
         await ApiServer.DispatchAsync(context, _dispatcher, call, context.RequestAborted);
+    }
+
+    // No route reads the body of a request without a valid token.
+    private Task ForwardHeadersAsync(HttpContext context)
+    {
+        context.Request.Body = Stream.Null;
+        context.Request.ContentLength = 0;
+        context.Request.Headers.TransferEncoding = default;
+        context.Request.Headers.Expect = default;
+        return ForwardAsync(context);
     }
 
     // The headers stay as the load balancer sent them.

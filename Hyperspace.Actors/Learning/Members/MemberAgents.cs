@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Guard;
@@ -42,6 +43,7 @@ public sealed class MemberAgents : IDisposable
     private readonly LearningAccess _access;
     private readonly TimeProvider _time;
     private readonly Dictionary<(string? TokenId, string TaskType, string Model), long> _askedAt = [];
+    private readonly ConcurrentDictionary<string, bool> _admitted = [];
 
     /// <summary>Creates the service. The member must have joined its cluster.</summary>
     public MemberAgents(ActorSystem system, PeerIdentity identity, IPeerDirectory directory, PeerOptions options, TimeProvider time)
@@ -61,10 +63,22 @@ public sealed class MemberAgents : IDisposable
     public ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken) =>
         _system.ConnectToLeaderAsync(ClusterConnection.AgentProtocol, cancellationToken);
 
+    /// <summary>Returns whether a token was valid at its last request. This is no permission, because it may have been revoked since.</summary>
+    public bool WasAdmitted(string secret) => _admitted.ContainsKey(Hash(secret));
+
     /// <summary>Returns the pass for one request. The refusal's code is <c>OPERATION_DENIED</c> for an invalid token.</summary>
     public async Task<Reply<AgentPass>> AdmitAsync(string secret)
     {
-        var pass = await _leader.EnqueueAsync<AgentPass>(new AgentMessages.Admit(Convert.ToHexString(ScopedTokens.Hash(secret)))).ConfigureAwait(false);
+        var hash = Hash(secret);
+        var pass = await _leader.EnqueueAsync<AgentPass>(new AgentMessages.Admit(hash)).ConfigureAwait(false);
+        if (pass.IsRefused)
+        {
+            _admitted.TryRemove(hash, out _);
+        }
+        else if (_admitted.TryAdd(hash, true) && _admitted.Count > TokenLimits.MaxTokens)
+        {
+            _admitted.Clear();
+        }
 
         // Without its lease, a member may have outdated circles.
         return pass.IsRefused || PeerCluster.For(_system)!.MaySell ? pass : pass.Value with { Scope = null };
@@ -135,6 +149,8 @@ public sealed class MemberAgents : IDisposable
         _leader.Dispose();
         _database.Dispose();
     }
+
+    private static string Hash(string secret) => Convert.ToHexString(ScopedTokens.Hash(secret));
 
     private static AgentPass.Comparison GetComparison(AgentPass pass, PlaybookKey key) => pass.Comparisons.First(known => known.TaskType == key.TaskType);
 

@@ -58,6 +58,24 @@ public sealed class MemberAgentTests(PostgresServer server)
         slow.Client.Send(Encoding.UTF8.GetBytes(Call));
         Assert.Contains("401", await response.ReadLineAsync());
         await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(Advice));
+        await AssertBodyIsNotAwaitedAsync(agent.Address.Url, token.Secret);
+    }
+
+    private static async Task AssertBodyIsNotAwaitedAsync(Uri member, string revoked)
+    {
+        foreach (var secret in (string[])[revoked, "sk-hs-unknown", ""])
+        {
+            foreach (var framing in (string[])["Content-Length: 1000", "Transfer-Encoding: chunked"])
+            {
+                using var client = new TcpClient("127.0.0.1", member.Port);
+                using var response = new StreamReader(client.GetStream());
+                client.Client.Send(Encoding.UTF8.GetBytes($"POST /rpc HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {secret}\r\n{framing}\r\n\r\n"));
+                Assert.Contains("401", await response.ReadLineAsync());
+            }
+        }
+
+        using var balancer = new HttpClient();
+        Assert.Empty(await balancer.GetStringAsync(new Uri(member, "readyz")));
     }
 
     private static async Task AssertLessonsFollowAsync(ApiClient owner, ApiClient agent)
