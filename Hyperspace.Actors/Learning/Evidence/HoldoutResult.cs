@@ -244,8 +244,9 @@ public sealed record HoldoutResult(HoldoutVerdict Verdict, SequentialTest? Test,
         }
 
         return Test is null || Interval is not var (low, high)
-            ? $"Nothing is known yet: {With.Trials} rated conversations with lessons, and {Without.Trials} without. "
-                + $"The comparison starts after {RunLogLimits.TrialConversations} conversations with a lesson from feedback."
+            ? $"No live result yet: {With.Trials} rated conversations with lessons, and {Without.Trials} without. "
+                + $"The comparison starts after {RunLogLimits.TrialConversations} conversations with a lesson from feedback or practice. "
+                + "Practice cases do not count: rate your agent's runs."
             : string.Create(
                 CultureInfo.InvariantCulture,
                 $"{100 * Test.Treated:0} % with lessons, {100 * Test.Control:0} % without ({basis}): "

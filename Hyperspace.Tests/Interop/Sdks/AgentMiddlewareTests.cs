@@ -267,7 +267,7 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         var rounds = output.Split('\n').Where(line => line.StartsWith("Round", StringComparison.Ordinal)).Select(line => line.Count('#')).ToList();
         Assert.Equal(24, rounds[0]);
         Assert.InRange(rounds[^1], 32, 40);
-        Assert.Matches(@"100 % with lessons|\b9\d % with lessons|Nothing is known yet|support no figure", output);
+        Assert.Matches(@"100 % with lessons|\b9\d % with lessons|No live result yet|support no figure", output);
         Assert.Contains("Answer billing.", output);
     }
 

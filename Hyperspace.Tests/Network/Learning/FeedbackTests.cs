@@ -250,7 +250,7 @@ public sealed class FeedbackTests : VirtualTimeTest
     public async Task Holdout_proves_a_gain()
     {
         await TeachAsync();
-        Assert.StartsWith("Nothing is known yet", (await GetStatusAsync(_bob)).Summary, StringComparison.Ordinal);
+        Assert.StartsWith("No live result yet", (await GetStatusAsync(_bob)).Summary, StringComparison.Ordinal);
 
         for (var round = 0; round < 20 && (await GetStatusAsync(_bob)).Verdict == "unknown"; round++)
         {

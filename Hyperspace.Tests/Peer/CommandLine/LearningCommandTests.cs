@@ -54,7 +54,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
 
         await TextAsync("runs", "rate", id, "false", "--correction", "Use billing.");
         Assert.Matches(@"triage, failed(.|\n)*reviewer +0 Use billing\.", await TextAsync("runs", "list", "triage"));
-        Assert.Contains("triage: Nothing is known yet", await TextAsync("playbook", "status"), StringComparison.Ordinal);
+        Assert.Contains("triage: No live result yet", await TextAsync("playbook", "status"), StringComparison.Ordinal);
         Assert.Contains("Frozen at", await TextAsync("playbook", "freeze", "triage", "--at", "2h"), StringComparison.Ordinal);
         Assert.Contains("playbook resume triage", await TextAsync("status"), StringComparison.Ordinal);
         Assert.Equal(1, (await JsonAsync("runs", "erase", "ann"))["runs"]!.GetValue<int>());
