@@ -20,6 +20,7 @@ internal static partial class FormatRules
         Rule("credentials", UrlLogin, match => !ContextRules.IsPlaceholder(match.Groups["password"].Value)),
         Rule("card", Card, match => HasLuhnChecksum(match.Value)),
         Rule("seed-phrase", SeedPhrase),
+        Rule("seed-phrase", LabeledSeedPhrase),
     ];
 
     /// <summary>The rules that apply only to the public. They run last, because personal data can be part of a credential.</summary>
@@ -84,7 +85,7 @@ internal static partial class FormatRules
 
     [GeneratedRegex(
         """
-            (\b(?<![a-z]-)|(?<=\\[nrt]))
+            (\b(?<![a-z]-)|(?<=\\[nrt]))(?=[\w.~:/-]{19})                                                 # No key is shorter, but most words are.
             ( ( [sr]k[-_] | gh[pousr]_ | github_pat_ | gl(pat|rt|dt|ptt|cbt)- | gl(sa|c)_ | xox[a-z]- | xapp- | AIza | ya29\. | GOCSPX- | 1//0 | npm_
               | shp(at|ca|pa|ss)_ | do[opr]_v1_ | hv[sbr]\. | SG\. | whsec_ | dckr_pat_ | lin_api_ | ntn_ | sbp_ | sb_secret_ | gsk_ | xai- | pplx-
               | dp\.(pt|st|sa)\. | pscale_ | sntry[su]_ | sq[pua]_ | sq0(atp|csp)- | PMAK- | NRAK- | ATATT | AKCp | pul- | rubygems_ | nfp_ | figd_ | xkeysib-
@@ -141,12 +142,16 @@ internal static partial class FormatRules
     [GeneratedRegex(@"(?<![\w.+#/-])(?!4242.?4242|4000.?00)(3[47]([ -]?[0-9]){13}|(4[0-9]|5[1-5]|2[2-7]|35|6[0245])([ -]?[0-9]){14})\b", Options)]
     private static partial Regex Card { get; }
 
-    // A labeled phrase, or a whole line or string without the common words that BIP-39 lacks.
+    // This rule runs after SeedPhrase, because "seed" and "phrase" can be words of a phrase.
+    [GeneratedRegex(@"(?i:mnemonic|seed|phrase)(\ is)?[:= ]{1,3}(?<value>((?!(the|and|for|are|not|with)\b)[a-z]{3,8}\ ){11,23}[a-z]{3,8})\b", Options)]
+    private static partial Regex LabeledSeedPhrase { get; }
+
+    // A whole line or string without the common words that BIP-39 lacks.
     [GeneratedRegex(
         """
-            (?i:mnemonic|seed|phrase)(\ is)?[:= ]{1,3}(?<value>((?!(the|and|for|are|not|with)\b)[a-z]{3,8}\ ){11,23}[a-z]{3,8})\b
-            | (^|["'\n])(?![a-z ]{0,216}\b(the|and|for|are|was|not|but|with|from|has|were|its|which|their|been|than|them|after|must|should)\b)
-              (?<value>[a-z]{3,8}(\ [a-z]{3,8}){11}((\ [a-z]{3,8}){3}){0,4})(?=$|["'\r\n\\])
+            (?<![^"'\n])(?=[a-z ]{47})
+            (?![a-z ]{0,216}\b(the|and|for|are|was|not|but|with|from|has|were|its|which|their|been|than|them|after|must|should)\b)
+            [a-z]{3,8}(\ [a-z]{3,8}){11}((\ [a-z]{3,8}){3}){0,4}(?=$|["'\r\n\\])
             """,
         Options
     )]
