@@ -40,7 +40,7 @@ public sealed partial class Redactor(Audience audience)
     public static string Apply(string text, Audience audience) => new Redactor(audience).Redact("text", text);
 
     /// <summary>Removes the last word of a text that was cut, because a part of a credential would not be recognized.</summary>
-    public static string DropLastWord(string text) => text[..(text.AsSpan().LastIndexOfAnyExceptInRange('#', '~') + 1)];
+    public static ReadOnlySpan<char> DropLastWord(ReadOnlySpan<char> text) => text[..(text.LastIndexOfAnyExceptInRange('#', '~') + 1)];
 
     /// <summary>Returns the kind of a credential in JSON or plain text, such as <c>api-key</c>, or null if none is recognized.</summary>
     public static string? FindCredential(string text) => FindCredentials(text).FirstOrDefault().Kind;
@@ -98,7 +98,7 @@ public sealed partial class Redactor(Audience audience)
     public string RedactStart(string field, string text, int maxLength)
     {
         var window = maxLength + MaxPhraseLength;
-        var words = text.Length <= window ? text : DropLastWord(Truncation.GetPrefix(text, window).ToString());
+        var words = text.Length <= window ? text : DropLastWord(Truncation.GetPrefix(text, window)).ToString();
         var redacted = Redact(field, words);
 
         // The end of the window can hold the first words of a credential, such as three groups of a card's number.

@@ -33,15 +33,20 @@ public static class Truncation
         return text[..(splitsPair ? maxLength - 1 : maxLength)];
     }
 
+    /// <inheritdoc cref="GetUtf8Prefix"/>
+    public static string ToBytes(string text, int maxBytes) => text[..GetUtf8Prefix(text, maxBytes).Length];
+
     /// <summary>Returns the longest prefix of a string that fits in the given number of UTF-8 bytes.</summary>
-    public static string ToBytes(string text, int maxBytes)
+    public static ReadOnlySpan<char> GetUtf8Prefix(ReadOnlySpan<char> text, int maxBytes)
     {
-        if (Encoding.UTF8.GetByteCount(text) <= maxBytes)
+        var prefix = GetPrefix(text, maxBytes);
+        if (Encoding.UTF8.GetByteCount(prefix) <= maxBytes)
         {
-            return text;
+            return prefix;
         }
 
         Utf8.FromUtf16(text, new byte[maxBytes], out var read, out _);
         return text[..read];
     }
+
 }

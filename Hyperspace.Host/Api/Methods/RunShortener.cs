@@ -107,7 +107,7 @@ internal static class RunShortener
             return text;
         }
 
-        var prefix = Redactor.DropLastWord(Truncation.ToBytes(text, maxBytes - MarkerBytes));
-        return $"{prefix}\n[truncated: {text.Length - prefix.Length} more characters]";
+        var prefix = Redactor.DropLastWord(Truncation.GetUtf8Prefix(text, maxBytes - MarkerBytes));
+        return string.Concat(prefix, $"\n[truncated: {text.Length - prefix.Length} more characters]");
     }
 }
