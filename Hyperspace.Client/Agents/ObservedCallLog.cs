@@ -18,8 +18,8 @@ internal sealed record ObservedCall(string Id, string Name, string Input, string
 {
     private const int MinUniqueIdLength = 16;
 
-    /// <summary>Whether the ID is random. Some servers number the calls of every conversation from 0.</summary>
-    public bool HasUniqueId => Id.Length >= MinUniqueIdLength;
+    /// <summary>Whether the ID is random. Some servers number the calls of every conversation, as in <c>call_0</c> or <c>functions.find:0</c>.</summary>
+    public bool HasUniqueId => Id.Length >= MinUniqueIdLength && !Id.Contains(':', StringComparison.Ordinal);
 
     /// <summary>The model's request, whose identity tells apart the equal calls of concurrent runs. Null if it is unknown.</summary>
     public FunctionCallContent? Request { get; init; }

@@ -34,8 +34,8 @@ class ToolCall:
 
     @property
     def has_unique_id(self) -> bool:
-        """Whether the ID is random. Some servers number the calls of every conversation from 0."""
-        return len(self.id or "") >= _MIN_UNIQUE_ID_LENGTH
+        """Whether the ID is random. Some servers number the calls of every conversation, as in `call_0` or `functions.find:0`."""
+        return self.id is not None and len(self.id) >= _MIN_UNIQUE_ID_LENGTH and ":" not in self.id
 
 
 # A tool's function does not receive its call's ID.

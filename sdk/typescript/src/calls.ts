@@ -136,9 +136,9 @@ export class CallKeys {
   }
 }
 
-/** Returns whether a call's ID is random. Some servers number the calls of every conversation from 0. */
+/** Returns whether a call's ID is random. Some servers number the calls of every conversation, as in `call_0` or `functions.find:0`. */
 export function isUniqueId(id: string): boolean {
-  return id.length >= minUniqueIdLength
+  return id.length >= minUniqueIdLength && !id.includes(':')
 }
 
 /** Parses a call's arguments. Invalid JSON is returned as text. */

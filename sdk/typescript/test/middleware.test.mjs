@@ -88,6 +88,14 @@ test('overlapping identical calls with a repeated ID share their keys', async ()
   }
 })
 
+test('a numbered call ID does not resume the run of another conversation', async () => {
+  const { peer, hyperspace, run } = createAgent(2, {}, { callId: 'functions.find:0' })
+  await run({ prompt: 'First.', stopWhen: stepCountIs(1) })
+  await run({ prompt: 'Second.' })
+  await hyperspace.flush()
+  assert.deepEqual(peer.runs.filter(({ run }) => run.answer === 'Done.').map(({ task }) => task), ['Second.'])
+})
+
 test('a limit covers the thinking budget that a provider derives from the reasoning option', async () => {
   const run = (modelId, reasoning) => createAgent(0, {}, { modelId, maxTokens: 10_000 }).run({ reasoning, maxOutputTokens: 100 })
   for (const modelId of ['claude-sonnet-4-5', 'claude-opus-4-20250514', 'claude-3-7-sonnet-latest']) {
