@@ -356,11 +356,11 @@ class FurtherPeers(TwoPeers):
     """Tests that start or restart peers of their own."""
 
     def test_announcement_sample_runs_on_a_new_isolated_peer(self) -> None:
-        text = Path(__file__).with_name("announcement.txt").read_text("utf-8")
+        text = Path(__file__).with_name("announcement.txt").read_text("utf-8").replace("github.com", "http://127.0.0.1:1")
         with self.start("fresh") as fresh:
             own = f"{fresh.node.info().peer_id}/code-review"
             names = self.run_sample(text[text.index("from hap_sdk import") : text.index("# Install and join")], "fresh")
-            # Check only that the local tool ran. Its success depends on access to github.com.
+            # Check only that the local tool ran. A test must not reach the real repository.
             self.assertEqual([own], [step.name for step in names["session"].trace])
 
     def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
