@@ -19,7 +19,7 @@ public sealed class PlaybookControlTests : VirtualTimeTest
     private TestPeer _ada = null!;
     private TestPeer _bob = null!;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Thorough.Of(12, 2))];
+    public static TheoryData<int> MoreSeeds => [.. Enumerable.Range(3, 10)];
 
     private string Circle => $"team{_model.Circle}";
 
@@ -31,7 +31,13 @@ public sealed class PlaybookControlTests : VirtualTimeTest
     }
 
     [ThoroughTheory]
-    [MemberData(nameof(Seeds))]
+    [Nightly]
+    [MemberData(nameof(MoreSeeds))]
+    public Task Routes_follow_the_controls_for_more_seeds(int seed) => Every_route_delivers_what_the_controls_allow_after_any_sequence(seed);
+
+    [ThoroughTheory]
+    [InlineData(1)]
+    [InlineData(2)]
     public async Task Every_route_delivers_what_the_controls_allow_after_any_sequence(int seed)
     {
         var random = new Random(seed);

@@ -12,10 +12,14 @@ public sealed class LargeToolListTests : VirtualTimeTest
     private static readonly string Description = new('d', 1000);
     private static readonly string Schema = $$"""{"type":"object","title":"{{new string('s', 1000)}}"}""";
 
-    [Fact]
-    public async Task Teammate_receives_every_tool_whole_also_after_a_restart_and_loses_the_removed_ones()
+    [ThoroughFact]
+    [Nightly]
+    public Task Teammate_receives_the_largest_list() => Teammate_receives_every_tool_whole_also_after_a_restart_and_loses_the_removed_ones(ToolLimits.MaxTools);
+
+    [Theory]
+    [InlineData(70)]
+    public async Task Teammate_receives_every_tool_whole_also_after_a_restart_and_loses_the_removed_ones(int count)
     {
-        var count = Thorough.Of(ToolLimits.MaxTools, 70);
         var seller = await Network.StartAsync("seller");
         var teammate = await Network.StartAsync("teammate");
         await RegisterAsync(seller, count);
