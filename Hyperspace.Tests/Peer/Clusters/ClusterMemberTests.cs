@@ -56,7 +56,8 @@ public class ClusterMemberTests(PostgresServer server)
             member.Services.GetRequiredService<ITrust>(),
             seller.Process.PeerId
         );
-        await Eventually.TrueAsync(() => original.HasNegativeEvidence(id) && copy.HasNegativeEvidence(id));
+        await Eventually.TrueAsync(() => original.HasNegativeEvidence(id));
+        await Eventually.TrueAsync(() => copy.HasNegativeEvidence(id));
         Assert.Equal(original.GetReputation(id), copy.GetReputation(id), 0.001);
 
         await member.LeaveAsync();
