@@ -48,5 +48,4 @@ public static class Truncation
         Utf8.FromUtf16(text, new byte[maxBytes], out var read, out _);
         return text[..read];
     }
-
 }
