@@ -114,6 +114,27 @@ public sealed class GatewayTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Hidden_reasoning_stays_within_the_session_also_if_a_request_is_canceled()
+    {
+        const decimal Budget = 0.008m;
+        await StartAsync();
+        await UseTokenAsync("app", "remote");
+        var session = new StateGet((await CallWithTokenAsync(new StateBegin(Budget))).Id);
+        _headers["Hyperspace-Session"] = session.SessionId;
+
+        using var cancel = new CancellationTokenSource(TimeSpan.FromSeconds(5), Network.Time);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Network.RunAsync(SendAsync("responses", Request("wait"), cancel.Token)));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+
+        var allowed = (int)Assert.Single(_provider.Requests)["max_completion_tokens"]! / 1e6m;
+        Assert.InRange((await CallWithTokenAsync(session)).Budget.Spent, allowed, Budget);
+        var large = Request("think");
+        large["max_output_tokens"] = 8000;
+        Assert.Equal("budget_exceeded", GetError(await PostAsync("responses", large)));
+        Assert.Single(_provider.Requests);
+    }
+
+    [Fact]
     public async Task Response_is_not_continued_as_another_user()
     {
         await StartAsync();

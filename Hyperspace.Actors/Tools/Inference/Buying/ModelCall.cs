@@ -33,7 +33,6 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(18);
 
     private readonly Reservation _reservation = CreateReservation(tools.Services, options, seller, job);
-    private readonly Amount _hardBound = seller.BudgetPrice.GetCost(job.GetMaxUsage(seller.Offer));
     private Amount _maxCost;
     private Amount _approved;
     private TokenUsage _usage;
@@ -51,6 +50,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
     private ModelPrice Price => seller.BudgetPrice;
 
+    private Amount HardBound => Price.GetCost(job.GetMaxUsage(seller.Offer));
+
     private TokenUsage ReceivedUsage => _usage == default ? default : job.Estimate(_usage);
 
     /// <summary>Runs the job on this peer's own model, which counts against budgets but pays nobody. Streams output events and one final event.</summary>
@@ -60,7 +61,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         var isBilled = model?.Backend.ApiKey is not null;
         ChatEvent? last = model is null ? new ChatEvent.Failed(new(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'.")) : null;
         last ??= isBilled ? await ReserveHighestCostAsync().ConfigureAwait(false) : null;
-        last ??= await ReserveAsync(GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
+        last ??= await ReserveAsync(isBilled ? HardBound : GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
         if (last is not null)
         {
             yield return last;
@@ -90,12 +91,13 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
                 await ApproveAsync(cost).ConfigureAwait(false);
             }
 
-            // A provider bills hidden reasoning, and reports it only at the end. Without that report, the token pays for all output that it allowed.
+            // A provider bills hidden reasoning, and reports it only at the end. Without that report, the token and the session count all allowed output.
             var isCutShort = isBilled && last is not ChatEvent.Finished && (last is not ChatEvent.Failed || !cost.IsZero);
-            ChargeToken(isCutShort ? Price.GetCost(job.GetMaxUsage(seller.Offer)) : cost, isBilled);
+            var counted = isCutShort ? HardBound : cost;
+            ChargeToken(counted, isBilled);
             tools.Seller.Quotas.Spending.Record(isBilled ? cost.MicroUnits : 0);
             _reservation.IsBilled = isBilled;
-            await CommitAsync(isBilled || cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
+            await CommitAsync(isBilled || counted < _maxCost ? counted : _maxCost, last).ConfigureAwait(false);
         }
     }
 
@@ -206,7 +208,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
     /// <summary>
     /// Reserves the token's limit for a provider that bills the operator. Hidden reasoning is reported only at the end, so the reservation cannot follow the
-    /// output. A request without an output limit gets one that the token can pay for.
+    /// output. A request without an output limit gets one that the token and the session can pay for.
     /// </summary>
     private async Task<ChatEvent.Failed?> ReserveHighestCostAsync()
     {
@@ -217,7 +219,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         }
 
         var unlimited = job is ChatJob { Request.MaxTokens: null } chat ? chat.Request : null;
-        while (await ApproveAsync(Price.GetCost(job.GetMaxUsage(seller.Offer))).ConfigureAwait(false) is { } refusal)
+        var remaining = (await _reservation.CheckAsync(HardBound).ConfigureAwait(false)).Value?.Remaining;
+        while ((CheckSession(remaining) ?? await ApproveAsync(HardBound).ConfigureAwait(false)) is { } refusal)
         {
             var lower = (int)job.GetMaxUsage(seller.Offer).Output / 2;
             if (unlimited is null || refusal.Code != ErrorCodes.BudgetExceeded || lower < ModelRequestLimits.BatchTokens)
@@ -231,6 +234,11 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         return null;
     }
 
+    private Refusal? CheckSession(Amount? remaining) =>
+        remaining is { } left && left.MicroUnits < HardBound.MicroUnits
+            ? new(ErrorCodes.BudgetExceeded, $"The request can cost {HardBound}, but the session has {left} left. Lower its output limit, or raise the budget.")
+            : null;
+
     private async Task<ChatEvent.Failed?> ReserveAsync(Amount first, string? channel)
     {
         // Few requests come near their hard bound, so a request may use what the session has left.
@@ -240,8 +248,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         {
             _ when first.IsZero => first,
             { Allowed: false } => first,
-            { Remaining: var remaining } when remaining < _hardBound => remaining,
-            _ => _hardBound,
+            { Remaining: var remaining } when remaining < HardBound => remaining,
+            _ => HardBound,
         };
         var refusal = await ApproveAsync(first).ConfigureAwait(false);
         refusal ??= await _reservation.OpenAsync(_maxCost, channel).ConfigureAwait(false);
@@ -305,7 +313,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     {
         if (Price.IsZero || limitMicro > _maxCost.MicroUnits)
         {
-            return Price.IsZero || limitMicro > _hardBound.MicroUnits ? Blame("The seller asked for more than the request can cost.") : FailOverBudget();
+            return Price.IsZero || limitMicro > HardBound.MicroUnits ? Blame("The seller asked for more than the request can cost.") : FailOverBudget();
         }
 
         await purchase.RaiseAsync(Amount.MicroUsdc(limitMicro)).ConfigureAwait(false);
