@@ -72,6 +72,8 @@ class Reply:
     """The calls that the provider ran."""
     has_failed: bool = False
     """Whether the framework cannot use this output. The run has crashed unless it goes on."""
+    is_cached: bool = False
+    """Whether the framework's cache supplied this output, at no cost."""
 
 
 @dataclass
@@ -501,6 +503,8 @@ class RunTracker:
                 self._start(lambda: recorded.result() and self._reflect([request["model"]], background=True))
 
     def count(self, estimated_input: int, reply: Reply) -> int:
+        if reply.is_cached:
+            return 0
         if not reply.input_tokens and self._meter.usage:
             self.warn("The model reports no usage, so its tokens are estimated. Turn on the provider's usage in streams.")
         input_tokens = reply.input_tokens or estimated_input

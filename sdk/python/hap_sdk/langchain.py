@@ -18,7 +18,7 @@ from langchain_core.callbacks import BaseCallbackHandler
 from langchain_core.language_models import BaseChatModel
 from langchain_core.messages import AIMessage, HumanMessage, SystemMessage, ToolMessage
 from langchain_core.messages.utils import count_tokens_approximately
-from langchain_core.runnables import RunnableBinding
+from langchain_core.runnables import RunnableBinding, RunnableWithFallbacks
 from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tools import BaseTool, StructuredTool, ToolException
 from langchain_core.tracers.context import register_configure_hook
@@ -231,7 +231,7 @@ class _RequestCheck(_Handler):
 
     def finish(self, reply: Reply) -> RunInfo:
         # Only the last call is not counted yet, and it need not be the one that gave the answer.
-        usage = {name: getattr(self._paid or reply, name) for name in ("input_tokens", "output_tokens", "cache_write", "total_tokens")}
+        usage = {name: getattr(self._paid or reply, name) for name in ("input_tokens", "output_tokens", "cache_write", "total_tokens", "is_cached")}
         with self._nested:
             return self._runs.finish(self._call, replace(reply, **usage))
 
@@ -373,7 +373,9 @@ def _read_reply(message: AIMessage) -> Reply:
     answer = AIMessage([block for block in message.content if block not in commentary]) if commentary else message
     # An agent stops at arguments that are not JSON.
     has_failed = bool(requested) and not message.tool_calls
-    return Reply(str(answer.text), requested, *tokens, id=message.response_metadata.get("id"), completed=read_hosted_calls(items), has_failed=has_failed)
+    reply = Reply(str(answer.text), requested, *tokens, id=message.response_metadata.get("id"), completed=read_hosted_calls(items), has_failed=has_failed)
+    # A cache hit repeats the first call's tokens, and LangChain marks it with this cost.
+    return replace(reply, is_cached=usage.get("total_cost") == 0)
 
 
 def _complete(model: BaseChatModel, settings: dict[str, Any], prompt: str, max_tokens: int) -> Reply:
@@ -394,6 +396,12 @@ def _read_limit(request: ModelRequest) -> int | None:
 
 
 def _limit_model(model: Any, limit: int) -> Any:
+    # A configurable model creates the provider's model from the current run's configuration.
+    if hasattr(type(model), "_model_params"):
+        return _limit_model(model._model(), limit)
+    if isinstance(model, RunnableWithFallbacks):
+        first, *fallbacks = (_limit_model(each, min(limit, read_limit(vars(each)) or limit)) for each in model.runnables)
+        return model.model_copy(update={"runnable": first, "fallbacks": fallbacks})
     if isinstance(model, RunnableBinding):
         return model.model_copy(update={"bound": _limit_model(model.bound, limit), "kwargs": lower_limits(model.kwargs, limit)})
     update: dict[str, Any] = {name: limit for name in _OUTPUT_LIMITS if name in getattr(type(model), "model_fields", ())}

@@ -8,6 +8,7 @@ import logging
 import threading
 import unittest
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -196,6 +197,30 @@ class LangChainTests(FeatureTest):
                 self.hyperspace.flush()
                 self.assertEqual((len(self.requests), max(usage["tokens"] for usage in self.sent("usage"))), (4, 360))
                 self.calls.clear()
+
+    def test_configurable_model_and_fallbacks_receive_the_limit(self):
+        from langchain.agents import create_agent
+        from langchain.chat_models import init_chat_model
+
+        self.create()
+        fields = {"api_key": "none", "use_responses_api": True, "http_client": httpx.Client(transport=self.transport)}
+        configurable = init_chat_model("m", model_provider="openai", configurable_fields=["model"], **fields)
+        self.outputs = [[ANSWER], "Unavailable."]
+        for model in (configurable, self.create_model().with_fallbacks([self.create_model(100)])):
+            create_agent(model, [route], middleware=[self.hyperspace]).invoke({"messages": ["Hi."]}, {"configurable": {"model": "small"}})
+        self.assertEqual([(sent["model"], sent["max_output_tokens"]) for sent in self.requests], [("small", 4096), ("m", 4096), ("m", 100)])
+
+    def test_cache_hits_are_free_and_a_wrapped_model_counts_in_any_thread(self):
+        from langchain_core.caches import InMemoryCache
+
+        run = self.create(cache=InMemoryCache(), max_tokens=100)
+        model = self.hyperspace.wrap(self.create_model().model_copy(update={"cache": InMemoryCache()}))
+        with ThreadPoolExecutor(1) as pool:
+            list(pool.map(model.invoke, ["Same."] * 3))
+        run("Hi.")
+        run("Hi.")
+        self.hyperspace.flush()
+        self.assertEqual((len(self.requests), max(usage["tokens"] for usage in self.sent("usage"))), (2, 180))
 
     async def test_calls_of_a_wrapped_model_take_turns_without_blocking_threads(self):
         self.create()
