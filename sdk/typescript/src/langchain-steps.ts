@@ -41,8 +41,8 @@ export function leaveStep<T>(work: () => Promise<T>): Promise<T> {
   return (getStorage()?.run(undefined, work) as Promise<T> | undefined) ?? work()
 }
 
-/** Gives every later step a handler, which can ask whether the step's graph has a node. */
-export function observeSteps(createHandler: (hasNode: (name: string) => boolean) => StepHandler): void {
+/** Gives every later step a handler, which can ask whether the step's graph has a channel. */
+export function observeSteps(createHandler: (hasChannel: (name: string) => boolean) => StepHandler): void {
   const storage = getStorage()
   if (!storage || observedStorages.has(storage)) return
   observedStorages.add(storage)
@@ -50,11 +50,22 @@ export function observeSteps(createHandler: (hasNode: (name: string) => boolean)
   storage.run = (store, ...call) => {
     const read = store?.extra?.[configKey]?.configurable?.__pregel_read
     if (!read || read === store[variablesKey]?.hyperspaceStep) return run(store, ...call)
-    const handler = createHandler(name => hasNode(read, name))
+    const handler = createHandler(name => hasChannel(read, name))
     store[variablesKey] = addHook({ ...store[variablesKey], hyperspace: handler, hyperspaceStep: read })
     const result = run(store, ...call)
     return result instanceof Promise ? result.finally(() => handler.end()) : result
   }
+}
+
+/** Returns a state schema that adds a channel to a graph. Nothing writes to that channel, so no state or checkpoint has its name. */
+export function declareChannel(name: string): object {
+  // LangChain reads a field as a Zod schema, and LangGraph as a Standard Schema, which has no default if it rejects undefined.
+  const field = {
+    _zod: { def: { type: 'any' }, traits: new Set(['$ZodType']), optin: 'optional', optout: 'optional', run: (payload: unknown) => payload },
+    '~standard': { version: 1, vendor: 'hyperspace', validate: () => ({ issues: [{ message: 'This field accepts no value.' }] }) },
+    optional: (): object => field,
+  }
+  return { [Symbol.for('langgraph.state.state_schema')]: true, fields: { [name]: field } }
 }
 
 function getStorage(): Storage | undefined {
@@ -67,9 +78,9 @@ function addHook(variables: Variables): Variables {
   return new Proxy(variables, { get: (own, key) => (String(key) === 'Symbol(lc:configure_hooks)' ? [...((own[key] ?? []) as object[]), hook] : own[key]) })
 }
 
-function hasNode(read: ReadChannel, name: string): boolean {
+function hasChannel(read: ReadChannel, name: string): boolean {
   try {
-    read(`branch:to:${name}`)
+    read(name)
     return true
   } catch {
     // Only a missing channel throws.

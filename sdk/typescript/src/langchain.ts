@@ -1,7 +1,7 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
 import { type ToolCall, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent } from './conversations.js'
-import { type StepHandler, getStepConfig, getStepHandler, leaveStep, observeSteps } from './langchain-steps.js'
+import { type StepHandler, declareChannel, getStepConfig, getStepHandler, leaveStep, observeSteps } from './langchain-steps.js'
 import { safeMaxOutput } from './meter.js'
 import { Middleware, copyOptions, copySettings, lowerLimits, readChoices, readLimit } from './middleware.js'
 import { type MiddlewareOptions, type ModelCall, type Reply, type RunOptions, RunTracker, type SideCall, type Turn, readRunOptions } from './runs.js'
@@ -32,6 +32,9 @@ interface Model extends Record<string, unknown> {
   lc_kwargs: Record<string, unknown>
   fields?: Record<string, unknown>
   caller: { onFailedAttempt(error: Error): unknown }
+  bound?: Model
+  config?: { configurable?: object }
+  withConfig(config: object): { bound: Required<Model> }
   _getModelInstance?(): Promise<Model>
   invoke(prompt: string, options: object): Promise<Message>
 }
@@ -50,6 +53,23 @@ type ModelStart = [
   metadata?: { lc_source?: string },
 ]
 
+/** The prompts of one call. LangChain sends none before all are admitted, so they have one reservation. */
+interface Batch {
+  starts: ModelStart[]
+  replies: Reply[]
+  ended: number
+  reservation?: ReturnType<RunTracker['beginSideCall']>
+}
+
+interface Registry {
+  /** The prompts of the calls that a handler has reserved. A side call has the function that ends it. */
+  prompts: WeakMap<object, ((reply: Reply) => void) | undefined>
+  /** The trackers that have a budget, by the channel that their middleware adds to a graph. */
+  budgets: Map<string, WeakRef<RunTracker>>
+  /** The prototypes whose streams are observed. */
+  prototypes: WeakSet<object>
+}
+
 interface Request {
   model: Model
   responseFormat?: unknown
@@ -62,28 +82,32 @@ interface Request {
 
 // LangChain has no common name for a model's limit of output tokens.
 const outputLimits = ['maxTokens', 'maxCompletionTokens', 'maxOutputTokens', 'numPredict']
-// The prompts of the calls that a handler has reserved.
-const observedPrompts = new WeakSet<object>()
-// The trackers that have a budget, by their middleware's name. Only that name shows which middleware a step's graph has.
-const budgets = new Map<string, WeakRef<RunTracker>>()
+// A process can load this module twice, as ESM and as CommonJS.
+const registry: Registry = (Object(globalThis)[Symbol.for('hyperspace.langchain')] ??= {
+  prompts: new WeakMap(),
+  budgets: new Map(),
+  prototypes: new WeakSet(),
+})
 
 /**
  * Middleware for LangChain's `createAgent` that records the agent's runs, adds its lessons to its instructions, and enforces a budget. A call passes its
  * `RunOptions` in `configurable.hyperspace`. The only error that it adds to a model call has BUDGET_EXCEEDED as its `cause`.
  */
 export class HyperspaceMiddleware extends Middleware<AgentResult> {
-  readonly name: string
+  // Checkpoints store this name, so another instance can resume a run only if it is constant.
+  readonly name = 'HyperspaceMiddleware'
 
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options, true))
-    this.name = this.runs.meter.hasLimit ? registerBudget(this.runs) : 'HyperspaceMiddleware'
+    if (this.runs.meter.hasLimit) Object.assign(this, { stateSchema: declareChannel(registerBudget(this.runs)) })
   }
 
   /** Returns a copy of another model, such as that of summaries, that the budget covers even outside a run. Its default limit is 4,096 output tokens. */
   wrap<M extends { invoke: unknown }>(model: M): M {
     const inner = model as unknown as Model
-    if (!inner.invoke || inner._getModelInstance) throw new TypeError("Expected a provider's chat model, such as new ChatOpenAI().")
+    if (!inner.invoke || inner.bound || inner._getModelInstance) throw new TypeError("Expected a provider's chat model, such as new ChatOpenAI().")
     if (!this.runs.meter.hasLimit) return model
+    observeStreams(inner)
     const callbacks = addHandler(inner.callbacks, new SideCalls('hyperspace-model', () => this.runs))
     return copyModel(inner, readLimit(inner) ?? safeMaxOutput, false, { callbacks }) as unknown as M
   }
@@ -91,10 +115,11 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   // A wrapToolCall hook would make the exceptions of tools fatal, so the results are read from the messages.
   readonly wrapModelCall = async <Response>(input: object, handler: (request: never) => Response | Promise<Response>): Promise<Response> => {
     const request = input as Request
-    const model = (await request.model._getModelInstance?.()) ?? request.model
+    const model = await resolveModel(request.model, request.runtime.configurable)
+    if (this.runs.meter.hasLimit) observeStreams(model)
     const content = [request.systemMessage.content, request.messages.map(message => [message.content, message.tool_calls])]
     const tools = request.tools.map(tool => [tool.name, tool.description])
-    if (this.runs.meter.usage && !getStep()?.hasNode?.(`${this.name}.after_agent`)) {
+    if (this.runs.meter.usage && getStep()?.findRuns() !== this.runs) {
       this.runs.warn('The budget cannot see the model calls of other middleware. Pass their models through hyperspace.wrap().')
     }
     const call = await this.runs.beginCall(readTurn(model, request), [content, tools], readLimit(model), request.runtime.signal)
@@ -108,7 +133,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     let response: Response
     try {
       const fields = countsRejected ? this.#countRejectedAnswers(model, call) : undefined
-      if (call.maxOutput || fields) changed.model = copyModel(model, call.maxOutput, false, fields)
+      if (call.maxOutput || fields) changed.model = rebind(request.model, copyModel(model, call.maxOutput, false, fields), call.maxOutput)
       response = await call.send(() => observer.observe(() => handler(changed as never)))
     } catch (error) {
       const rejected = findRejectedAnswer(error)
@@ -172,12 +197,12 @@ class SideCalls implements StepHandler {
   /** Whether the step holds the reservation of the agent's own call. */
   isInAgentCall = false
   readonly #calls = new Map<string, (reply?: Reply) => void>()
+  readonly #batches = new WeakMap<object, Batch>()
   #summaryError: unknown
 
   constructor(
-    readonly name: string,
-    private readonly findRuns: () => RunTracker | undefined,
-    readonly hasNode?: (name: string) => boolean,
+    readonly name: 'hyperspace-step' | 'hyperspace-model',
+    readonly findRuns: () => RunTracker | undefined,
   ) {}
 
   copy(): this {
@@ -185,15 +210,24 @@ class SideCalls implements StepHandler {
   }
 
   async handleChatModelStart(...start: ModelStart): Promise<void> {
-    const [, [prompt], id, , , , metadata] = start
+    const [, [prompt], id, , extra = {}, , metadata] = start
+    const batch = this.#batches.get(extra) ?? { starts: [], replies: [], ended: 0 }
+    this.#batches.set(extra, batch)
+    batch.starts.push(start)
     // LangChain starts all handlers together. The agent's observer has the first choice, then the step, and then the model.
     await Promise.resolve()
-    if (!this.hasNode) await Promise.resolve()
-    const runs = observedPrompts.has(prompt) ? undefined : this.findRuns()
+    if (this.name === 'hyperspace-model') await Promise.resolve()
+    const runs = registry.prompts.has(prompt) ? undefined : this.findRuns()
     if (!runs) return
-    observedPrompts.add(prompt)
+    registry.prompts.set(prompt, reply => this.#calls.get(id)?.(reply))
     try {
-      this.#calls.set(id, await runs.beginSideCall(readSideCall(start), this.isInAgentCall))
+      batch.reservation ??= runs.beginSideCall(readBatch(batch), this.isInAgentCall)
+      const release = await batch.reservation
+      this.#calls.set(id, reply => {
+        this.#calls.delete(id)
+        if (reply) batch.replies.push(reply)
+        if (++batch.ended === batch.starts.length) release(...batch.replies)
+      })
     } catch (error) {
       if (metadata?.lc_source === 'summarization') this.#summaryError = error
       throw error
@@ -202,16 +236,14 @@ class SideCalls implements StepHandler {
 
   handleLLMEnd(result: ModelResult, id: string): void {
     this.#calls.get(id)?.(readResult(result))
-    this.#calls.delete(id)
   }
 
   handleLLMError(_: unknown, id: string): void {
     this.#calls.get(id)?.()
-    this.#calls.delete(id)
   }
 
   end(): void {
-    // LangChain reports no end of an abandoned stream.
+    // A stream that is dropped without being closed has no end.
     for (const end of this.#calls.values()) end({ text: '' })
     // LangChain would replace the conversation with the error's text.
     if (this.#summaryError) throw new Error(`The summary was not requested. ${this.#summaryError}`, { cause: this.#summaryError })
@@ -264,7 +296,7 @@ class ModelObserver {
 
   async handleChatModelStart(...start: ModelStart): Promise<void> {
     this.prompt = start[1][0]
-    observedPrompts.add(this.prompt)
+    registry.prompts.set(this.prompt, undefined)
     this.#countPaid()
     const next = readSideCall(start)
     this.hasFailed = (next.maxOutput ?? Infinity) > (this.reserved ?? Infinity)
@@ -288,18 +320,54 @@ class ModelObserver {
   }
 }
 
-// Checkpoints store the names of nodes, so a middleware takes the first free name.
 function registerBudget(runs: RunTracker): string {
   let number = 1
-  while (budgets.get(`HyperspaceBudget${number}`)?.deref()) number++
-  const name = `HyperspaceBudget${number}`
-  budgets.set(name, new WeakRef(runs))
+  while (registry.budgets.get(`_hyperspaceBudget${number}`)?.deref()) number++
+  const channel = `_hyperspaceBudget${number}`
+  registry.budgets.set(channel, new WeakRef(runs))
   observeSteps(createStep)
-  return name
+  return channel
 }
 
-function createStep(hasNode: (name: string) => boolean): SideCalls {
-  return new SideCalls('hyperspace-step', () => [...budgets].find(([name]) => hasNode(`${name}.after_agent`))?.[1].deref(), hasNode)
+function createStep(hasChannel: (name: string) => boolean): SideCalls {
+  return new SideCalls('hyperspace-step', () => [...registry.budgets].find(([channel]) => hasChannel(channel))?.[1].deref())
+}
+
+// No callback reports a stream that its reader leaves early, so this extends the base class of all chat models.
+function observeStreams(model: Model): void {
+  let base = Object.getPrototypeOf(model)
+  while (base && !Object.hasOwn(base, '_generateUncached')) base = Object.getPrototypeOf(base)
+  if (!base || registry.prototypes.has(base)) return
+  registry.prototypes.add(base)
+  const stream = base._streamIterator
+  base._streamIterator = async function* (input: unknown, options?: { callbacks?: unknown }) {
+    let prompt: Message[] = []
+    let text = ''
+    const handleChatModelStart = (...start: ModelStart) => void (prompt = start[1][0])
+    const callbacks = addHandler(options?.callbacks ?? getStepConfig().callbacks, { name: 'hyperspace-stream', awaitHandlers: true, handleChatModelStart })
+    try {
+      for await (const chunk of stream.call(this, input, { ...options, callbacks })) {
+        text += chunk.text
+        yield chunk
+      }
+    } finally {
+      registry.prompts.get(prompt)?.({ text })
+    }
+  }
+}
+
+/** Returns the provider's model that a binding or a configurable model calls in this run. */
+async function resolveModel(model: Model, configurable: object | undefined): Promise<Model> {
+  if (model.bound) return resolveModel(model.bound, { ...model.config?.configurable, ...configurable })
+  // A configurable model would cache an instance for every step's configuration, so a copy creates it.
+  return model._getModelInstance ? model.withConfig({ configurable }).bound._getModelInstance() : model
+}
+
+/** Returns a model inside the bindings of the original. */
+function rebind(original: Model, model: Model, limit: number | undefined): Model {
+  if (!original.bound) return model
+  const kwargs = limit ? lowerLimits(original.kwargs ?? {}, limit) : original.kwargs
+  return new original.constructor({ ...original.lc_kwargs, kwargs, bound: rebind(original.bound, model, limit) })
 }
 
 function getStep(): SideCalls | undefined {
@@ -310,6 +378,11 @@ function readSideCall([model, [prompt], , , extra]: ModelStart): SideCall {
   const options = extra?.invocation_params
   const content = [prompt.map(message => message.content), Object(options).tools]
   return { content, maxOutput: readLimit(options) ?? readLimit(model.kwargs), choices: readChoices(options, model.kwargs) }
+}
+
+function readBatch({ starts }: Batch): SideCall {
+  const calls = starts.map(readSideCall)
+  return { ...calls[0], content: calls.map(call => call.content), choices: calls.length * (calls[0]?.choices ?? 1) }
 }
 
 function addHandler(callbacks: unknown, handler: object): unknown {

@@ -319,7 +319,7 @@ export class RunTracker {
    * Reserves a call, and returns the function that ends it. Throws BUDGET_EXCEEDED.
    * @param isNested Whether the caller holds a reservation, and so cannot wait for the calls in flight.
    */
-  async beginSideCall({ content, maxOutput = maxModelOutput, choices = 1 }: SideCall, isNested: boolean): Promise<(reply?: Reply) => void> {
+  async beginSideCall({ content, maxOutput = maxModelOutput, choices = 1 }: SideCall, isNested: boolean): Promise<(...replies: Reply[]) => void> {
     const size = { input: estimateTokens(content), maxOutput, choices }
     if (!isNested) await this.#peer.stepBriefly({})
     else if (!this.meter.canAfford(size.input, choices * maxOutput)) {
@@ -329,10 +329,10 @@ export class RunTracker {
     if (reservation.maxOutput) {
       this.meter.release(reservation)
       const remedy = 'Give that model a lower limit, pass it through hyperspace.wrap(), or set a larger budget.'
-      throw new HyperspaceError('BUDGET_EXCEEDED', `The budget does not cover the ${maxOutput} output tokens of a middleware's or tool's model. ${remedy}`)
+      throw new HyperspaceError('BUDGET_EXCEEDED', `The budget cannot cover ${choices * maxOutput} output tokens of a middleware's or tool's model. ${remedy}`)
     }
-    return reply => {
-      if (reply) this.#count(size, reply)
+    return (...replies) => {
+      for (const reply of replies) this.#count({ input: Math.ceil(size.input / replies.length) }, reply)
       this.meter.release(reservation)
     }
   }

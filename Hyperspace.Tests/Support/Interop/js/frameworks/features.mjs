@@ -3,12 +3,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
+import { RunnableBinding } from '@langchain/core/runnables'
 import { Command, MemorySaver } from '@langchain/langgraph'
 import { ChatOpenAI } from '@langchain/openai'
 import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
 import { Output, generateText, stepCountIs, tool } from 'ai'
 import { createAgent, dynamicSystemPromptMiddleware, modelRetryMiddleware, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
 import { humanInTheLoopMiddleware, llmToolSelectorMiddleware, modelFallbackMiddleware, summarizationMiddleware, toolEmulatorMiddleware } from 'langchain'
+import { initChatModel } from 'langchain/chat_models/universal'
 import { z } from 'zod'
 
 const answer = { type: 'message', id: 'msg_1', role: 'assistant', status: 'completed', content: [{ type: 'output_text', text: 'Done.', annotations: [] }] }
@@ -37,8 +39,8 @@ const start = {
   langchain: (hyperspace, agent) => createAgent({ model: createChat(), middleware: [hyperspace], ...agent }).invoke({ messages: ['Hi.'] }),
 }
 
-async function attach(adapter, taskType = 'triage', maxTokens) {
-  const { HyperspaceMiddleware } = await import(`../../../../../sdk/typescript/dist/esm/${adapter}.js`)
+async function attach(adapter, taskType = 'triage', maxTokens, format = 'esm') {
+  const { HyperspaceMiddleware } = await import(`../../../../../sdk/typescript/dist/${format}/${adapter}.js`)
   const [sent, warnings] = [[], []]
   const call = async request => sent.push(request) && { instructions: 'A lesson.', exposure: { lessons: [], share: 0.1 }, warnings: [], runId: request.run?.id }
   const client = { agent: { step: call }, learning: { feedback: call } }
@@ -250,6 +252,64 @@ test('langchain limits a wrapped model outside a run, and leaves other agents al
   const { hyperspace } = await attach('langchain', 'triage', 3000)
   await assert.rejects(hyperspace.wrap(createChat()).invoke('Summarize.'), /BUDGET_EXCEEDED/)
   await createAgent({ model: createChat(), middleware: [guarding(createChat())] }).invoke({ messages: ['Hi.'] })
+})
+
+test('langchain resumes the run of another instance, and stores no trace of either budget', async () => {
+  let guarded = 0
+  const checkpointer = new MemorySaver()
+  const thread = { configurable: { thread_id: 'thread' } }
+  const guard = { name: 'guard', afterAgent: () => void guarded++ }
+  const build = async () => createAgent({ model: createChat(), checkpointer, middleware: [guard, (await attach('langchain', 'triage', 9000)).hyperspace] })
+  const [first, second] = [await build(), await build()]
+  await assert.rejects(first.invoke({ messages: ['Hi.'] }, { ...thread, recursionLimit: 1 }), /Recursion/)
+  const result = await second.invoke(null, thread)
+  assert.equal(guarded, 1)
+  assert.doesNotMatch(JSON.stringify([Object.keys(result), await checkpointer.get(thread)]), /budget/i)
+})
+
+test('langchain separates the budgets of its ESM and CommonJS copies', async () => {
+  for (const { sent, warnings, hyperspace } of [await attach('langchain', 'triage', 9000), await attach('langchain', 'triage', 9000, 'cjs')]) {
+    await start.langchain(hyperspace, { middleware: [guarding(createChat({ maxTokens: 100 })), hyperspace] })
+    await hyperspace.flush()
+    assert.deepEqual([sent.at(-1).usage.tokens, warnings], [2 * usage.total_tokens, []])
+  }
+})
+
+test('langchain limits a configurable or bound model, and keeps its settings', async () => {
+  const { hyperspace } = await attach('langchain', 'triage', 9000)
+  const configurable = await initChatModel('m', { modelProvider: 'openai', configurableFields: ['model'], apiKey: 'none', useResponsesApi: true })
+  const bound = new RunnableBinding({ bound: createChat(), config: {}, kwargs: { truncation: 'auto' } })
+  requests.length = 0
+  for (const model of [configurable, bound]) {
+    await createAgent({ model, middleware: [hyperspace] }).invoke({ messages: ['Hi.'] }, { configurable: { model: 'small' } })
+  }
+  assert.deepEqual(requests.map(sent => [sent.model, sent.max_output_tokens, sent.truncation]), [['small', 4096, undefined], ['m', 4096, 'auto']])
+})
+
+test('langchain counts and releases a stream that is left early', async () => {
+  const { sent, hyperspace } = await attach('langchain', 'triage', 9000)
+  const model = createChat({ maxTokens: 5000 })
+  const leave = async streaming => {
+    outputs.push(new Response(`data: ${JSON.stringify({ type: 'response.output_text.delta', delta: 'word'.repeat(100) })}\n\n`.repeat(9)))
+    for await (const _ of await streaming.stream('Hi.')) break
+  }
+  await leave(hyperspace.wrap(model))
+  const peeking = { name: 'peeking', beforeAgent: () => leave(model).then(() => leave(model)) }
+  await start.langchain(hyperspace, { middleware: [peeking, hyperspace] })
+  await hyperspace.flush()
+  assert.ok(sent.at(-1).usage.tokens > 300)
+})
+
+test('langchain admits or rejects the prompts of one call together', async () => {
+  const { sent, hyperspace } = await attach('langchain', 'triage', 5000)
+  const generate = (...prompts) => {
+    const beforeAgent = async () => void (await createChat({ maxTokens: 2000 }).generate(prompts))
+    return start.langchain(hyperspace, { middleware: [{ name: 'generating', beforeAgent }, hyperspace] })
+  }
+  await assert.rejects(generate(['a'], ['b'], ['c']), /6000 output tokens/)
+  await generate(['a'], ['b'])
+  await hyperspace.flush()
+  assert.equal(sent.at(-1).usage.tokens, 3 * usage.total_tokens)
 })
 
 const limited = stream => () => ({ tools: [agentsTool(routeTool)], options: { maxTurns: 1, stream } })
