@@ -42,6 +42,9 @@ public sealed partial class ActorTreeTests : VirtualTimeTest
     public async Task Each_locked_database_is_reported_by_its_owner_and_by_doctor_until_it_is_released()
     {
         var peer = await Network.StartAsync("alice");
+
+        // The ledger opens after the start, and would replace an empty file together with its lock.
+        await peer.CallAsync(new LedgerLines());
         Assert.Empty(await ListUnhealthyAsync(peer));
         Assert.DoesNotContain(PeerStores.All.GetFiles(DataFileUses.Backup), file => file.Owner is null);
         var locks = Databases.Select(file => SqliteFile.Open(Path.Combine(peer.DataDirectory, file.Name), "BEGIN IMMEDIATE")).ToList();
