@@ -82,8 +82,9 @@ function hasChannel(read: ReadChannel, name: string): boolean {
   try {
     read(name)
     return true
-  } catch {
-    // Only a missing channel throws.
-    return false
+  } catch (error) {
+    // LangGraph calls get() on a missing channel. Each JavaScript engine words that error differently.
+    if (error instanceof TypeError && /\bget\b/.test(error.message) && error.message.includes('undefined')) return false
+    throw error
   }
 }

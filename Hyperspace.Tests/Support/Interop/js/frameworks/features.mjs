@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
-import { RunnableBinding } from '@langchain/core/runnables'
+import { RunnableBinding, RunnableLambda } from '@langchain/core/runnables'
 import { Command, MemorySaver } from '@langchain/langgraph'
 import { ChatOpenAI } from '@langchain/openai'
 import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
@@ -298,6 +298,14 @@ test('langchain counts and releases a stream that is left early', async () => {
   await start.langchain(hyperspace, { middleware: [peeking, hyperspace] })
   await hyperspace.flush()
   assert.ok(sent.at(-1).usage.tokens > 300)
+})
+
+test('langchain sends no call if the lookup of its budget fails', async () => {
+  await attach('langchain', 'triage', 9000)
+  const step = RunnableLambda.from(() => createChat().invoke('Hi.'))
+  for (const error of [new Error('Unreadable.'), new TypeError('Unreadable.')]) {
+    await assert.rejects(step.invoke('', { configurable: { __pregel_read: () => assert.fail(error) } }), error)
+  }
 })
 
 test('langchain admits or rejects the prompts of one call together', async () => {
