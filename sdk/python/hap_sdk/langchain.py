@@ -179,12 +179,23 @@ class _Handler(BaseCallbackHandler):
     ignore_chain = True
 
 
+class _BudgetMarker(_Handler):
+    """Passes a budget to the steps of subagents, which inherit their caller's handlers."""
+
+    def __init__(self, side_calls: _SideCalls) -> None:
+        self.side_calls = side_calls
+
+    def on_chat_model_start(self, *_: Any, **__: Any) -> None:
+        """Do nothing. Without this method, LangChain would convert each prompt to text."""
+
+
 class _SideCalls(_Handler):
     """Reserves and counts the model calls beside the agent's own: those of its steps, and of wrapped models."""
 
     def __init__(self, runs: RunTracker) -> None:
         self._runs = runs
         self._calls: dict[str, Callable[[Reply | None], None] | None] = {}
+        self.marker = _BudgetMarker(self)
         # An asynchronous call awaits this handler first, and so blocks no thread. A synchronous call runs it last, and ignores its errors.
         self.async_start = _Handler()
         self.async_start.on_chat_model_start = self._astart
@@ -211,8 +222,7 @@ class _SideCalls(_Handler):
         self._calls[str(run_id)] = None
         # LangChain reports no end of a canceled call.
         weakref.finalize(run_id, self._end, str(run_id), Reply(""))
-        # The agent's own call has its reservation.
-        return _request_check.get() is None
+        return not _is_reserved()
 
     def _end(self, run_id: str, reply: Reply | None) -> None:
         if end := self._calls.pop(run_id, None):
@@ -225,6 +235,7 @@ class _RequestCheck(_Handler):
     def __init__(self, runs: RunTracker, call: ModelCall, reserved: int) -> None:
         self._runs = runs
         self._call = call
+        self.has_limit = runs.has_limit
         self._reserved = reserved
         self._paid: Reply | None = None
         self._nested = ExitStack()
@@ -283,7 +294,15 @@ def _get_step() -> dict[str, Any]:
 def _find_side_calls() -> _SideCalls | None:
     # Only a step's function for reading has its graph's channels.
     arguments = getattr(_get_step().get("__pregel_read"), "args", ())
-    return next((getattr(channels[_BUDGET], "side_calls", None) for channels in arguments if isinstance(channels, dict) and _BUDGET in channels), None)
+    own = next((getattr(channels[_BUDGET], "side_calls", None) for channels in arguments if isinstance(channels, dict) and _BUDGET in channels), None)
+    handlers = getattr((var_child_runnable_config.get() or {}).get("callbacks"), "handlers", [])
+    return own or next((handler.side_calls for handler in reversed(handlers) if isinstance(handler, _BudgetMarker)), None)
+
+
+def _is_reserved() -> bool:
+    """Return whether an agent's own call is in flight in this context, within that agent's budget."""
+    check = _request_check.get()
+    return check is not None and check.has_limit
 
 
 @contextmanager
@@ -301,10 +320,12 @@ def _protect_conversation(metadata: Any = None, **_: Any) -> Iterator[None]:
         raise
 
 
-_request_check: ContextVar[BaseCallbackHandler | None] = ContextVar("hyperspace", default=None)
+_request_check: ContextVar[_RequestCheck | None] = ContextVar("hyperspace", default=None)
+register_configure_hook(_request_check, inheritable=False)
 # A middleware cannot set a variable for the steps of the others, so these hooks look their handlers up.
-register_configure_hook(SimpleNamespace(get=lambda: None if _request_check.get() else getattr(_find_side_calls(), "async_start", None)), inheritable=False)
-register_configure_hook(SimpleNamespace(get=lambda: _request_check.get() or _find_side_calls()), inheritable=False)
+register_configure_hook(SimpleNamespace(get=lambda: None if _is_reserved() else getattr(_find_side_calls(), "async_start", None)), inheritable=False)
+register_configure_hook(SimpleNamespace(get=lambda: None if _is_reserved() else _find_side_calls()), inheritable=False)
+register_configure_hook(SimpleNamespace(get=lambda: getattr(_find_side_calls(), "marker", None)), inheritable=True)
 
 
 def _to_block(file: File) -> dict[str, Any]:

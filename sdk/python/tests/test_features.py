@@ -228,6 +228,51 @@ class LangChainTests(FeatureTest):
         await asyncio.gather(*(model.ainvoke("Summarize.") for _ in range(40)))
         self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.hyperspace.wrap(self.create_model(6000)).invoke, "Summarize.")
 
+    def count_tokens(self):
+        self.hyperspace.flush()
+        return max(usage["tokens"] for usage in self.sent("usage"))
+
+    async def test_subagent_is_counted_in_the_nearest_budget_or_rejected_unpaid(self):
+        from langchain.agents import create_agent
+        from langchain.agents.middleware import before_agent
+        from langchain_core.tools import tool
+
+        from hap_sdk.langchain import HyperspaceMiddleware
+
+        other = SyncHAPClient()
+        other._caller = SimpleNamespace(call=lambda *_, **__: self.call("agent.step", {}))
+        kinds = {
+            "plain": lambda: [],
+            "same budget": lambda: [self.hyperspace],
+            "no budget": lambda: [HyperspaceMiddleware(client=other, reflect=False)],
+            "own budget": lambda: [HyperspaceMiddleware(client=other, reflect=False, max_tokens=9000)],
+        }
+        arguments = {"messages": ["Help."]}, {"callbacks": [], "configurable": {"thread_id": "own"}}
+
+        async def run(limit, middleware):
+            subagent = create_agent(self.create_model(limit), middleware=middleware)
+
+            async def adelegate(state=None, runtime=None):
+                await subagent.ainvoke(*arguments)
+
+            delegate = adelegate if is_async else lambda state=None, runtime=None: subagent.invoke(*arguments) and None
+            hooks = [] if is_tool else [before_agent(delegate, name="delegating")]
+            agent = create_agent(self.create_model(100), [tool("ask", description="Ask.")(delegate)], middleware=[*hooks, self.hyperspace])
+            self.outputs = [[call_of("ask", "{}")]] if is_tool else []
+            self.requests.clear()
+            return await agent.ainvoke({"messages": ["Hi."]}) if is_async else agent.invoke({"messages": ["Hi."]})
+
+        for kind, is_tool, is_async in itertools.product(kinds, (True, False), (False, True)):
+            with self.subTest(kind=kind, is_tool=is_tool, is_async=is_async):
+                self.create()
+                self.calls.clear()
+                await run(100, kinds[kind]())
+                self.assertEqual(self.count_tokens(), 90 * (len(self.requests) - (kind == "own budget")))
+                with self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED"):
+                    await run(None, [])
+                self.assertNotIn("Help.", str(self.requests))
+                self.hyperspace.close()
+
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]
         self.create([SERVER])("Count.")

@@ -270,7 +270,7 @@ class ModelObserver {
 
   async observe<T>(callModel: () => T | Promise<T>): Promise<T> {
     const config = getStepConfig()
-    const step = getStep()
+    const step = this.runs.meter.hasLimit ? getStep() : undefined
     const { callbacks } = config
     config.callbacks = addHandler(callbacks, this)
     if (step) step.isInAgentCall = true
@@ -296,7 +296,7 @@ class ModelObserver {
 
   async handleChatModelStart(...start: ModelStart): Promise<void> {
     this.prompt = start[1][0]
-    registry.prompts.set(this.prompt, undefined)
+    if (this.runs.meter.hasLimit) registry.prompts.set(this.prompt, undefined)
     this.#countPaid()
     const next = readSideCall(start)
     this.hasFailed = (next.maxOutput ?? Infinity) > (this.reserved ?? Infinity)
@@ -330,7 +330,12 @@ function registerBudget(runs: RunTracker): string {
 }
 
 function createStep(hasChannel: (name: string) => boolean): SideCalls {
-  return new SideCalls('hyperspace-step', () => [...registry.budgets].find(([channel]) => hasChannel(channel))?.[1].deref())
+  // A subagent without a budget has that of the step that calls it.
+  const caller = getStep()
+  const findOwn = () => [...registry.budgets].find(([channel]) => hasChannel(channel))?.[1].deref()
+  const step = new SideCalls('hyperspace-step', () => findOwn() ?? caller?.findRuns())
+  step.isInAgentCall = caller?.isInAgentCall ?? false
+  return step
 }
 
 // No callback reports a stream that its reader leaves early, so this extends the base class of all chat models.

@@ -308,6 +308,32 @@ test('langchain sends no call if the lookup of its budget fails', async () => {
   }
 })
 
+for (const [caller, createOptions] of Object.entries({
+  tool: (hyperspace, delegate) => ({ tools: [chainTool(delegate, { name: 'route', schema })] }),
+  middleware: (hyperspace, beforeAgent) => ({ middleware: [{ name: 'delegating', beforeAgent }, hyperspace] }),
+})) {
+  test(`langchain counts the subagent of a ${caller} in the nearest budget, or rejects it unpaid`, async () => {
+    for (const [maxTokens, createMiddleware, sentCalls, countedCalls] of [
+      [undefined, () => [], 0, 0],
+      [100, () => [guarding(createChat({ maxTokens: 100 }))], 2, 2],
+      [100, hyperspace => [hyperspace], 1, 1],
+      [100, async () => [(await attach('langchain')).hyperspace], 1, 1],
+      [100, async () => [(await attach('langchain', 'triage', 9000)).hyperspace], 1, 0],
+    ]) {
+      const { sent, hyperspace } = await attach('langchain', 'triage', 9000)
+      const subagent = createAgent({ model: createChat({ maxTokens }), middleware: await createMiddleware(hyperspace) })
+      const invoke = () => subagent.invoke({ messages: ['Help.'] }, { callbacks: [], configurable: { thread_id: 'own' } })
+      const delegate = async () => void (await (maxTokens ? invoke() : assert.rejects(invoke(), /BUDGET_EXCEEDED/)))
+      requests.length = 0
+      if (caller === 'tool') outputs.push(route('fraud'))
+      const ownCalls = outputs.length + 1
+      await start.langchain(hyperspace, createOptions(hyperspace, delegate))
+      await hyperspace.flush()
+      assert.deepEqual([requests.length, sent.at(-1).usage.tokens], [ownCalls + sentCalls, (ownCalls + countedCalls) * usage.total_tokens])
+    }
+  })
+}
+
 test('langchain admits or rejects the prompts of one call together', async () => {
   const { sent, hyperspace } = await attach('langchain', 'triage', 5000)
   const generate = (...prompts) => {
