@@ -74,6 +74,8 @@ class Reply:
     """Whether the framework cannot use this output. The run has crashed unless it goes on."""
     is_cached: bool = False
     """Whether the framework's cache supplied this output, at no cost."""
+    is_unfinished: bool = False
+    """Whether a side call ended before its usage arrived. The provider may charge for output that nobody read."""
 
 
 @dataclass
@@ -208,21 +210,24 @@ class RunTracker:
     def begin_side_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
         """Reserve a model call beside the agent's own, whose limit cannot be lowered. Return the function that ends it. Raises BUDGET_EXCEEDED."""
         self.peer.step_briefly({})
-        return self._hold(self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, choices)), input_tokens, max_output)
+        return self._hold(self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, choices)), input_tokens, choices * max_output)
 
     async def abegin_side_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
         await asyncio.to_thread(self.peer.step_briefly, {})
-        return self._hold(await self._meter.areserve(lambda: self._meter.plan(input_tokens, max_output, choices)), input_tokens, max_output)
+        return self._hold(await self._meter.areserve(lambda: self._meter.plan(input_tokens, max_output, choices)), input_tokens, choices * max_output)
 
     def begin_nested_call(self, input_tokens: int, max_output: int, choices: int) -> Callable[[Optional[Reply]], None]:
         """Reserve a side call whose caller holds a reservation, and so cannot wait for the calls in flight."""
         if reservation := self._meter.try_reserve(input_tokens, choices * max_output):
-            return self._hold(reservation, input_tokens, max_output)
+            return self._hold(reservation, input_tokens, choices * max_output)
         raise HAPError("BUDGET_EXCEEDED", "A model call is outside the budget. List HyperspaceMiddleware last, after fallbacks and retries.")
 
     def _hold(self, reservation: Reservation, input_tokens: int, max_output: int) -> Callable[[Optional[Reply]], None]:
         def end(reply: Optional[Reply]) -> None:
-            if reply:
+            if reply and reply.is_unfinished:
+                self._meter.add(input_tokens, max_output)
+                self.warn("A model call was left unfinished, so the budget counts its whole output limit. Read every response, or lower the limit.")
+            elif reply:
                 self.count(input_tokens, reply)
             self._meter.release(reservation)
 
@@ -273,10 +278,10 @@ class RunTracker:
         exposure = run.exposure or {}
         return RunInfo(run.id, exposure.get("lessons", []), exposure.get("heldOut", False), self._task_type)
 
-    def fail(self, call: ModelCall, error: BaseException) -> None:
+    def fail(self, call: ModelCall, error: BaseException, streamed_tokens: int = 0) -> None:
         # A provider charges for the prompt of a canceled call.
         is_canceled = not isinstance(error, Exception)
-        self._meter.add(call.input_tokens if is_canceled else 0, 0)
+        self._meter.add(call.input_tokens if is_canceled or streamed_tokens else 0, streamed_tokens)
         self._meter.release(call.reservation)
         call.run.has_failed = not is_canceled
         self._interrupt(call.run)

@@ -34,7 +34,7 @@ from ._conversations import Message, Transcript, describe_content
 from ._meter import MAX_MODEL_OUTPUT, SAFE_MAX_OUTPUT
 from ._middleware import Middleware, for_reflection, lower_limits, read_choices, read_limit
 from ._rpc import to_recordable
-from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, read_run_options
+from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options
 from .errors import HAPError
 from .files import File
 
@@ -44,6 +44,7 @@ _RUN = "hyperspace"
 _BUDGET = "hyperspace_budget"
 _ROLES = {"human": "user", "ai": "assistant", "AIMessageChunk": "assistant"}
 _EXECUTED = "hyperspace_executed"
+_UNFINISHED = Reply("", is_unfinished=True)
 # LangChain has no common name for a model's limit of output tokens.
 _OUTPUT_LIMITS = ("max_tokens", "max_output_tokens", "max_completion_tokens", "num_predict")
 # The fields in which models hold further parts of a request.
@@ -195,6 +196,7 @@ class _SideCalls(_Handler):
     def __init__(self, runs: RunTracker) -> None:
         self._runs = runs
         self._calls: dict[str, Callable[[Reply | None], None] | None] = {}
+        self._streaming: set[str] = set()
         self.marker = _BudgetMarker(self)
         # An asynchronous call awaits this handler first, and so blocks no thread. A synchronous call runs it last, and ignores its errors.
         self.async_start = _Handler()
@@ -213,18 +215,24 @@ class _SideCalls(_Handler):
     def on_llm_end(self, response: Any, *, run_id: Any, **_: Any) -> None:
         self._end(str(run_id), _read_result(response))
 
+    def on_llm_new_token(self, token: Any, *, run_id: Any, **_: Any) -> None:
+        if str(run_id) in self._calls:
+            self._streaming.add(str(run_id))
+
     def on_llm_error(self, error: BaseException, *, run_id: Any, **_: Any) -> None:
-        self._end(str(run_id), None)
+        is_paid = str(run_id) in self._streaming or not isinstance(error, Exception) or "Timeout" in type(error).__name__
+        self._end(str(run_id), _UNFINISHED if is_paid else None)
 
     def _claim(self, run_id: Any) -> bool:
         if str(run_id) in self._calls:
             return False
         self._calls[str(run_id)] = None
         # LangChain reports no end of a canceled call.
-        weakref.finalize(run_id, self._end, str(run_id), Reply(""))
+        weakref.finalize(run_id, self._end, str(run_id), _UNFINISHED)
         return not _is_reserved()
 
     def _end(self, run_id: str, reply: Reply | None) -> None:
+        self._streaming.discard(run_id)
         if end := self._calls.pop(run_id, None):
             end(reply)
 
@@ -238,6 +246,7 @@ class _RequestCheck(_Handler):
         self.has_limit = runs.has_limit
         self._reserved = reserved
         self._paid: Reply | None = None
+        self._streamed_tokens = 0
         self._nested = ExitStack()
 
     def finish(self, reply: Reply) -> RunInfo:
@@ -249,9 +258,15 @@ class _RequestCheck(_Handler):
     def fail(self, error: BaseException) -> None:
         with self._nested:
             self._count_paid()
-            self._runs.fail(self._call, error)
+            self._runs.fail(self._call, error, self._streamed_tokens)
+
+    def on_llm_new_token(self, token: Any, *, chunk: Any = None, **_: Any) -> None:
+        # A chunk of reasoning or of a tool call has no text, but at least one token.
+        self._streamed_tokens += max(1, estimate_tokens(getattr(chunk, "text", token)))
+        self._reserved = 0
 
     def on_llm_end(self, response: Any, **_: Any) -> None:
+        self._streamed_tokens = 0
         self._count_paid()
         self._paid = _read_result(response)
         self._reserved = 0
@@ -261,6 +276,9 @@ class _RequestCheck(_Handler):
         if not any((self._call.run.instructions or "") in text for text in texts):
             self._runs.warn("A model call lacks the lessons. List HyperspaceMiddleware last, after any middleware that replaces the prompt.")
         self._count_paid()
+        if self._streamed_tokens:
+            self._runs.count(self._call.input_tokens, Reply("", output_tokens=self._streamed_tokens))
+            self._streamed_tokens = 0
         if self._runs.has_limit and (size := _read_size(serialized, messages, **details)).max_output > self._reserved:
             self._nested.callback(self._runs.begin_nested_call(*size), None)
 

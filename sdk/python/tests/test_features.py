@@ -22,6 +22,8 @@ ANSWER = {"type": "message", "id": "msg_1", "role": "assistant", "content": [{"t
 FAILURE = {"type": "mcp_call", "id": "mcp_1", "server_label": "db", "name": "query", "arguments": "{}", "error": "No such column."}
 SERVER = {"type": "mcp", "server_label": "db", "server_url": "http://127.0.0.1/", "allowed_tools": ["query"], "require_approval": "never"}
 USAGE = {"input_tokens": 7, "output_tokens": 1, "total_tokens": 90, "input_tokens_details": {"cached_tokens": 0}}
+DELTA = {"type": "response.output_text.delta", "delta": "word" * 100, "output_index": 0, "content_index": 0}
+BROKEN_STREAM = "".join(f"data: {json.dumps(event)}\n\n" for event in [*[DELTA] * 9, {"error": {"message": "Broken."}}]).encode()
 
 
 @dataclass
@@ -58,6 +60,8 @@ class FeatureTest(unittest.IsolatedAsyncioTestCase):
         self.requests.append(json.loads(request.content))
         output = self.outputs.pop(0) if self.outputs else [ANSWER]
         output = output() if callable(output) else output
+        if isinstance(output, bytes):
+            return httpx.Response(200, content=output)
         if isinstance(output, str):
             return httpx.Response(400, json={"error": {"message": output}})
         return httpx.Response(200, json={"id": f"resp_{uuid.uuid4().hex}", "model": "m", "output": output, "usage": USAGE})
@@ -272,6 +276,38 @@ class LangChainTests(FeatureTest):
                     await run(None, [])
                 self.assertNotIn("Help.", str(self.requests))
                 self.hyperspace.close()
+
+    async def test_unfinished_stream_counts_its_whole_limit_and_a_rejected_request_nothing(self):
+        for kind in ("dropped", "broken", "closed"):
+            with self.subTest(kind):
+                run = self.create()
+                self.calls.clear()
+                model = self.hyperspace.wrap(self.create_model(5000))
+                self.outputs = ["Rejected.", BROKEN_STREAM]
+                self.assertRaisesRegex(Exception, "Rejected", list, model.stream("Hi."))
+                if kind == "dropped":
+                    next(model.stream("Hi."))
+                elif kind == "broken":
+                    self.assertRaisesRegex(Exception, "Broken", list, model.stream("Hi."))
+                else:
+                    stream = model.astream("Hi.")
+                    await anext(stream)
+                    await stream.aclose()
+                run("Hi.")
+                self.assertAlmostEqual(self.count_tokens(), 5090, delta=50)
+
+    def test_unfinished_stream_of_the_agent_is_estimated(self):
+        self.outputs = [BROKEN_STREAM]
+        self.assertRaisesRegex(Exception, "Broken", self.create(streaming=True), "Hi.")
+        self.assertAlmostEqual(self.count_tokens(), 900, delta=50)
+
+    def test_repetition_of_a_broken_stream_is_reserved_again(self):
+        from langchain.agents.middleware import ModelRetryMiddleware
+
+        self.outputs = [BROKEN_STREAM]
+        retry = ModelRetryMiddleware(max_retries=1, initial_delay=0, on_failure="error")
+        self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.create(later=[retry], streaming=True), "Hi.")
+        self.assertAlmostEqual(self.count_tokens(), 900, delta=50)
 
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]

@@ -4,7 +4,8 @@ import { describeContent } from './conversations.js'
 import { type StepHandler, declareChannel, getStepConfig, getStepHandler, leaveStep, observeSteps } from './langchain-steps.js'
 import { safeMaxOutput } from './meter.js'
 import { Middleware, copyOptions, copySettings, lowerLimits, readChoices, readLimit } from './middleware.js'
-import { type MiddlewareOptions, type ModelCall, type Reply, type RunOptions, RunTracker, type SideCall, type Turn, readRunOptions } from './runs.js'
+import type { MiddlewareOptions, ModelCall, Reply, RunOptions, SideCall, Turn } from './runs.js'
+import { RunTracker, charactersPerToken, readRunOptions } from './runs.js'
 
 export type { MiddlewareOptions, RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -82,6 +83,7 @@ interface Request {
 
 // LangChain has no common name for a model's limit of output tokens.
 const outputLimits = ['maxTokens', 'maxCompletionTokens', 'maxOutputTokens', 'numPredict']
+const unfinished: Reply = { text: '', isUnfinished: true }
 // A process can load this module twice, as ESM and as CommonJS.
 const registry: Registry = (Object(globalThis)[Symbol.for('hyperspace.langchain')] ??= {
   prompts: new WeakMap(),
@@ -198,6 +200,7 @@ class SideCalls implements StepHandler {
   isInAgentCall = false
   readonly #calls = new Map<string, (reply?: Reply) => void>()
   readonly #batches = new WeakMap<object, Batch>()
+  readonly #streaming = new Set<string>()
   #summaryError: unknown
 
   constructor(
@@ -225,6 +228,7 @@ class SideCalls implements StepHandler {
       const release = await batch.reservation
       this.#calls.set(id, reply => {
         this.#calls.delete(id)
+        this.#streaming.delete(id)
         if (reply) batch.replies.push(reply)
         if (++batch.ended === batch.starts.length) release(...batch.replies)
       })
@@ -238,13 +242,22 @@ class SideCalls implements StepHandler {
     this.#calls.get(id)?.(readResult(result))
   }
 
-  handleLLMError(_: unknown, id: string): void {
-    this.#calls.get(id)?.()
+  handleLLMNewToken(_: unknown, __: unknown, id: string): void {
+    if (this.#calls.has(id)) this.#streaming.add(id)
+  }
+
+  handleChatModelStreamEvent(event: unknown, id: string): void {
+    this.handleLLMNewToken(event, undefined, id)
+  }
+
+  handleLLMError(error: unknown, id: string): void {
+    const isPaid = this.#streaming.has(id) || /Abort|Timeout/.test(Object(error).name)
+    this.#calls.get(id)?.(isPaid ? unfinished : undefined)
   }
 
   end(): void {
     // A stream that is dropped without being closed has no end.
-    for (const end of this.#calls.values()) end({ text: '' })
+    for (const end of this.#calls.values()) end(unfinished)
     // LangChain would replace the conversation with the error's text.
     if (this.#summaryError) throw new Error(`The summary was not requested. ${this.#summaryError}`, { cause: this.#summaryError })
   }
@@ -259,6 +272,8 @@ class ModelObserver {
   hasFailed = false
   // The last answer, which is not counted yet.
   #paid: Reply | undefined
+  // The output of a stream that has not ended.
+  #partial = ''
   readonly #releases: (() => void)[] = []
 
   /** @param reserved The reserved output tokens, or undefined without a budget. */
@@ -290,7 +305,7 @@ class ModelObserver {
 
   fail(): void {
     this.#countPaid()
-    this.call.fail()
+    this.call.fail(this.#partial || undefined, true)
     for (const release of this.#releases) release()
   }
 
@@ -298,13 +313,26 @@ class ModelObserver {
     this.prompt = start[1][0]
     if (this.runs.meter.hasLimit) registry.prompts.set(this.prompt, undefined)
     this.#countPaid()
+    if (this.#partial) this.call.count({ text: this.#partial })
+    this.#partial = ''
     const next = readSideCall(start)
     this.hasFailed = (next.maxOutput ?? Infinity) > (this.reserved ?? Infinity)
     if (this.hasFailed) this.#releases.push(await this.runs.beginSideCall(next, true))
     this.hasFailed = false
   }
 
+  handleLLMNewToken(text: string): void {
+    // A chunk of reasoning or of a tool call has no text, but at least one token.
+    this.#partial += String(text).padEnd(charactersPerToken)
+    this.reserved &&= 0
+  }
+
+  handleChatModelStreamEvent({ delta }: { delta?: { text?: string } }): void {
+    this.handleLLMNewToken(delta?.text ?? '')
+  }
+
   handleLLMEnd(result: ModelResult): void {
+    this.#partial = ''
     this.#countPaid()
     this.#paid = readResult(result)
     this.reserved &&= 0
@@ -347,16 +375,12 @@ function observeStreams(model: Model): void {
   const stream = base._streamIterator
   base._streamIterator = async function* (input: unknown, options?: { callbacks?: unknown }) {
     let prompt: Message[] = []
-    let text = ''
     const handleChatModelStart = (...start: ModelStart) => void (prompt = start[1][0])
     const callbacks = addHandler(options?.callbacks ?? getStepConfig().callbacks, { name: 'hyperspace-stream', awaitHandlers: true, handleChatModelStart })
     try {
-      for await (const chunk of stream.call(this, input, { ...options, callbacks })) {
-        text += chunk.text
-        yield chunk
-      }
+      yield* stream.call(this, input, { ...options, callbacks })
     } finally {
-      registry.prompts.get(prompt)?.({ text })
+      registry.prompts.get(prompt)?.(unfinished)
     }
   }
 }

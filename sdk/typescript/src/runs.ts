@@ -103,6 +103,8 @@ export interface Reply {
   completed?: ToolCall[]
   /** Whether the framework cannot use this output. The run has crashed unless it goes on. */
   hasFailed?: boolean
+  /** Whether a side call ended before its usage arrived. The provider may charge for output that nobody read. */
+  isUnfinished?: boolean
   /** The reported tokens. The input includes cached tokens, and the output includes reasoning. */
   usage?: { input: number | undefined; output: number | undefined; cacheWrite?: number | undefined; total?: number | undefined } | undefined
 }
@@ -163,7 +165,7 @@ const maxSystemLength = 200_000
 const maxRunLength = 500_000
 const maxCorrectionLength = 1000
 const maxDepth = 12
-const charactersPerToken = 4
+export const charactersPerToken = 4
 const callsPerFreeSession = 5000
 const watchRemedy = 'Call the agent in hyperspace.watch(() => ...).'
 
@@ -332,7 +334,12 @@ export class RunTracker {
       throw new HyperspaceError('BUDGET_EXCEEDED', `The budget cannot cover ${choices * maxOutput} output tokens of a middleware's or tool's model. ${remedy}`)
     }
     return (...replies) => {
-      for (const reply of replies) this.#count({ input: Math.ceil(size.input / replies.length) }, reply)
+      if (replies.some(reply => reply.isUnfinished)) {
+        this.meter.add(size.input, choices * maxOutput)
+        this.warn('A model call was left unfinished, so the budget counts its whole output limit. Read every response, or lower the limit.')
+      } else {
+        for (const reply of replies) this.#count({ input: Math.ceil(size.input / replies.length) }, reply)
+      }
       this.meter.release(reservation)
     }
   }

@@ -286,18 +286,49 @@ test('langchain limits a configurable or bound model, and keeps its settings', a
   assert.deepEqual(requests.map(sent => [sent.model, sent.max_output_tokens, sent.truncation]), [['small', 4096, undefined], ['m', 4096, 'auto']])
 })
 
-test('langchain counts and releases a stream that is left early', async () => {
-  const { sent, hyperspace } = await attach('langchain', 'triage', 9000)
-  const model = createChat({ maxTokens: 5000 })
-  const leave = async streaming => {
-    outputs.push(new Response(`data: ${JSON.stringify({ type: 'response.output_text.delta', delta: 'word'.repeat(100) })}\n\n`.repeat(9)))
-    for await (const _ of await streaming.stream('Hi.')) break
+const deltas = `data: ${JSON.stringify({ type: 'response.output_text.delta', delta: 'word'.repeat(100) })}\n\n`.repeat(9)
+const brokenStream = () => new Response(`${deltas}data: {"error":{"message":"Broken."}}\n\n`)
+
+for (const [kind, abandon] of Object.entries({
+  closed: stream => stream.return(),
+  dropped: stream => stream.next(),
+  broken: stream => assert.rejects(Array.fromAsync(stream), /Broken/),
+  aborted(stream, controller) {
+    controller.abort()
+    return assert.rejects(Array.fromAsync(stream))
+  },
+})) {
+  test(`langchain counts the whole limit of a stream that is ${kind}, and releases it`, async () => {
+    const { sent, warnings, hyperspace } = await attach('langchain', 'triage', 9000)
+    const controller = new AbortController()
+    const beforeAgent = async () => void (await abandon(await createChat({ maxTokens: 5000 }).stream('Hi.', { signal: controller.signal }), controller))
+    outputs.push(brokenStream())
+    await start.langchain(hyperspace, { middleware: [{ name: 'peeking', beforeAgent }, hyperspace] })
+    await hyperspace.flush()
+    assert.equal(Math.floor(sent.at(-1).usage.tokens / 100), 50)
+    assert.match(warnings.join(), /whole output limit/)
+  })
+}
+
+test('langchain counts a closed stream outside a run, but no rejected request', async () => {
+  const model = (await attach('langchain', 'triage', 9000)).hyperspace.wrap(createChat({ maxTokens: 5000 }))
+  outputs.push(Response.json({}, { status: 400 }), new Response(deltas))
+  await assert.rejects(model.stream('Hi.'), /400/)
+  for await (const _ of await model.stream('Hi.')) break
+  await assert.rejects(model.invoke('Hi.'), /cannot cover/)
+})
+
+test("langchain estimates the agent's own unfinished stream", async () => {
+  for (const read of [
+    async agent => Array.fromAsync(await agent.stream({ messages: ['Hi.'] }, { streamMode: 'messages' })),
+    async agent => (await agent.streamEvents({ messages: ['Hi.'] }, { version: 'v3' })).output,
+  ]) {
+    const { sent, hyperspace } = await attach('langchain', 'triage', 9000)
+    outputs.push(brokenStream())
+    await assert.rejects(read(createAgent({ model: createChat(), middleware: [hyperspace] })), /Broken/)
+    await hyperspace.close()
+    assert.equal(Math.floor(sent.at(-1).usage.tokens / 100), 9)
   }
-  await leave(hyperspace.wrap(model))
-  const peeking = { name: 'peeking', beforeAgent: () => leave(model).then(() => leave(model)) }
-  await start.langchain(hyperspace, { middleware: [peeking, hyperspace] })
-  await hyperspace.flush()
-  assert.ok(sent.at(-1).usage.tokens > 300)
 })
 
 test('langchain sends no call if the lookup of its budget fails', async () => {
@@ -333,6 +364,13 @@ for (const [caller, createOptions] of Object.entries({
     }
   })
 }
+
+test('langchain reserves the repetition of a broken stream again', async () => {
+  const { hyperspace } = await attach('langchain', 'triage', 3000)
+  const repeating = { name: 'repeating', wrapModelCall: (request, handler) => handler(request).catch(() => handler(request)) }
+  outputs.push(brokenStream())
+  await assert.rejects(start.langchain(hyperspace, { model: createChat({ streaming: true }), middleware: [hyperspace, repeating] }), /BUDGET_EXCEEDED/)
+})
 
 test('langchain admits or rejects the prompts of one call together', async () => {
   const { sent, hyperspace } = await attach('langchain', 'triage', 5000)
