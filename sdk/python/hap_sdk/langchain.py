@@ -58,6 +58,12 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
 
     A call names its end user and its conversation with {"configurable": {"hyperspace": {"user": ..., "conversation": ...}}}. The default
     conversation is the thread. The only error that the middleware adds to a model call is a HAPError with the code BUDGET_EXCEEDED.
+
+    The budget also covers the chat models of tools, of other middleware, and of subagents without their own budget. If such a call is left unfinished,
+    its whole output limit counts. Embeddings and text completion models are not covered.
+
+    A plain thread lacks the run's context, so the budget can neither see its model calls nor warn of them. Pass its model through wrap(), or use
+    asyncio.to_thread or LangChain's ContextThreadPoolExecutor.
     """
 
     @cached_property
@@ -211,6 +217,9 @@ class _SideCalls(_Handler):
         if self._claim(run_id):
             with _protect_conversation(**details):
                 self._calls[str(run_id)] = await self._runs.abegin_side_call(*_read_size(serialized, messages, **details))
+
+    def on_llm_start(self, *_: Any, **__: Any) -> None:
+        self._runs.warn("The budget does not cover text completion models. Use a chat model.")
 
     def on_llm_end(self, response: Any, *, run_id: Any, **_: Any) -> None:
         self._end(str(run_id), _read_result(response))

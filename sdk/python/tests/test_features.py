@@ -309,6 +309,29 @@ class LangChainTests(FeatureTest):
         self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.create(later=[retry], streaming=True), "Hi.")
         self.assertAlmostEqual(self.count_tokens(), 900, delta=50)
 
+    def test_thread_needs_the_context_of_its_run_to_be_counted(self):
+        from langchain.agents.middleware import before_agent
+        from langchain_core.runnables.config import ContextThreadPoolExecutor
+
+        @before_agent
+        def guard(state, runtime):
+            with executor(1) as pool:
+                pool.submit(self.create_model(100).invoke, "Is it safe?").result()
+
+        for executor, tokens in ((ThreadPoolExecutor, 90), (ContextThreadPoolExecutor, 180)):
+            self.create(later=[guard])("Hi.")
+            self.assertEqual(self.count_tokens(), tokens)
+
+    def test_text_completion_model_causes_a_warning(self):
+        from langchain.agents.middleware import before_agent
+        from langchain_core.language_models import FakeListLLM
+
+        logging.disable(logging.NOTSET)
+        guard = before_agent(lambda state, runtime: FakeListLLM(responses=["Yes."]).invoke("Is it safe?") and None, name="guard")
+        with self.assertLogs("hap_sdk") as logs:
+            self.create(later=[guard])("Hi.")
+        self.assertIn("Use a chat model", logs.output[0])
+
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]
         self.create([SERVER])("Count.")

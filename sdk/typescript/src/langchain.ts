@@ -94,6 +94,9 @@ const registry: Registry = (Object(globalThis)[Symbol.for('hyperspace.langchain'
 /**
  * Middleware for LangChain's `createAgent` that records the agent's runs, adds its lessons to its instructions, and enforces a budget. A call passes its
  * `RunOptions` in `configurable.hyperspace`. The only error that it adds to a model call has BUDGET_EXCEEDED as its `cause`.
+ *
+ * The budget also covers the chat models of tools, of other middleware, and of subagents without their own budget. If such a call is left unfinished,
+ * its whole output limit counts. Embeddings and text completion models are not covered.
  */
 export class HyperspaceMiddleware extends Middleware<AgentResult> {
   // Checkpoints store this name, so another instance can resume a run only if it is constant.
@@ -236,6 +239,10 @@ class SideCalls implements StepHandler {
       if (metadata?.lc_source === 'summarization') this.#summaryError = error
       throw error
     }
+  }
+
+  handleLLMStart(): void {
+    this.findRuns()?.warn('The budget does not cover text completion models. Use a chat model.')
   }
 
   handleLLMEnd(result: ModelResult, id: string): void {

@@ -5,7 +5,7 @@ import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
 import { RunnableBinding, RunnableLambda } from '@langchain/core/runnables'
 import { Command, MemorySaver } from '@langchain/langgraph'
-import { ChatOpenAI } from '@langchain/openai'
+import { ChatOpenAI, OpenAI } from '@langchain/openai'
 import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
 import { Output, generateText, stepCountIs, tool } from 'ai'
 import { createAgent, dynamicSystemPromptMiddleware, modelRetryMiddleware, providerStrategy, tool as chainTool, toolStrategy } from 'langchain'
@@ -370,6 +370,12 @@ test('langchain reserves the repetition of a broken stream again', async () => {
   const repeating = { name: 'repeating', wrapModelCall: (request, handler) => handler(request).catch(() => handler(request)) }
   outputs.push(brokenStream())
   await assert.rejects(start.langchain(hyperspace, { model: createChat({ streaming: true }), middleware: [hyperspace, repeating] }), /BUDGET_EXCEEDED/)
+})
+
+test('langchain warns of a text completion model', async () => {
+  const { warnings, hyperspace } = await attach('langchain', 'triage', 9000)
+  await start.langchain(hyperspace, { middleware: [guarding(new OpenAI({ model: 'm', apiKey: 'none' })), hyperspace] })
+  assert.match(warnings.join(), /Use a chat model/)
 })
 
 test('langchain admits or rejects the prompts of one call together', async () => {
