@@ -448,7 +448,7 @@ def _limit_model(model: Any, limit: int) -> Any:
     if hasattr(type(model), "_model_params"):
         return _limit_model(model._model(), limit)
     if isinstance(model, RunnableWithFallbacks):
-        first, *fallbacks = (_limit_model(each, min(limit, read_limit(vars(each)) or limit)) for each in model.runnables)
+        first, *fallbacks = (_limit_model(each, min(limit, read_limit(vars(getattr(each, "bound", each))) or limit)) for each in model.runnables)
         return model.model_copy(update={"runnable": first, "fallbacks": fallbacks})
     if isinstance(model, RunnableBinding):
         return model.model_copy(update={"bound": _limit_model(model.bound, limit), "kwargs": lower_limits(model.kwargs, limit)})

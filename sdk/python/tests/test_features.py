@@ -214,6 +214,15 @@ class LangChainTests(FeatureTest):
             create_agent(model, [route], middleware=[self.hyperspace]).invoke({"messages": ["Hi."]}, {"configurable": {"model": "small"}})
         self.assertEqual([(sent["model"], sent["max_output_tokens"]) for sent in self.requests], [("small", 4096), ("m", 4096), ("m", 100)])
 
+    def test_bound_fallback_keeps_its_lower_limit(self):
+        from langchain.agents import create_agent
+
+        self.create()
+        self.outputs = ["Unavailable."]
+        model = self.create_model().with_fallbacks([self.create_model(100).bind(truncation="auto")])
+        create_agent(model, middleware=[self.hyperspace]).invoke({"messages": ["Hi."]})
+        self.assertEqual([sent["max_output_tokens"] for sent in self.requests], [4096, 100])
+
     def test_cache_hits_are_free_and_a_wrapped_model_counts_in_any_thread(self):
         from langchain_core.caches import InMemoryCache
 
