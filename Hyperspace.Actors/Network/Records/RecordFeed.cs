@@ -36,6 +36,7 @@ internal sealed partial class RecordFeed(
     private readonly HashSet<string> _failed = [];
     private TaskCompletionSource<bool> _nextPass = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _position;
+    private long _deliveredVersion = -1;
     private volatile bool _isFailing;
 
     /// <summary>The feed's first envelope type if its last delivery failed, or null.</summary>
@@ -50,6 +51,11 @@ internal sealed partial class RecordFeed(
     /// <summary>Waits until the handler has received every change that was committed before this call. The result is false if a delivery failed.</summary>
     public Task<bool> WaitAsync()
     {
+        if (Volatile.Read(ref _deliveredVersion) == store.Version && !IsStopped)
+        {
+            return Task.FromResult(true);
+        }
+
         var pass = Volatile.Read(ref _nextPass).Task;
         return _signal.Writer.TryWrite(true) ? pass : Task.FromResult(false);
     }
@@ -77,6 +83,7 @@ internal sealed partial class RecordFeed(
         do
         {
             var pass = Interlocked.Exchange(ref _nextPass, new(TaskCreationOptions.RunContinuationsAsynchronously));
+            var version = store.Version;
             var isComplete = await TryDeliverAllAsync(retriesFailed: retry.IsCompleted).ConfigureAwait(false);
             if (isComplete)
             {
@@ -90,6 +97,7 @@ internal sealed partial class RecordFeed(
             }
 
             _isFailing = !isComplete;
+            Volatile.Write(ref _deliveredVersion, isComplete ? version : -1);
             pass.SetResult(isComplete);
         } while (await _signal.Reader.WaitToReadAsync().ConfigureAwait(false) && _signal.Reader.TryRead(out _) && !IsStopped);
 

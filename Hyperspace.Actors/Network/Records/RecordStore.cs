@@ -63,9 +63,13 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     private readonly Dictionary<string, CirclePolicy> _policies = [];
     private Dictionary<string, CircleAuthors>? _circles;
     private bool _hasNewCircles;
+    private long _version;
 
     /// <summary>Raised after each transaction, before any other thread sees its effects. Handlers must not block or call the store.</summary>
     public event Action<RecordCommit>? Committed;
+
+    /// <summary>A number that grows before any thread can see a change of the records. Reading it takes no lock.</summary>
+    public long Version => Volatile.Read(ref _version);
 
     /// <inheritdoc cref="RecordLimits.MaxAuthorBytes"/>
     public long MaxAuthorBytes { get; init; } = RecordLimits.MaxAuthorBytes;
@@ -88,6 +92,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         {
             _circles = circles.ToDictionary(circle => circle.CircleId);
             _hasNewCircles = true;
+            Interlocked.Increment(ref _version);
         }
     }
 
@@ -273,6 +278,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
     private RecordCommit Commit(Action<RecordCommit> write, bool isAtomic = false, bool isSynced = false)
     {
+        Interlocked.Increment(ref _version);
         var commit = new RecordCommit();
         File.Connection.Execute($"PRAGMA synchronous = {(isSynced ? "FULL" : "NORMAL")}");
         try

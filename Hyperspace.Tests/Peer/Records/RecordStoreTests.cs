@@ -244,6 +244,19 @@ public sealed class RecordStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Current_view_is_read_without_waiting_until_its_feed_stops()
+    {
+        var record = Seal(Ada, 1);
+        _store.Import([record]);
+        await AssertViewAsync([record]);
+        await _feed.WaitAsync();
+
+        Assert.All(Enumerable.Range(0, 100), _ => Assert.True(_feed.WaitAsync().IsCompleted));
+        _feed.Dispose();
+        Assert.False(await _feed.WaitAsync());
+    }
+
+    [Fact]
     public void Circle_record_is_rejected_on_public_paths_and_its_audience_cannot_be_removed()
     {
         var record = Seal(Ada, 1);
