@@ -113,7 +113,8 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
             } while (!work.IsCompleted);
 
             await work;
-            report($"{durations.Count} runs in {durations.Sum():0} ms; log: {MeasureLog(options)}");
+            var slowest = durations.Index().OrderByDescending(run => run.Item).Take(5).Select(run => $"run {run.Index} took {run.Item:0} ms");
+            report($"{durations.Count} runs in {durations.Sum():0} ms; {string.Join(", ", slowest)}; log: {MeasureLog(options)}");
             return durations.Max();
         }
     }

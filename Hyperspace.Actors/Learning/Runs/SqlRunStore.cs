@@ -2,6 +2,7 @@ using System.Data.Common;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
@@ -321,7 +322,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         }
 
         var wasFull = false;
-        while (ListExcess() is { Count: > 0 } excess)
+        while (await ListExcessAsync().ConfigureAwait(false) is { Count: > 0 } excess)
         {
             var listed = excess.ToDictionary(run => run.Locator, run => run.RatedMs);
             await DeleteInBatchesAsync(excess, (file, run) => run.RatedMs == listed[run.Locator] ? Expire(file, run) : null).ConfigureAwait(false);
@@ -653,7 +654,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
     }
 
     /// <summary>Returns the next runs to delete if the store is too large: unrated ones first, and unread corrections last.</summary>
-    private List<LoggedRun> ListExcess()
+    private async Task<List<LoggedRun>> ListExcessAsync()
     {
         const string Sizes = """
             SELECT task_type, CAST(sum(size) AS BIGINT), sum(is_run) FROM (
@@ -673,14 +674,20 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             return [];
         }
 
-        var sizes = database.Read(file => file.Query(Sizes, row => new TaskTypeSize(row.GetString(0), row.GetInt64(1), row.GetInt64(2)), RowBytes));
-        return
-        [
-            .. from excess in RunQuota.FindExcess(sizes, usedBytes, MaxBytes)
-            let values = new object[] { excess.TaskType, excess.Candidates, (int)Reading.Correction, (int)Reading.UserCorrection, excess.Runs }
-            from run in database.Read(file => Select(file, LeastUseful, values))
-            select run,
-        ];
+        // These queries read the whole store, which takes seconds.
+        List<LoggedRun> runs = [];
+        await DiskWork.RunAsync(Scan).ConfigureAwait(false);
+        return runs;
+
+        void Scan()
+        {
+            var sizes = database.Read(file => file.Query(Sizes, row => new TaskTypeSize(row.GetString(0), row.GetInt64(1), row.GetInt64(2)), RowBytes));
+            foreach (var excess in RunQuota.FindExcess(sizes, usedBytes, MaxBytes))
+            {
+                object[] values = [excess.TaskType, excess.Candidates, (int)Reading.Correction, (int)Reading.UserCorrection, excess.Runs];
+                runs.AddRange(database.Read(file => Select(file, LeastUseful, values)));
+            }
+        }
     }
 
     // One batch at a time, because two could each leave a system prompt for the other to delete.

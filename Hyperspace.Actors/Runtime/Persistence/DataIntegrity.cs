@@ -87,15 +87,17 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
         for (var delay = FirstCheckDelay; !cancellationToken.IsCancellationRequested; delay = CheckInterval)
         {
             await Task.Delay(delay, RealTime.Clock, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            Run(() =>
-            {
-                foreach (var damage in Check(isFull: true, cancellationToken).ToList())
-                {
-                    warn(damage.Message);
-                }
+            await DiskWork.RunAsync(() => Run(CheckAll)).ConfigureAwait(false);
+        }
 
-                DeleteExpiredCopies();
-            });
+        void CheckAll()
+        {
+            foreach (var damage in Check(isFull: true, cancellationToken).ToList())
+            {
+                warn(damage.Message);
+            }
+
+            DeleteExpiredCopies();
         }
 
         void Run(Action check)

@@ -130,17 +130,42 @@ public sealed class SqliteDatabaseTests : IDisposable
     }
 
     [Fact]
-    public async Task Wal_is_checkpointed_long_before_a_commit_would_force_it()
+    public void Backlog_of_a_long_read_is_checkpointed_in_the_background_and_the_log_is_then_reused()
     {
-        await AddAsync(0);
-        var path = Path.Combine(_directory.FullName, "notes.db");
-        var empty = new FileInfo(path).Length;
-        for (var id = 1; id < SqliteCheckpoints.CommitsPerCheckpoint; id++)
+        const int Large = SqliteCheckpoints.PagesPerCheckpoint * 4096;
+        var path = Path.Combine(_directory.FullName, "blobs.db");
+        using var writer = SqliteFile.Open(path, "CREATE TABLE blobs (bytes BLOB)");
+        var checkpoints = new SqliteCheckpoints(path);
+        using (var reader = SqliteFile.OpenReadOnly(path))
         {
-            await AddAsync(id);
+            reader.Execute("BEGIN; SELECT count(*) FROM blobs");
+            Commit(Large);
         }
 
-        await Eventually.TrueAsync(() => new FileInfo(path).Length > empty);
+        Commit(1);
+        Assert.InRange(new FileInfo(path).Length, 0, Large / 100);
+
+        Commit(Large);
+        Assert.True(new FileInfo(path).Length > 2 * Large);
+
+        Commit(1);
+        Commit(Large);
+        Assert.InRange(new FileInfo($"{path}-wal").Length, 0, 2 * Large);
+
+        void Commit(int bytes)
+        {
+            writer.Execute($"INSERT INTO blobs VALUES (zeroblob({bytes}))");
+            checkpoints.RecordCommit(writer);
+            checkpoints.Dispose();
+        }
+    }
+
+    [Fact]
+    public async Task Commits_leave_checkpoints_to_the_background()
+    {
+        await _store.WriteAsync(file => file.Connection.Execute($"CREATE TABLE blobs AS SELECT zeroblob({SqliteCheckpoints.PagesPerCheckpoint * 4096})"));
+
+        Assert.True(_store.Write(file => (long)file.Scalar("PRAGMA wal_autocheckpoint")!) > SqliteCheckpoints.PagesPerCheckpoint);
     }
 
     [ThoroughFact]
