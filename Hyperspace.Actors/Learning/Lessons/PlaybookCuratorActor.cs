@@ -58,9 +58,9 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         _registry = registry;
         Context.SetReceiveTimeout(IdleTimeout);
         Receive<ReceiveTimeout>(_ => Context.Parent.Tell(new Passivate(StopEntity.Instance)));
-        Receive<RunRated>(rated =>
+        Receive<PlaybookRated>(rated =>
         {
-            if (rated.Run.Share > 0 && _uncounted.Add(rated.Run.Playbook))
+            if (rated.IsCompared && _uncounted.Add(rated.Key))
             {
                 ScheduleSave();
             }

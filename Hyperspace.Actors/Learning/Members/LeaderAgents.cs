@@ -129,12 +129,9 @@ internal sealed class LeaderAgents(
                 break;
             case AgentMessages.Rated rated when store.Find(rated.Locator) is { } run:
                 var change = new RunRated(run, rated.WasAccepted is { } before ? new(before, rated.WasReviewed) : null) { IsWithdrawn = rated.IsWithdrawn };
-                if (rated.CreditsTools)
-                {
-                    return await effects.ChangeAsync([change]).ConfigureAwait(false);
-                }
-
-                effects.NotifyPlaybook(change);
+                return await effects.ChangeAsync([change]).ConfigureAwait(false);
+            case AgentMessages.Counted counted:
+                effects.NotifyPlaybook(new(new(counted.TaskType, counted.Audience), counted.IsCompared));
                 break;
         }
 

@@ -19,6 +19,7 @@ internal sealed class LeaderLink : IDisposable
     private const int MaxBatchRequests = 128;
 
     private static readonly TimeSpan BatchInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxReplyWait = TimeSpan.FromMilliseconds(100);
 
     private readonly PeerCluster _cluster;
     private readonly Channel<Request> _waiting = Channel.CreateBounded<Request>(new BoundedChannelOptions(MaxWaitingRequests) { SingleReader = true });
@@ -65,7 +66,7 @@ internal sealed class LeaderLink : IDisposable
     private static Reply<T> ToReply<T>(object? reply)
         where T : class => reply is T expected ? expected : reply as Refusal ?? Unavailable;
 
-    // A batch does not wait for the previous reply, so a slow request delays only its own batch.
+    // A batch waits for the previous reply, so a busy leader gets fewer and larger ones. The wait is bounded, because one request can be slow.
     private async Task SendBatchesAsync()
     {
         while (await _waiting.Reader.WaitToReadAsync().ConfigureAwait(false))
@@ -76,8 +77,12 @@ internal sealed class LeaderLink : IDisposable
                 requests.Add(request);
             }
 
-            _ = SendAsync(requests.ToLookup(request => request.Message));
-            await Task.Delay(requests.Count < MaxBatchRequests ? BatchInterval : TimeSpan.Zero, _cluster.Time).ConfigureAwait(false);
+            var sending = SendAsync(requests.ToLookup(request => request.Message));
+            if (requests.Count < MaxBatchRequests)
+            {
+                await sending.WaitAsync(MaxReplyWait, _cluster.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(BatchInterval, _cluster.Time).ConfigureAwait(false);
+            }
         }
     }
 

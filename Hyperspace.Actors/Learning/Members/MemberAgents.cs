@@ -260,12 +260,14 @@ public sealed class MemberAgents : IDisposable
             return await _leader.AskAsync<FeedbackSaved>(new AgentMessages.SubmitFeedback(submitted, scope)).ConfigureAwait(false);
         }
 
-        var creditsTools = _store.FindContent(run.Number) is { } content && RunEffects.GetToolOutcomes(change.Run, content, isFirst: false).Count > 0;
-        await _leader
-            .ReportAsync(
-                new AgentMessages.Rated(run.Locator, change.Before?.IsAccepted, change.Before is { IsReviewed: true }, change.IsWithdrawn, creditsTools)
-            )
-            .ConfigureAwait(false);
+        var concernsTools =
+            _store.FindContent(run.Number) is { } content
+            && (content.Run.Steps.Any(step => !step.Ok) || RunEffects.GetToolOutcomes(change.Run, content, isFirst: false).Count > 0);
+        IInternalMessage report =
+            concernsTools || change.IsWithdrawn
+                ? new AgentMessages.Rated(run.Locator, change.Before?.IsAccepted, change.Before is { IsReviewed: true }, change.IsWithdrawn)
+                : new AgentMessages.Counted(run.Playbook.TaskType, run.Playbook.Audience, IsCompared: run.Share > 0);
+        await _leader.ReportAsync(report).ConfigureAwait(false);
         return new FeedbackSaved(IsWaiting: false, run.Playbook.Audience);
     }
 }

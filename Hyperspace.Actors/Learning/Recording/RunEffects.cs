@@ -123,10 +123,16 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
         bool WasRepaired(TrajectoryStep failed, int index) => calls.Skip(index).Any(call => call.Ok && call.Name == failed.Name && call.Input != failed.Input);
     }
 
-    /// <summary>Reports a change to its playbook's actors.</summary>
-    public void NotifyPlaybook(RunRated change)
+    /// <summary>Reports feedback to its playbook's actors.</summary>
+    public void NotifyPlaybook(PlaybookRated rated)
+    {
+        registry.Notify<LearningKeys.Reflectors>(rated);
+        registry.Notify<LearningKeys.Curators>(rated);
+    }
+
+    private void NotifyPlaybook(RunRated change)
     {
         registry.Notify<LearningKeys.Reflectors>(change);
-        registry.Notify<LearningKeys.Curators>(change);
+        NotifyPlaybook(new PlaybookRated(change.Run.Playbook, IsCompared: change.Run.Share > 0));
     }
 }

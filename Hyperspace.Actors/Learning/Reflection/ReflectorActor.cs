@@ -79,6 +79,11 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
         Context.SetReceiveTimeout(IdleTimeout);
         Receive<CallFailed>(failed => RunTask(() => OnCallFailedAsync(failed)));
         Receive<RunRated>(OnRunRated);
+        Receive<PlaybookRated>(rated =>
+        {
+            _feedback.Observe(rated.Key);
+            ScheduleModel(BatchDelay);
+        });
         Receive<PlaybookChanged>(_ => ScheduleModel(BatchDelay));
         Receive<CallRepaired>(OnCallRepaired);
         Receive<SalesDue>(_ => RunTask(ReviewSalesAsync));
@@ -157,8 +162,6 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private void OnRunRated(RunRated rated)
     {
         _failures.Observe(rated);
-        ScheduleModel(BatchDelay);
-        _feedback.Observe(rated.Run.Playbook);
         if (rated.IsWithdrawn)
         {
             RunTask(async () =>

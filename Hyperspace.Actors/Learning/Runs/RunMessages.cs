@@ -22,6 +22,13 @@ internal sealed record RunRated(LoggedRun Run, Verdict? Before, bool IsErased = 
     public bool IsWithdrawn { get; init; } = IsErased;
 }
 
+/// <summary>Reports that a playbook has new feedback, and whether it counts in the comparison with the holdout.</summary>
+internal sealed record PlaybookRated(PlaybookKey Key, bool IsCompared) : ITaskTypeMessage
+{
+    /// <inheritdoc/>
+    public string TaskType => Key.TaskType;
+}
+
 /// <summary>Asks a reflector to reply with <see cref="Akka.Done"/> once it has handled all earlier changes, and no saved count has these runs.</summary>
 internal sealed record ConfirmChanges(string TaskType, IReadOnlyList<RunRated> Erased) : ITaskTypeMessage;
 

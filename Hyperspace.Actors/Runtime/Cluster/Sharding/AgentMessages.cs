@@ -42,8 +42,11 @@ internal static class AgentMessages
     /// <summary>Reports a stored run, with the words that it passed to tools. It has effects if it crashed, has a rating or has a failed call.</summary>
     public sealed record Recorded(string Locator, string? Tenant, string Wording, bool HasEffects, bool HasFailures) : IInternalMessage;
 
-    /// <summary>Reports stored feedback, with the run's earlier verdict. It credits tools if the run called any of the network.</summary>
-    public sealed record Rated(string Locator, bool? WasAccepted, bool WasReviewed, bool IsWithdrawn, bool CreditsTools) : IInternalMessage;
+    /// <summary>Reports stored feedback, with the run's earlier verdict.</summary>
+    public sealed record Rated(string Locator, bool? WasAccepted, bool WasReviewed, bool IsWithdrawn) : IInternalMessage;
+
+    /// <summary>Reports stored feedback that concerns no tool, so the leader need not read its run. Equal reports in one batch are sent once.</summary>
+    public sealed record Counted(string TaskType, Audience Audience, bool IsCompared) : IInternalMessage;
 
     /// <summary>The reply to a report.</summary>
     public sealed record Noted : IInternalMessage;
