@@ -54,10 +54,13 @@ public sealed class CodingAgentTests : IAsyncLifetime
 
     public Task DisposeAsync() => _peer.DisposeAsync();
 
+    [ThoroughFact]
+    public Task Older_Codex_model_receives_the_same() =>
+        Model_receives_tools_lessons_and_a_request_for_a_lesson(CodingAgentKind.Codex, "codex", "CODEX_HOME", $"model = '{OlderCodexModel}'\n{CodexSettings}");
+
     [ThoroughTheory]
     [InlineData(CodingAgentKind.ClaudeCode, "claude", "CLAUDE_CONFIG_DIR", ClaudeSettings)]
     [InlineData(CodingAgentKind.Codex, "codex", "CODEX_HOME", CodexSettings)]
-    [InlineData(CodingAgentKind.Codex, "codex", "CODEX_HOME", $"model = '{OlderCodexModel}'\n{CodexSettings}")]
     [InlineData(CodingAgentKind.Gemini, "gemini", "GEMINI_CLI_HOME", GeminiSettings)]
     [InlineData(CodingAgentKind.OpenCode, "opencode", "OPENCODE_CONFIG", OpenCodeSettings)]
     [InlineData(CodingAgentKind.Copilot, "copilot", "COPILOT_HOME", "{}")]

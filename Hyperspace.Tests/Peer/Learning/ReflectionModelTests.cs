@@ -64,6 +64,7 @@ public sealed class ReflectionModelTests : RealTimeTest
     }
 
     [ThoroughFact]
+    [Nightly]
     public async Task Rewards_of_recorded_runs_teach_the_context_and_its_holdout_counts_them()
     {
         var desk = new TriageDesk();

@@ -239,7 +239,8 @@ public class SessionStateTests
         for (var i = 0; i < SessionLimits.MaxSteps - SessionLimits.MaxOpenReservations; i++)
         {
             session.Execute(Reserve($"r{i}", 0));
-            Assert.Null(session.Execute(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work() with { Output = text })).Refusal);
+            var output = i < 2 * SessionLimits.MaxTraceTextBytes / text.Length ? text : text[..100];
+            Assert.Null(session.Execute(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work() with { Output = output })).Refusal);
         }
 
         Assert.InRange(session.State!.TraceTextBytes, SessionLimits.MaxTraceTextBytes - SessionLimits.MaxStepTextBytes, SessionLimits.MaxTraceTextBytes);
