@@ -148,6 +148,12 @@ public sealed class SqliteDatabaseTests : IDisposable
         Commit(Large);
         Assert.True(new FileInfo(path).Length > 2 * Large);
 
+        using (var reader = SqliteFile.OpenReadOnly(path))
+        {
+            reader.Execute("BEGIN; SELECT count(*) FROM blobs");
+            Commit(1);
+        }
+
         Commit(1);
         Commit(Large);
         Assert.InRange(new FileInfo($"{path}-wal").Length, 0, 2 * Large);
@@ -161,8 +167,11 @@ public sealed class SqliteDatabaseTests : IDisposable
     }
 
     [Fact]
-    public async Task Commits_leave_checkpoints_to_the_background()
+    public async Task Only_queued_writes_move_checkpoints_to_the_background()
     {
+        _store.Write(file => file.Connection.Execute($"CREATE TABLE first AS SELECT zeroblob({SqliteCheckpoints.PagesPerCheckpoint * 4096})"));
+        Assert.Equal(1000L, _store.Write(file => file.Scalar("PRAGMA wal_autocheckpoint")));
+
         await _store.WriteAsync(file => file.Connection.Execute($"CREATE TABLE blobs AS SELECT zeroblob({SqliteCheckpoints.PagesPerCheckpoint * 4096})"));
 
         Assert.True(_store.Write(file => (long)file.Scalar("PRAGMA wal_autocheckpoint")!) > SqliteCheckpoints.PagesPerCheckpoint);

@@ -82,7 +82,12 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         lock (_writing)
         {
             Transact(statements);
-            Checkpoint();
+
+            // A store without queued writes keeps the checkpoints that its schema sets.
+            if (_checkpoints.HasStarted)
+            {
+                _checkpoints.RecordCommit(Writer.Connection);
+            }
         }
     }
 
@@ -309,21 +314,17 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
             Transact(writes is [var only] ? only.Statements : file => writes.ForEach(write => RunInSavepoint(file, write)));
             _wasLastCommitFast = _time.GetElapsedTime(startedAt) <= MaxInlineCommitDuration;
             writes.ForEach(write => write.Committed.TrySetResult());
-            Checkpoint();
+
+            // A log that is synced on every commit checkpoints quickly, so it needs no background checkpoints.
+            if (!IsSynced)
+            {
+                _checkpoints.RecordCommit(Writer.Connection);
+            }
         }
         catch (Exception e)
         {
             _wasLastCommitFast = false;
             writes.ForEach(write => write.Committed.TrySetException(e));
-        }
-    }
-
-    // A log that is synced on every commit checkpoints quickly, so it needs no background checkpoints.
-    private void Checkpoint()
-    {
-        if (!IsSynced)
-        {
-            _checkpoints.RecordCommit(Writer.Connection);
         }
     }
 
