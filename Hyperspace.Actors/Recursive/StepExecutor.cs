@@ -245,11 +245,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var timeout = step.Step.Timeout is { } limit && limit < remaining ? limit : remaining;
         var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), timeout)
         {
+            HasDeadline = state.Begun.Request.HasDeadline || step.Step.Timeout is not null,
             IsShared = state.Begun.Request.IsShared,
             Audience = state.Begun.Request.Audience,
             Owner = state.Begun.Request.Owner,
             Tenant = state.Begun.Request.Tenant,
-            Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
+            Lineage = state.SubtaskLineage,
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,
         };
@@ -325,7 +326,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     // Resolve the plan only if it is itself a reference to another step's output. References inside a plan point to that plan's own steps.
     private static (string? Plan, Refusal? Refusal) ResolvePlan(TaskState state, StepState step) =>
-        PlanReader.IsReference(StrictJson.ParseNode(step.Step.Work)) ? StepInput.Resolve(step.Step.Work, state.GetStepOutput) : (step.Step.Work, null);
+        PlanReader.IsReference(StrictJson.ParseNode(step.Step.Work))
+            ? StepInput.Resolve(step.Step.Work, state.GetStepOutput, TaskLimits.MaxPlanBytes)
+            : (step.Step.Work, null);
 
     private TimeSpan GetTimeToDeadline(TaskState state) => ToTimeout(state.Deadline - services.Time.GetUtcNow());
 
@@ -368,6 +371,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value,
             state.Begun.Id.Value,
             step.Step.Id,
-            TaskValidation.GetSubtaskLineage(state.Begun)
+            state.SubtaskLineage
         );
 }

@@ -27,6 +27,9 @@ namespace Hyperspace.Actors.Recursive;
 /// </summary>
 internal sealed class TaskActor : JournaledActor, IWithTimers
 {
+    private const int MaxUnbatchedSteps = 16;
+
+    private static readonly TimeSpan WatcherDelayPerStep = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan UnstartedTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
@@ -40,6 +43,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private readonly Dictionary<(string StepId, int Attempt), CancellationTokenSource> _heartbeats = [];
     private Activity? _trace;
     private TaskExecution _execution;
+    private (TaskExecution? Source, TaskView? View) _cachedView;
 
     public TaskActor(string id, TaskServices services, TaskBudget budget, StepExecutor executor)
         : base(GetPersistenceId(id), Journals.Default)
@@ -65,8 +69,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
         Command<TaskCommands.UpdateCost>(_ => Execute(_execution.UpdateCost()));
         Command<CostRead>(m => Execute(m.Cost.Value is { } cost ? _execution.OnCostRead(cost) : _execution));
-        Command<StepDue>(m => Execute(_execution.OnStepDue(m.StepId, m.Attempt, Now)));
-        Command<AlternativeSearched>(m => Execute(_execution.OnAlternativeSearched(m.StepId, m.Attempt, m.IsFound, Now)));
+        Command<StepDue>(m => Execute(_execution.OnStepDue(m.StepId, m.Attempt)));
+        Command<WatchersDue>(_ => _subscribers.NotifyWatchers());
         Command<CallEnded>(m => Execute(_execution.OnCallEnded(m.StepId, m.Attempt, m.Reply, Now)));
         Command<TaskMessages.Resume>(_ =>
         {
@@ -119,7 +123,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
-        StopHeartbeats(_ => true);
+        StopHeartbeats([.. _heartbeats.Keys]);
         _stopping.Cancel();
         _stopping.Dispose();
         _trace?.Dispose();
@@ -167,8 +171,6 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         {
             Execute(effect, waiter);
         }
-
-        StopHeartbeats(attempt => !_execution.IsRunning(attempt.StepId, attempt.Attempt));
     }
 
     [SuppressMessage("Maintainability", "CA1502", Justification = "A flat table with one case per effect.")]
@@ -188,8 +190,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 _trace = PeerTelemetry.StartTask(request);
                 Execute(_execution.Begin(request with { Traceparent = _trace?.Id ?? request.Traceparent }, Now));
                 break;
-            case TaskEffects.Fund(var begun):
-                FundAsync(begun).PipeTo(Self, success: refusal => new FundingCompleted(refusal), failure: e => new FundingCompleted(ReportException(e)));
+            case TaskEffects.Fund(var task):
+                FundAsync(task).PipeTo(Self, success: refusal => new FundingCompleted(refusal), failure: e => new FundingCompleted(ReportException(e)));
                 break;
             case TaskEffects.Route(var step, var excluded):
                 PipeToSelf(_executor.RouteAsync(state, step, excluded), route => new RouteCompleted(step.Step.Id, route));
@@ -214,13 +216,6 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 break;
             case TaskEffects.ScheduleStepTimeout(var stepId, var attempt, var delay):
                 Timers.StartSingleTimer($"timeout:{stepId}", new StepDue(stepId, attempt), delay);
-                break;
-            case TaskEffects.FindAlternative(var step, var excluded):
-                PipeToSelf(_executor.RouteToLiveWorkerAsync(state, step, excluded), route => new AlternativeSearched(
-                    step.Step.Id,
-                    step.Attempt,
-                    !route.IsRefused
-                ));
                 break;
             case TaskEffects.ReadCost:
                 PipeToSelf(_budget.ReadCostAsync(_id), cost => new CostRead(cost));
@@ -277,7 +272,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 _subscribers.NotifyFinal(CreateReply());
                 break;
             case TaskEffects.NotifyWatchers:
-                _subscribers.NotifyChanged(state);
+                NotifyWatchers(state);
                 break;
             default:
                 throw new InvalidOperationException($"Unexpected task effect: {effect.GetType().Name}.");
@@ -297,7 +292,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
 
         ReportQuestions();
-        _subscribers.NotifyChanged(_execution.State!);
+        StopHeartbeats(write.Events.OfType<TaskEvents.StepEnded>().Select(step => (step.StepId, step.Attempt)));
+        NotifyWatchers(_execution.State!);
+        _subscribers.NotifyWaiters(_execution.State!);
         if (waiter is not null)
         {
             _subscribers.AddWaiter(waiter, _execution.State, _ => true);
@@ -316,11 +313,13 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    private async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
+    private async Task<Refusal?> FundAsync(TaskState task)
     {
-        var add = new TaskListMessages.Add(new(_id, begun.Request.TaskType, begun.Request.SessionId, begun.At, begun.Request.Owner, begun.Request.Tenant));
+        var request = task.Begun.Request;
+        var entry = new TaskListEvents.Listed(_id, request.TaskType, request.SessionId, task.Begun.At, request.Owner, request.Tenant);
+        var add = new TaskListMessages.Add(entry with { Tree = task.SubtaskLineage.Tree!.Value, Steps = task.Steps.Count });
         var listed = _services.AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Acknowledged>(add, ListTimeout);
-        var funded = _budget.FundAsync(begun);
+        var funded = _budget.FundAsync(task);
         await Task.WhenAll(listed, funded).ConfigureAwait(false);
         return (await listed.ConfigureAwait(false)).Refusal ?? await funded.ConfigureAwait(false);
     }
@@ -358,13 +357,28 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             .PipeTo(Self, success: isLost => isLost ? new WorkerLost(watch.StepId, watch.Attempt) : new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
     }
 
-    private void StopHeartbeats(Func<(string StepId, int Attempt), bool> hasEnded)
+    private void StopHeartbeats(IEnumerable<(string StepId, int Attempt)> attempts)
     {
-        foreach (var attempt in _heartbeats.Keys.Where(hasEnded).ToList())
+        foreach (var attempt in attempts)
         {
-            _heartbeats.Remove(attempt, out var stop);
-            stop!.Cancel();
-            stop.Dispose();
+            if (_heartbeats.Remove(attempt, out var stop))
+            {
+                stop.Cancel();
+                stop.Dispose();
+            }
+        }
+    }
+
+    // A view lists every step, so a larger plan sends it less often.
+    private void NotifyWatchers(TaskState state)
+    {
+        if (state.Ended is not null || state.Steps.Count <= MaxUnbatchedSteps)
+        {
+            _subscribers.NotifyWatchers();
+        }
+        else if (!Timers.IsTimerActive(nameof(WatchersDue)))
+        {
+            Timers.StartSingleTimer(nameof(WatchersDue), new WatchersDue(), WatcherDelayPerStep * state.Steps.Count);
         }
     }
 
@@ -389,6 +403,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         PeerTelemetry.End(_trace, ended.Status == WorkStatus.Failed ? error ?? "" : null);
         PeerTelemetry.Tasks.Add(1, new KeyValuePair<string, object?>("hyperspace.task.status", $"{ended.Status}"));
         Timers.CancelAll();
+        StopHeartbeats([.. _heartbeats.Keys]);
     }
 
     /// <summary>Pipes an asynchronous reply to this actor. An unexpected exception becomes a refusal, so the task never waits forever.</summary>
@@ -447,8 +462,15 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     }
 
     /// <summary>Returns the task's view, or a refusal if the task has not begun.</summary>
-    private object CreateReply() =>
-        _execution.GetView() ?? (object)new Refusal(ErrorCodes.NotFound, $"Task '{_id}' was not found on this peer. Call recursive.list to list the tasks.");
+    private object CreateReply()
+    {
+        if (!ReferenceEquals(_cachedView.Source, _execution))
+        {
+            _cachedView = (_execution, _execution.GetView());
+        }
+
+        return _cachedView.View ?? (object)new Refusal(ErrorCodes.NotFound, $"Task '{_id}' was not found on this peer. Call recursive.list to list the tasks.");
+    }
 
     private sealed record BudgetResolved(Reply<TaskRequest> Request);
 
@@ -472,7 +494,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private sealed record StepDue(string StepId, int Attempt);
 
-    private sealed record AlternativeSearched(string StepId, int Attempt, bool IsFound);
+    private sealed record WatchersDue;
 
     private sealed record CostRead(Reply<TaskSettlement> Cost);
 

@@ -63,8 +63,8 @@ internal sealed class TaskBudget(TaskServices services)
     /// Creates the command that begins the task's own session. That session holds the task's budget, and agents on this peer use it while they work on the
     /// task.
     /// </summary>
-    public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun) =>
-        new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)))
+    public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun, TaskLineage subtaskLineage) =>
+        new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(subtaskLineage))
         {
             Scope = new ProjectScope(begun.Request.Owner).ForTenant(begun.Request.Tenant),
             TokenId = begun.Request.TokenId,
@@ -84,10 +84,10 @@ internal sealed class TaskBudget(TaskServices services)
     /// Reserves the task's budget in the session that pays for the task, and begins a separate session for the task's own spending. Returns null on success, or
     /// the refusal. Nothing is spent until both sessions have replied.
     /// </summary>
-    public async Task<Refusal?> FundAsync(TaskEvents.Begun begun)
+    public async Task<Refusal?> FundAsync(TaskState task)
     {
-        var reserved = ReserveAsync(begun);
-        var opened = services.AskSessionAsync<SessionView>(CreateBeginCommand(begun));
+        var reserved = ReserveAsync(task.Begun);
+        var opened = services.AskSessionAsync<SessionView>(CreateBeginCommand(task.Begun, task.SubtaskLineage));
         await Task.WhenAll(reserved, opened).ConfigureAwait(false);
         return await reserved.ConfigureAwait(false) ?? (await opened.ConfigureAwait(false)).Refusal;
     }

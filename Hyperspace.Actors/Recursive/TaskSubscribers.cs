@@ -47,18 +47,20 @@ internal sealed class TaskSubscribers(Func<object> createReply)
         _runCallers.Clear();
     }
 
-    /// <summary>Sends the current view to the watchers, and to the waiters whose condition holds.</summary>
-    public void NotifyChanged(TaskState state)
+    /// <summary>Sends the current view to the waiters whose condition holds.</summary>
+    public void NotifyWaiters(TaskState state)
     {
         var ready = _waiters.FindAll(waiter => state.Ended is null && waiter.IsReady(state));
-        if (ready.Count + _watchers.Count > 0)
+        _waiters.RemoveAll(ready.Contains);
+        ready.ForEach(waiter => waiter.Caller.Tell(createReply()));
+    }
+
+    /// <summary>Sends the current view to the watchers.</summary>
+    public void NotifyWatchers()
+    {
+        foreach (var watcher in _watchers)
         {
-            _waiters.RemoveAll(ready.Contains);
-            var view = createReply();
-            foreach (var caller in _watchers.Concat(ready.Select(waiter => waiter.Caller)))
-            {
-                caller.Tell(view);
-            }
+            watcher.Tell(createReply());
         }
     }
 

@@ -16,7 +16,7 @@ internal static class TasksJournal
 {
     private static readonly RecordMapper Mapper = new RecordMapper()
         .Convert<Refusal, string>(error => error.ToErrorText(), ErrorText.Parse)
-        .Except<TaskRequest>(nameof(TaskRequest.Budget), nameof(TaskRequest.IsShared))
+        .Except<TaskRequest>(nameof(TaskRequest.Budget), nameof(TaskRequest.IsShared), nameof(TaskRequest.HasDeadline))
         .Except<TaskLineage>(nameof(TaskLineage.IsPrivate));
 
     /// <summary>The journal format for all task events and the task list snapshot.</summary>
@@ -33,18 +33,22 @@ internal static class TasksJournal
             .Map<TaskListEvents.Removed, TaskRemovedV1>("task-removed:1")
             .Map<TaskListState, TaskListSnapshotV1>("task-list:1", ToMessage, ToRecord);
 
-    private static TaskBegunV1 ToMessage(TaskEvents.Begun begun) => Mapper.Write(begun, new TaskBegunV1 { IsPrivate = !begun.Request.IsShared });
+    private static TaskBegunV1 ToMessage(TaskEvents.Begun begun) =>
+        Mapper.Write(begun, new TaskBegunV1 { IsPrivate = !begun.Request.IsShared, MeasuresStandstill = !begun.Request.HasDeadline });
 
     private static TaskEvents.Begun ToRecord(TaskBegunV1 m)
     {
         var begun = Mapper.Read<TaskEvents.Begun>(m);
         var lineage = begun.Request.Lineage with { IsPrivate = m.IsPrivate };
-        return begun with { Request = begun.Request with { Budget = begun.Budget, IsShared = !m.IsPrivate, Lineage = lineage } };
+        return begun with
+        {
+            Request = begun.Request with { Budget = begun.Budget, IsShared = !m.IsPrivate, HasDeadline = !m.MeasuresStandstill, Lineage = lineage },
+        };
     }
 
     private static TaskListSnapshotV1 ToMessage(TaskListState state)
     {
-        var listed = state.Tasks.Values.Select(t => new TaskListEvents.Listed(t.Id, t.TaskType, t.SessionId, t.StartedAt, t.Owner, t.Tenant));
+        var listed = state.Tasks.Values.Select(state.ToEvent);
         var closed = state.Tasks.Values.Where(t => t.EndedAt is not null).Select(t => new TaskListEvents.Closed(t.Id, t.Status, t.EndedAt!.Value));
         return new()
         {

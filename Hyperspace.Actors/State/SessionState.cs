@@ -248,8 +248,10 @@ internal sealed partial record SessionState
         );
     }
 
+    // A task derives its session's context from the current limits, which an upgrade can change.
     private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>
-        (begin.AgentId, begin.Max, begin.MaxTokens, begin.Context) == (Begun.AgentId, Begun.Max, Begun.MaxTokens, Begun.Context)
+        (begin.AgentId, begin.Max, begin.MaxTokens) == (Begun.AgentId, Begun.Max, Begun.MaxTokens)
+        && (begin.Context == Begun.Context || TaskCommands.FindOwner(Begun.Id) is not null)
             ? SessionDecision.NoChange
             : new Refusal(ErrorCodes.Conflict, $"Session '{begin.SessionId}' already exists with a different agent, budget or context. Use another id.");
 

@@ -16,7 +16,10 @@ namespace Hyperspace.Client.Api;
 /// <param name="Plan">The plan that divides the task into steps.</param>
 /// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>
 /// <param name="Budget">The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends.</param>
-/// <param name="TimeoutMs">The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total.</param>
+/// <param name="TimeoutMs">
+/// The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted, the task runs while it advances, and a
+/// step times out after ten minutes without progress.
+/// </param>
 /// <param name="Wait">
 /// Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll recursive.get.
 /// </param>
@@ -31,12 +34,12 @@ namespace Hyperspace.Client.Api;
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
-    [MaxLength(262_144)] JsonElement Task,
+    [MaxLength(1_048_576)] JsonElement Task,
     string? TaskType = null,
     TaskPlan? Plan = null,
     [MaxLength(128)] string? SessionId = null,
     BudgetTerms? Budget = null,
-    [Range(1, 604_800_000)] int TimeoutMs = 600_000,
+    [Range(1, 604_800_000)] int? TimeoutMs = null,
     bool Wait = true,
     bool Share = true,
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
@@ -56,7 +59,7 @@ public sealed record RecursiveRun(
 /// </param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle.</param>
 [Method("recursive.plan", Allow.Agent, ResultText.Trusted)]
-public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task, [MaxLength(64)] string? Audience = null, [MaxLength(4096)] string? Folder = null)
+public sealed record RecursivePlan([MaxLength(1_048_576)] JsonElement Task, [MaxLength(64)] string? Audience = null, [MaxLength(4096)] string? Folder = null)
     : IRequest<TaskPlan>;
 
 /// <summary>Returns the current state of a task.</summary>
@@ -77,7 +80,7 @@ public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = fal
 [Method("recursive.answer", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveAnswer(
     [MaxLength(64)] string TaskId,
-    [MaxLength(262_144)] JsonElement Input,
+    [MaxLength(1_048_576)] JsonElement Input,
     [MaxLength(260)] string? StepId = null,
     bool Wait = true
 ) : IRequest<TaskResult>;
@@ -177,9 +180,9 @@ public sealed record RecursiveComplete(
 [Method("recursive.fail", Allow.Provider, ResultText.Trusted)]
 public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error) : IRequest<NotedTask>;
 
-/// <summary>A plan that divides a task into steps. Independent steps run concurrently.</summary>
+/// <summary>A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents.</summary>
 /// <param name="Steps">The steps of the plan.</param>
-public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
+public sealed record TaskPlan([MaxLength(2_000)] IReadOnlyList<TaskStep> Steps);
 
 /// <summary>A step of a plan. Set exactly one of taskType, tool, plan and approval.</summary>
 /// <param name="Id">The step's ID within the plan, such as "find".</param>
@@ -195,8 +198,8 @@ public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 /// <param name="Tries">The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries.</param>
 /// <param name="Output">A JSON Schema that the step's output must match. If the output does not match, another worker is tried.</param>
 /// <param name="TimeoutMs">
-/// The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of the task's remaining
-/// time if another worker is available to retry the step.
+/// The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. If neither the step nor the task has
+/// a timeout, an attempt ends when its worker reports nothing for ten minutes.
 /// </param>
 /// <param name="Approval">
 /// The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input becomes the step's
@@ -206,9 +209,9 @@ public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Tool = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Plan = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] IReadOnlyList<string>? After = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject, MaxLength(4_194_304)] JsonElement? Plan = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(1_048_576)] JsonElement? Input = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(2_000)] IReadOnlyList<string>? After = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: JsonConverter(typeof(StepBudgetConverter))] BudgetTerms? Budget = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 3)] int? Tries = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null,
@@ -234,6 +237,7 @@ public sealed record TaskStep(
 /// <param name="Text">The text that the workers returned in addition to a structured output, if any.</param>
 /// <param name="Blocks">The complete output as MCP content blocks. Empty if the output has no files or links.</param>
 /// <param name="ResumedFrom">The ID of the task that this task resumes, if any.</param>
+/// <param name="Failures">The steps that failed, including those of nested plans. recursive.resume repeats them.</param>
 /// <param name="Input">The task's input. Present only if recursive.get was called with withInput.</param>
 /// <param name="Redacted">A message for the author that lists the redactions in the recorded run. Absent if there are none.</param>
 public sealed record TaskResult(
@@ -252,9 +256,15 @@ public sealed record TaskResult(
     string? Text,
     IReadOnlyList<JsonElement> Blocks,
     string? ResumedFrom,
+    IReadOnlyList<FailedStep> Failures,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
 );
+
+/// <summary>A step that failed and has no attempts left.</summary>
+/// <param name="StepId">The step's ID. For a nested plan, the IDs of the outer and inner steps, separated by dots.</param>
+/// <param name="Error">The error code and message.</param>
+public sealed record FailedStep(string StepId, string Error);
 
 /// <summary>A question that a task's caller must answer.</summary>
 /// <param name="StepId">The step that asked. For a nested plan, the IDs of the outer and inner steps, separated by dots.</param>

@@ -49,9 +49,15 @@ public enum WorkStatus
 /// <param name="Plan">The plan as JSON text, or null for a single-step task.</param>
 /// <param name="SessionId">The session to charge, or null if the task has a standalone budget.</param>
 /// <param name="Budget">The maximum total cost including subtasks, or null to use the session's remaining budget.</param>
-/// <param name="Timeout">The timeout for the whole task.</param>
+/// <param name="Timeout">The timeout for the whole task. A task without a deadline has <see cref="MaxTimeout"/>.</param>
 public sealed record TaskRequest(string Input, string? TaskType, string? Plan, SessionId? SessionId, Amount? Budget, TimeSpan Timeout)
 {
+    /// <summary>The maximum duration of a task.</summary>
+    public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(7);
+
+    /// <summary>Whether the caller chose <see cref="Timeout"/>. Otherwise a step times out when it makes no progress for ten minutes.</summary>
+    public bool HasDeadline { get; init; } = true;
+
     /// <summary>Arbitrary JSON to store and return with the task.</summary>
     public string? Context { get; init; }
 
@@ -98,15 +104,18 @@ public sealed record TaskSharing(Audience? Audience, bool IncludesResults, doubl
 
 /// <summary>The ancestors of a task and the limits inherited from them.</summary>
 /// <param name="Path">A hash of each ancestor's task type and input, starting at the root.</param>
-/// <param name="MaxTasks">The maximum number of tasks in this task's subtree, including the task itself.</param>
+/// <param name="MaxTasks">The maximum number of steps in this task's plan: the tree's limit minus the steps of the ancestors.</param>
 /// <param name="IsPrivate">Whether the task's data must not be shared.</param>
 public sealed record TaskLineage(IReadOnlyList<string> Path, int MaxTasks, bool IsPrivate = false)
 {
-    /// <summary>The maximum number of tasks in a task tree.</summary>
-    public const int MaxTreeTasks = 256;
+    /// <summary>The maximum number of steps in a task tree.</summary>
+    public const int MaxTreeSteps = 2_000;
+
+    /// <summary>The ID under which peers count the steps of the tree, or null for a root task.</summary>
+    public long? Tree { get; init; }
 
     /// <summary>The lineage of a root task.</summary>
-    public static TaskLineage None { get; } = new([], MaxTreeTasks);
+    public static TaskLineage None { get; } = new([], MaxTreeSteps);
 }
 
 /// <summary>Commands for tasks. The reply is a <see cref="TaskView"/> or a <see cref="Refusal"/>, unless the command documents another reply.</summary>
@@ -125,7 +134,7 @@ public static class TaskCommands
     /// <summary>Waits until a task ends or has an open question, then replies with its state. A later refund can still decrease the cost.</summary>
     public sealed record Wait(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Subscribes to a task. Replies with the current state, and again after every change until the task ends.</summary>
+    /// <summary>Subscribes to a task. Replies with the current state, and again after changes until the task ends. A large plan batches them.</summary>
     public sealed record Watch(TaskId TaskId) : ITaskMessage;
 
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
@@ -239,6 +248,11 @@ public sealed record StepAttempt(ToolId? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Round">The number of earlier questions in the step's attempt. The number distinguishes a repeated question from the original.</param>
 public sealed record TaskQuestion(string StepId, string Text, string? Data, bool IsApproval, int Round = 0);
 
+/// <summary>A step that failed and has no attempts left.</summary>
+/// <param name="StepId">The step's ID. For a nested plan, the IDs of the outer and inner steps, separated by dots.</param>
+/// <param name="Error">The error code and message.</param>
+public sealed record StepFailure(string StepId, string Error);
+
 /// <summary>A snapshot of a task.</summary>
 /// <param name="Id">The task ID.</param>
 /// <param name="Status">The status of the task.</param>
@@ -268,6 +282,9 @@ public sealed record TaskView(
 
     /// <summary>Whether the task has ended and is recorded as a run.</summary>
     public bool IsRecorded { get; init; }
+
+    /// <summary>The failed steps, in plan order, including those of nested plans that have ended.</summary>
+    public IReadOnlyList<StepFailure> Failures { get; init; } = [];
 
     /// <summary>The open questions, in plan order.</summary>
     public IReadOnlyList<TaskQuestion> Questions { get; init; } = [];

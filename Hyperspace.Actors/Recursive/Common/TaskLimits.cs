@@ -1,22 +1,24 @@
+using Hyperspace.Contracts.Tasks;
+
 namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>The size, concurrency and time limits of tasks.</summary>
 internal static class TaskLimits
 {
-    /// <summary>The maximum number of steps in one plan.</summary>
-    public const int MaxSteps = 64;
+    /// <summary>The maximum number of steps in a task and all its subtasks. Each peer counts the subtasks that it starts.</summary>
+    public const int MaxSteps = TaskLineage.MaxTreeSteps;
 
     /// <summary>The maximum nesting depth of subtasks.</summary>
     public const int MaxDepth = 4;
 
-    /// <summary>The maximum number of steps of one task that run or wait for an answer concurrently.</summary>
-    public const int MaxConcurrentSteps = 8;
-
     /// <summary>The number of failed attempts after which a step is no longer retried.</summary>
     public const int MaxTries = 3;
 
-    /// <summary>The maximum size of a task's plan, its input or an answer, in UTF-8 bytes. The limit applies to each separately.</summary>
-    public const int MaxInputBytes = 256 * 1024;
+    /// <summary>The maximum size of a task's input or of an answer, in UTF-8 bytes.</summary>
+    public const int MaxInputBytes = 1024 * 1024;
+
+    /// <summary>The maximum size of a plan, in UTF-8 bytes.</summary>
+    public const int MaxPlanBytes = 4 * 1024 * 1024;
 
     /// <summary>
     /// The maximum total size of the outputs and files of a task's steps, in bytes of JSON. A snapshot of the task then fits in one message between processes.
@@ -67,6 +69,9 @@ internal static class TaskLimits
     /// <summary>How long a task waits after its deadline for the late results or the refunds of its running steps.</summary>
     public static readonly TimeSpan DeadlineGracePeriod = TimeSpan.FromSeconds(15);
 
-    /// <summary>The maximum timeout of a task.</summary>
-    public static readonly TimeSpan MaxTaskDuration = TimeSpan.FromDays(7);
+    /// <summary>How long a step of a task without a deadline can go without progress, while it runs or while it waits for a worker.</summary>
+    public static readonly TimeSpan StandstillTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>The maximum duration of a task.</summary>
+    public static readonly TimeSpan MaxTaskDuration = TaskRequest.MaxTimeout;
 }

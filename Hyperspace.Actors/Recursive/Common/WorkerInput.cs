@@ -35,6 +35,7 @@ internal static class WorkerInput
     private const string Files = "files";
     private const string Text = "text";
     private const string Lineage = "lineage";
+    private const int MaxCopiedLength = TaskLimits.MaxInputBytes / 4;
 
     private static readonly JsonSerializerOptions JsonOptions = new(JsonSerializerDefaults.Web)
     {
@@ -63,7 +64,12 @@ internal static class WorkerInput
     public static string CreateParameters(string inputSchema, string input, WorkOrigin origin)
     {
         var propertyNames = GetPropertyNames(inputSchema);
-        var parameters = CreateContent(input, acceptsData: propertyNames.Contains(Data), acceptsFiles: propertyNames.Contains(Files));
+        var parameters = CreateContent(
+            input,
+            acceptsData: propertyNames.Contains(Data),
+            acceptsFiles: propertyNames.Contains(Files),
+            isPeerWorker: propertyNames.Contains(Task)
+        );
         if (propertyNames.Contains(Task))
         {
             parameters[Task] = JsonSerializer.SerializeToNode(origin, JsonOptions);
@@ -135,7 +141,7 @@ internal static class WorkerInput
     /// </summary>
     public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
 
-    private static JsonObject CreateContent(string input, bool acceptsData, bool acceptsFiles)
+    private static JsonObject CreateContent(string input, bool acceptsData, bool acceptsFiles, bool isPeerWorker = false)
     {
         var node = StrictJson.ParseNode(input);
         var isText = node?.GetValueKind() == JsonValueKind.String;
@@ -143,6 +149,12 @@ internal static class WorkerInput
         if (!isText && acceptsData)
         {
             parameters[Data] = node;
+
+            // A worker's peer restores the message from the data. Other agents may read only text, so they receive a copy if it fits.
+            if (isPeerWorker || input.Length > MaxCopiedLength)
+            {
+                parameters[Message] = "";
+            }
         }
 
         if (node is not JsonObject parts || !IsMultipart(parts))

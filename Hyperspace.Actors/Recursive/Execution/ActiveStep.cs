@@ -12,9 +12,6 @@ internal sealed record ActiveStep
 
     public string? Progress { get; init; }
 
-    /// <summary>The number of the attempt that reported progress since the timeout was last extended, or 0 if no progress was reported.</summary>
-    public int ProgressedAttempt { get; init; }
-
     /// <summary>The number of the timed-out attempt whose call is being ended, or 0 if there is none.</summary>
     public int EndingAttempt { get; init; }
 

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>The outcome of one attempt at a step, derived from the worker's response.</summary>
 /// <param name="End">How the attempt ended, or null if the outcome is unknown and the same call must be retried to obtain it.</param>
-/// <param name="Output">The step's output as JSON text, or null if the attempt did not succeed.</param>
+/// <param name="Output">The step's output as JSON text. A failed attempt has a partial output or null.</param>
 /// <param name="Error">The error, or null if the attempt succeeded.</param>
 /// <param name="Cost">The amount paid for the attempt.</param>
 internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Error, Amount Cost)
@@ -23,6 +23,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 
     /// <inheritdoc cref="TaskStepView.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];
+
+    /// <inheritdoc cref="TaskEvents.StepEnded.NestedFailures"/>
+    public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
 
     /// <summary>Whether the worker may have been paid for a result that it cannot deliver.</summary>
     public bool IsUndeliverable { get; init; }
@@ -74,7 +77,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 
         var end = task.Steps.Any(step => step.IsDenied) ? StepOutcome.Denied : StepOutcome.Failed;
         var refusal = task.Error is { } error ? ErrorText.Parse(error) : new Refusal(ErrorCodes.ToolFailed, "The subtask was canceled.");
-        return new StepResult(end, Output: null, refusal, task.Spent);
+        return new StepResult(end, task.Output, refusal, task.Spent) { NestedFailures = task.Failures };
     }
 
     private static StepResult From(Refusal refusal, Amount zero) => new(StepRetryPolicy.ClassifyError(refusal.Code), null, refusal, zero);

@@ -1,9 +1,10 @@
 using System.Collections.Frozen;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Recursive.Execution;
 
-/// <summary>Decides what happens after a step fails: either another worker retries it, or the whole task fails.</summary>
+/// <summary>Decides what happens after a step fails: either another worker retries it, or it has failed for good.</summary>
 internal static class StepRetryPolicy
 {
     /// <summary>The delay before the first retry of a step.</summary>
@@ -79,10 +80,12 @@ internal static class StepRetryPolicy
     public static TimeSpan GetNextBackoff(TimeSpan backoff) => backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
 
     /// <summary>Returns the error of an attempt that exceeded its timeout.</summary>
-    public static Refusal CreateStepTimeout(StepState step, TimeSpan elapsed) =>
+    public static Refusal CreateStepTimeout(StepState step) =>
         new(
             ErrorCodes.Timeout,
-            $"The worker {step.Worker} did not finish within {(step.Step.Timeout ?? elapsed).TotalMilliseconds:0} ms. "
-                + "To wait longer, increase the timeoutMs of the step or the task."
+            step.Step.Timeout is { } timeout
+                ? $"The worker {step.Worker} did not finish within {timeout.TotalMilliseconds:0} ms. To wait longer, increase the timeoutMs of the step."
+                : $"The worker {step.Worker} reported nothing for {TaskLimits.StandstillTimeout.TotalMinutes:0} minutes. "
+                    + "Have it report progress, or set the timeoutMs of the step or the task."
         );
 }

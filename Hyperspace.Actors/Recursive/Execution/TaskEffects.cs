@@ -37,7 +37,7 @@ internal static class TaskEffects
     public sealed record StartTrace(TaskRequest Request) : ITaskEffect;
 
     /// <summary>Adds the task to the task list, reserves its budget, and passes the result to <see cref="TaskExecution.OnFunded"/>.</summary>
-    public sealed record Fund(TaskEvents.Begun Begun) : ITaskEffect;
+    public sealed record Fund(TaskState Task) : ITaskEffect;
 
     /// <summary>Selects a worker for a step and passes the result to <see cref="TaskExecution.OnRouted"/>.</summary>
     public sealed record Route(StepState Step, ImmutableHashSet<ToolId> Excluded) : ITaskEffect;
@@ -72,9 +72,6 @@ internal static class TaskEffects
 
     /// <summary>Calls <see cref="TaskExecution.OnStepDue"/> after a delay.</summary>
     public sealed record ScheduleStepTimeout(string StepId, int Attempt, TimeSpan Delay) : ITaskEffect;
-
-    /// <summary>Checks whether another worker could run a step, and passes the result to <see cref="TaskExecution.OnAlternativeSearched"/>.</summary>
-    public sealed record FindAlternative(StepState Step, ImmutableHashSet<ToolId> Excluded) : ITaskEffect;
 
     /// <summary>Reads the current cost of a settled task and passes it to <see cref="TaskExecution.OnCostRead"/>.</summary>
     public sealed record ReadCost : ITaskEffect;

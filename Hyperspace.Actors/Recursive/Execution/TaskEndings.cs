@@ -15,14 +15,16 @@ internal static class TaskEndings
         {
             Text = result.Text,
             Blocks = result.Blocks,
+            NestedFailures = result.NestedFailures,
         };
         var exceeded = CheckLimits(state, step, ended, isOverdue);
         if (exceeded is not null)
         {
-            ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, StepOutcome.Fatal, null, exceeded, result.Cost, now);
+            var end = ended.End == StepOutcome.Denied ? StepOutcome.Denied : StepOutcome.Fatal;
+            ended = ended with { End = end, Output = null, Error = exceeded, Text = null, Blocks = [] };
         }
 
-        // A nested plan can still be waiting for an answer when another step fails the task.
+        // A denied approval ends the task while other steps are running.
         var next = TaskState.Apply(state, ended);
         var write = next.DecideEnd(now) is { } taskEnded
             ? new TaskEffects.Persist([ended, taskEnded]) { StepsToCancel = [.. next.GetRunningSteps()] }
@@ -40,7 +42,7 @@ internal static class TaskEndings
     /// <summary>Returns the error for a step's result that exceeds a limit of its task, or null.</summary>
     public static Refusal? CheckLimits(TaskState state, StepState step, TaskEvents.StepEnded ended, bool isOverdue)
     {
-        if (state.Steps.Sum(other => other.OutputBytes) - step.OutputBytes + TaskState.GetOutputBytes(ended) > TaskLimits.MaxTotalOutputBytes)
+        if (state.OutputBytes - step.OutputBytes + TaskState.GetOutputBytes(ended) > TaskLimits.MaxTotalOutputBytes)
         {
             return new Refusal(
                 ErrorCodes.TooLarge,

@@ -29,6 +29,9 @@ internal static class TaskEvents
 
         /// <inheritdoc cref="TaskStepView.Blocks"/>
         public IReadOnlyList<string> Blocks { get; init; } = [];
+
+        /// <summary>The failed steps of the step's nested plan.</summary>
+        public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
     }
 
     /// <summary>A subtask's open questions changed. The subtask runs the step's nested plan.</summary>

@@ -34,7 +34,6 @@ internal sealed record TaskExecution(TaskId Id)
     private static readonly TimeSpan ResumedAge = TimeSpan.FromMinutes(4);
     private static readonly TimeSpan RetryDiscoveryTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan MinDefaultStepTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The persisted state, or null if the task has not begun.</summary>
     public TaskState? State { get; private init; }
@@ -65,6 +64,9 @@ internal sealed record TaskExecution(TaskId Id)
     /// <summary>The steps that are searching for a worker, calling a worker, or waiting for a retry. The collection is empty once the task has ended.</summary>
     private ImmutableDictionary<string, ActiveStep> ActiveSteps { get; init; } = ImmutableDictionary<string, ActiveStep>.Empty;
 
+    /// <summary>The steps that may have become able to start since <see cref="StartSteps"/> last ran.</summary>
+    private ImmutableList<string> ChangedSteps { get; init; } = [];
+
     private Amount Zero => Amount.Zero(State!.Begun.Budget.Currency);
 
     /// <summary>Whether the task's deadline has passed. If true, no new attempts start, and running attempts are being ended.</summary>
@@ -82,7 +84,17 @@ internal sealed record TaskExecution(TaskId Id)
     public (TaskExecution Next, ImmutableList<ITaskEffect> Effects) TakeEffects() => (this with { Effects = [] }, Effects);
 
     /// <summary>Applies a persisted or recovered event.</summary>
-    public TaskExecution Apply(ITaskEvent evt) => this with { State = TaskState.Apply(State, evt) };
+    public TaskExecution Apply(ITaskEvent evt)
+    {
+        var state = TaskState.Apply(State, evt);
+        var changed = evt switch
+        {
+            TaskEvents.Begun => state.Plan.Steps.Select(step => step.Id),
+            TaskEvents.StepEnded ended => state.Plan.Dependents[ended.StepId].Prepend(ended.StepId),
+            _ => [],
+        };
+        return this with { State = state, ChangedSteps = ChangedSteps.AddRange(changed) };
+    }
 
     /// <summary>Returns the view of the task that is sent to callers, or null if the task has not begun.</summary>
     public TaskView? GetView()
@@ -176,7 +188,7 @@ internal sealed record TaskExecution(TaskId Id)
         // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
         var begun = new TaskEvents.Begun(Id, request, request.Budget!.Value, now);
         var reused = TaskEndings.Reuse(EarlierSteps, begun.Budget.Currency, now);
-        return (this with { EarlierSteps = [] }).Fund(begun).Persist([begun, .. reused]);
+        return (this with { EarlierSteps = [] }).Fund(TaskState.Apply(null, begun)).Persist([begun, .. reused]);
     }
 
     /// <summary>Handles the result of reserving the task's budget.</summary>
@@ -194,7 +206,9 @@ internal sealed record TaskExecution(TaskId Id)
 
         return refusal switch
         {
-            null => (this with { Funding = FundingPhase.Funded }).Emit(new TaskEffects.ReplyToRunCallers(null)).Continue(now),
+            null => (this with { Funding = FundingPhase.Funded, ChangedSteps = ChangedSteps.AddRange(State.GetRunningSteps().Select(step => step.Step.Id)) })
+                .Emit(new TaskEffects.ReplyToRunCallers(null))
+                .Continue(now),
 
             // After a restart no caller is waiting for the error, so retry the funding.
             { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } when !hasRunCallers => unfunded.Emit(
@@ -220,7 +234,7 @@ internal sealed record TaskExecution(TaskId Id)
             return canSettle ? Emit(new TaskEffects.Settle()) with { IsSettling = true } : this;
         }
 
-        var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps(now);
+        var next = Funding == FundingPhase.Unfunded ? Fund(State) : this;
         if (State.DecideEnd(now) is { } ended)
         {
             return next.End(ended);
@@ -231,7 +245,7 @@ internal sealed record TaskExecution(TaskId Id)
             return next.End(TaskEndings.CreateTimeout(State, now));
         }
 
-        return next;
+        return next.StartSteps(now);
     }
 
     /// <summary>Cancels the task unless it has ended.</summary>
@@ -363,9 +377,6 @@ internal sealed record TaskExecution(TaskId Id)
         );
     }
 
-    /// <summary>Returns whether an attempt at a step is still running.</summary>
-    public bool IsRunning(string stepId, int attempt) => FindActiveAttempt(stepId, attempt) is not null;
-
     /// <summary>Retries a step after the retry delay has passed, either by calling the worker again or by searching for a worker again.</summary>
     public TaskExecution OnRetryDue(string stepId)
     {
@@ -391,12 +402,13 @@ internal sealed record TaskExecution(TaskId Id)
         }
 
         var step = State!.GetStep(stepId);
-        if (step.Worker is not { } worker || !worker.Value.StartsWith(peer + "/", StringComparison.Ordinal))
+        if (step is not { Status: WorkStatus.Working, Worker: { } worker } || !worker.Value.StartsWith(peer + "/", StringComparison.Ordinal))
         {
             return this;
         }
 
-        return WithActive(stepId, active with { Progress = progress, ProgressedAttempt = step.Attempt }).Emit(new TaskEffects.NotifyWatchers());
+        var next = WithActive(stepId, active with { Progress = progress }).Emit(new TaskEffects.NotifyWatchers());
+        return step.Step.Timeout is null ? next.StartTimeout(step) : next;
     }
 
     /// <summary>
@@ -419,45 +431,8 @@ internal sealed record TaskExecution(TaskId Id)
         return overdue;
     }
 
-    /// <summary>
-    /// Handles the timeout of an attempt. A step's explicit timeout always ends the attempt. The default timeout ends it only if the worker reported no
-    /// progress and another worker is available.
-    /// </summary>
-    public TaskExecution OnStepDue(string stepId, int attempt, DateTimeOffset now)
-    {
-        if (FindActiveAttempt(stepId, attempt) is not { } step || IsEnding(step))
-        {
-            return this;
-        }
-
-        if (step.Step.Timeout is not null)
-        {
-            return EndCall(step);
-        }
-
-        if (ActiveSteps[stepId].ProgressedAttempt == attempt)
-        {
-            return WithActive(stepId, ActiveSteps[stepId] with { ProgressedAttempt = 0 }).StartTimeout(step, now);
-        }
-
-        return Emit(new TaskEffects.FindAlternative(step, step.FailedWorkers.Add(step.Worker!.Value)));
-    }
-
-    /// <summary>Ends an attempt that has exceeded the default timeout if another worker was found. Otherwise extends the timeout.</summary>
-    public TaskExecution OnAlternativeSearched(string stepId, int attempt, bool isFound, DateTimeOffset now)
-    {
-        if (FindActiveAttempt(stepId, attempt) is not { } step)
-        {
-            return this;
-        }
-
-        if (isFound)
-        {
-            return EndCall(step);
-        }
-
-        return StartTimeout(step, now);
-    }
+    /// <summary>Ends an attempt that has exceeded the step's timeout, or whose worker has stopped reporting progress.</summary>
+    public TaskExecution OnStepDue(string stepId, int attempt) => FindActiveAttempt(stepId, attempt) is { } step ? EndCall(step) : this;
 
     /// <summary>
     /// Handles the last reply for an attempt that timed out. If the worker was unreachable, the refund is claimed when the worker is reachable again.
@@ -475,7 +450,7 @@ internal sealed record TaskExecution(TaskId Id)
             return EndStep(step, result, now);
         }
 
-        var error = IsOverdue ? TaskEndings.CreateTimeout(State!, now).Error : StepRetryPolicy.CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
+        var error = IsOverdue ? TaskEndings.CreateTimeout(State!, now).Error : StepRetryPolicy.CreateStepTimeout(step);
         var failed = new StepResult(StepOutcome.Failed, null, error, result.Cost) { IsUndeliverable = result.End is null || result.IsUndeliverable };
         var isUnsent = reply.Refusal is { Code: ErrorCodes.NotFound };
         if (isUnsent)
@@ -532,7 +507,7 @@ internal sealed record TaskExecution(TaskId Id)
             var evt => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
         };
 
-    private TaskExecution Fund(TaskEvents.Begun begun) => Emit(new TaskEffects.Fund(begun)) with { Funding = FundingPhase.Pending };
+    private TaskExecution Fund(TaskState task) => Emit(new TaskEffects.Fund(task)) with { Funding = FundingPhase.Pending };
 
     // A crash may have occurred before the refunds were requested.
     private TaskExecution AbandonReplaced()
@@ -578,33 +553,21 @@ internal sealed record TaskExecution(TaskId Id)
 
     private TaskExecution StartSteps(DateTimeOffset now)
     {
-        var next = this;
-        if (State!.Steps.Exists(step => step.Status == WorkStatus.Failed))
+        var next = this with { ChangedSteps = [] };
+        var age = IsRecovered ? ResumedAge : TimeSpan.Zero;
+        foreach (var step in ChangedSteps.Distinct().Where(id => !ActiveSteps.ContainsKey(id)).Select(State!.GetStep))
         {
-            // The task has failed, so do not start steps that are still waiting for a worker.
-            foreach (var waiting in State.Steps.Where(step => step.Status == WorkStatus.Waiting))
+            if (step.Status == WorkStatus.Working && Funding == FundingPhase.Funded)
             {
-                next = next.WithoutActive(waiting.Step.Id);
+                next = next.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step);
             }
-        }
-
-        if (Funding == FundingPhase.Funded)
-        {
-            var age = IsRecovered ? ResumedAge : TimeSpan.Zero;
-            foreach (var step in State.GetRunningSteps().Where(IsInactive))
+            else if (step.IsReady && !IsOverdue)
             {
-                next = next.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step, now);
+                next = next.Route(step, new ActiveStep());
             }
-        }
-
-        foreach (var ready in State.GetReadySteps().Where(step => !IsOverdue && IsInactive(step)))
-        {
-            next = next.Route(ready, new ActiveStep());
         }
 
         return next;
-
-        bool IsInactive(StepState step) => !ActiveSteps.ContainsKey(step.Step.Id);
     }
 
     // Without a reserved budget the step becomes inactive, and StartSteps calls its worker after funding. An approval has no worker.
@@ -617,7 +580,7 @@ internal sealed record TaskExecution(TaskId Id)
 
         var previous = ActiveSteps.GetValueOrDefault(started.StepId) ?? new ActiveStep();
         var active = previous with { SearchingSince = null, Progress = null, StartedAt = started.At };
-        return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step, started.At);
+        return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step);
     }
 
     private TaskExecution OnWorkerReplaced(TaskEvents.StepEnded replaced, TaskEvents.StepStarted started)
@@ -693,17 +656,15 @@ internal sealed record TaskExecution(TaskId Id)
 
     private TaskExecution WithoutActive(string stepId) => this with { ActiveSteps = ActiveSteps.Remove(stepId) };
 
-    // By default, an attempt gets half of the task's remaining time, so that the next worker has as much time as this one.
-    private TaskExecution StartTimeout(StepState step, DateTimeOffset now)
+    // An explicit timeout, of the step or of the task, replaces the standstill timeout.
+    private TaskExecution StartTimeout(StepState step)
     {
-        var half = State!.GetRemainingTime(now) / 2;
-        var isReplaceable = !step.IsPinned && step.Failures + 1 < step.Step.Tries && half >= MinDefaultStepTimeout;
         if (IsOverdue)
         {
             return EndCall(step);
         }
 
-        TimeSpan? defaultTimeout = isReplaceable ? half : null;
+        TimeSpan? defaultTimeout = State!.Begun.Request.HasDeadline ? null : TaskLimits.StandstillTimeout;
         var timeout = step.Step.Timeout ?? defaultTimeout;
         if (step.Worker is not null && timeout is { } delay)
         {

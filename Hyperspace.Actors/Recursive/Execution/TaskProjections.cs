@@ -13,6 +13,8 @@ namespace Hyperspace.Actors.Recursive.Execution;
 /// <summary>Converts a task's state to a view for callers, and to a recorded run from which peers learn.</summary>
 internal static class TaskProjections
 {
+    private const int MaxRecordedSteps = 64;
+
     /// <summary>Returns the view of a task that is sent to callers.</summary>
     /// <param name="state">The state of the task.</param>
     /// <param name="getProgress">Returns the latest progress report for a step id.</param>
@@ -36,6 +38,7 @@ internal static class TaskProjections
         {
             IsRecorded = GetReward(state) is not null,
             Redacted = ToTrajectory(state) is { } run ? GetRedactionReport(run) : null,
+            Failures = [.. state.GetFailures()],
             Questions = [.. state.Questions],
             QuestionsVersion = state.QuestionsVersion,
             Text = texts.Count > 0 ? string.Join("\n\n", texts) : null,
@@ -55,7 +58,10 @@ internal static class TaskProjections
         var withResults = request.Sharing.IncludesResults;
         var duration = state.Ended!.At - state.Begun.At;
         var attempted = state.Steps.Where(step => step.Worker is not null && step.Attempt > 0);
-        var steps = attempted.Select(step => ToTrajectoryStep(step, duration, withResults));
+
+        // A run cannot hold a large plan, and failures teach the most.
+        var sample = attempted.OrderBy(step => step.Status != WorkStatus.Failed).Take(MaxRecordedSteps).OrderBy(step => state.Plan.Positions[step.Step.Id]);
+        var steps = sample.Select(step => ToTrajectoryStep(step, duration, withResults));
         var output = withResults ? state.GetOutput() : null;
         return new TrajectoryCommands.Record(request.TaskType!, request.Input, [.. steps], output, reward, null)
         {

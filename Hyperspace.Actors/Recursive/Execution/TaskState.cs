@@ -56,6 +56,15 @@ internal sealed record StepState(
     /// <inheritdoc cref="TaskStepView.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];
 
+    /// <inheritdoc cref="TaskEvents.StepEnded.NestedFailures"/>
+    public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
+
+    /// <summary>The number of steps that must still complete before this step can start.</summary>
+    public int PendingDependencies { get; init; } = Step.After.Length;
+
+    /// <summary>Whether the step needs only a worker to start.</summary>
+    public bool IsReady => Status == WorkStatus.Waiting && PendingDependencies == 0;
+
     /// <summary>The size of the latest outcome's output, text and blocks, in bytes.</summary>
     public int OutputBytes { get; init; }
 
@@ -98,6 +107,15 @@ internal sealed record TaskState
     /// <summary>The event that began the task.</summary>
     public required TaskEvents.Begun Begun { get; init; }
 
+    /// <summary>The parsed plan.</summary>
+    public required StepPlan Plan { get; init; }
+
+    /// <summary>The ancestors and limits that the task passes to its subtasks.</summary>
+    public required TaskLineage SubtaskLineage { get; init; }
+
+    /// <summary>The total size of the steps' outputs, in bytes.</summary>
+    public int OutputBytes { get; private init; }
+
     /// <summary>The steps, in plan order.</summary>
     public required ImmutableList<StepState> Steps { get; init; }
 
@@ -110,7 +128,7 @@ internal sealed record TaskState
     /// <summary>Whether a part of <see cref="Spent"/> may still be refunded.</summary>
     public bool MayBeRefunded { get; init; }
 
-    /// <summary>The open questions, in plan order. Empty once a step has failed, because the task can then no longer complete.</summary>
+    /// <summary>The open questions, in plan order. Empty once the task has ended.</summary>
     public ImmutableList<TaskQuestion> Questions { get; private init; } = [];
 
     /// <inheritdoc cref="TaskView.QuestionsVersion"/>
@@ -119,7 +137,15 @@ internal sealed record TaskState
     /// <summary>
     /// The time at which the task times out. An open question pauses the timeout, so the deadline moves when a question is asked or answered.
     /// </summary>
-    public DateTimeOffset Deadline => GetDeadline(PausedAt is null ? Paused : TaskLimits.MaxTimeoutPause);
+    public DateTimeOffset Deadline
+    {
+        get
+        {
+            var deadline = GetDeadline(PausedAt is null ? Paused : TaskLimits.MaxTimeoutPause);
+            var unanswered = PausedAt + TaskLimits.MaxTimeoutPause;
+            return !Begun.Request.HasDeadline && unanswered < deadline ? unanswered.Value : deadline;
+        }
+    }
 
     /// <summary>The time at which the open questions last changed, or null if no question is open.</summary>
     private DateTimeOffset? PausedAt { get; init; }
@@ -127,7 +153,16 @@ internal sealed record TaskState
     /// <summary>The total duration of the earlier pauses.</summary>
     private TimeSpan Paused { get; init; }
 
-    private bool HasFailedStep => Steps.Exists(step => step.Status == WorkStatus.Failed);
+    // UpdateStep maintains these totals, so that the cost of an event does not grow with the plan.
+    private bool IsDenied { get; init; }
+
+    private int LiveSteps { get; init; }
+
+    private Amount StepCosts { get; init; }
+
+    private ImmutableSortedSet<int> Running { get; init; } = [];
+
+    private ImmutableSortedSet<int> Asking { get; init; } = [];
 
     /// <summary>Returns the plan for a request, or a refusal if the plan is invalid.</summary>
     public static (StepPlan? Plan, Refusal? Refusal) ParsePlan(TaskRequest request, Currency currency)
@@ -137,24 +172,20 @@ internal sealed record TaskState
             return (StepPlan.CreateSingleStep(request.TaskType, """{"$from":"input"}"""), null);
         }
 
-        var (plan, refusal) = PlanReader.Read(request.Plan, currency, request.Lineage.Path.Count);
-        if (plan is null || plan.Steps.Length < request.Lineage.MaxTasks)
-        {
-            return (plan, refusal);
-        }
-
-        var message =
-            $"The plan has {plan.Steps.Length} steps. Running them would exceed the maximum of {TaskLineage.MaxTreeTasks} subtasks in total, "
-            + "across all nesting levels.";
-        return (null, new Refusal(ErrorCodes.TooLarge, message));
+        return PlanReader.Read(request.Plan, currency, request.Lineage.Path.Count);
     }
 
     /// <summary>Returns the state after applying an event.</summary>
     public static TaskState Apply(TaskState? state, ITaskEvent evt)
     {
         var next = ApplyToSteps(state, evt);
-        var isOver = next.Ended is not null || next.HasFailedStep;
-        ImmutableList<TaskQuestion> questions = isOver ? [] : [.. next.Steps.SelectMany(step => step.GetQuestions())];
+        var isOver = next.Ended is not null || next.IsDenied;
+        if (!isOver && evt is not TaskEvents.SubtaskAsked && ReferenceEquals(next.Asking, state?.Asking))
+        {
+            return next;
+        }
+
+        ImmutableList<TaskQuestion> questions = isOver ? [] : [.. next.Asking.SelectMany(at => next.Steps[at].GetQuestions())];
         if (questions.SequenceEqual(next.Questions))
         {
             return next;
@@ -186,41 +217,35 @@ internal sealed record TaskState
     private static TaskState ApplyToSteps(TaskState? state, ITaskEvent evt) =>
         (state, evt) switch
         {
-            (null, TaskEvents.Begun begun) => new TaskState { Begun = begun, Steps = CreateSteps(begun) },
+            (null, TaskEvents.Begun begun) => Create(begun),
             (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {evt.GetType().Name}."),
             (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step => ApplyStepStarted(step, started)),
-            (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)),
+            (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)).ReleaseDependents(ended),
             (_, TaskEvents.SubtaskAsked asked) => state.UpdateStep(asked.StepId, step => step with { SubtaskQuestions = asked }),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
             (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent, MayBeRefunded = settled.MayBeRefunded },
             _ => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),
         };
 
-    /// <summary>
-    /// Returns the steps that can start now. Once any step has failed, the result is empty, because money spent on further steps would be wasted.
-    /// </summary>
-    public IEnumerable<StepState> GetReadySteps()
-    {
-        if (Ended is not null || HasFailedStep)
-        {
-            return [];
-        }
-
-        var activeCount = Steps.Count(step => step.Status is WorkStatus.Working or WorkStatus.InputRequired);
-        var waiting = Steps.Where(step => step.Status == WorkStatus.Waiting);
-        var ready = waiting.Where(step => step.Step.After.All(id => GetStep(id).Status == WorkStatus.Completed));
-        return ready.Take(TaskLimits.MaxConcurrentSteps - activeCount);
-    }
-
     /// <summary>Returns the steps that are running.</summary>
-    public IEnumerable<StepState> GetRunningSteps() => Steps.Where(step => step.Status == WorkStatus.Working);
+    public IEnumerable<StepState> GetRunningSteps() => Running.Select(at => Steps[at]);
 
-    /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
+    /// <summary>Returns the failed steps in plan order. A nested plan is represented by its own failed steps, if it has any.</summary>
+    public IEnumerable<StepFailure> GetFailures() =>
+        Steps
+            .Where(step => step.Status == WorkStatus.Failed)
+            .SelectMany(step =>
+                step.NestedFailures.Select(inner => inner with { StepId = $"{step.Step.Id}.{inner.StepId}" })
+                    .DefaultIfEmpty(new StepFailure(step.Step.Id, step.Error?.ToErrorText() ?? ErrorCodes.ToolFailed))
+            );
+
+    /// <summary>
+    /// Returns the event that ends the task now, or null if the task continues or has already ended. A failed step stops only its dependents, but a denied
+    /// approval stops everything.
+    /// </summary>
     public TaskEvents.Ended? DecideEnd(DateTimeOffset now)
     {
-        bool IsWorking() => GetRunningSteps().Any(step => !step.GetQuestions().Any());
-
-        if (Ended is not null || !Questions.IsEmpty || IsWorking() || GetReadySteps().Any())
+        if (Ended is not null || (LiveSteps > 0 && !IsDenied))
         {
             return null;
         }
@@ -235,7 +260,7 @@ internal sealed record TaskState
     }
 
     /// <summary>Returns the step with the given id.</summary>
-    public StepState GetStep(string id) => Steps.Find(step => step.Step.Id == id) ?? throw new InvalidOperationException($"The plan has no step '{id}'.");
+    public StepState GetStep(string id) => Steps[Plan.Positions[id]];
 
     /// <summary>Returns the JSON text that a <c>$from</c> reference in a plan points to. The text is either a step's output or the task's input.</summary>
     public string GetStepOutput(string id) => id == StepInput.TaskInputId ? Begun.Request.Input : GetStep(id).Output ?? "null";
@@ -243,7 +268,7 @@ internal sealed record TaskState
     /// <summary>
     /// Returns the task's output as JSON text, or null if no step completed. The output of a completed task comes from its final steps, which are those that no
     /// other step depends on. With one final step, the result is that step's output. With several, the result is an object that maps each step id to its
-    /// output. If the task did not complete, the result is an object with the output of every completed step.
+    /// output. If the task did not complete, the result is an object with the output of every completed step and failed nested plan.
     /// </summary>
     public string? GetOutput()
     {
@@ -256,23 +281,21 @@ internal sealed record TaskState
         };
     }
 
-    /// <summary>Returns the steps that make up the task's output: the final steps of a completed task, or otherwise all completed steps.</summary>
+    /// <summary>Returns the steps that make up the task's output: the final steps of a completed task, or otherwise all steps with a usable output.</summary>
     public List<StepState> GetOutputSteps()
     {
-        var completed = Steps.Where(step => step.Status == WorkStatus.Completed);
-        if (Ended?.Status != WorkStatus.Completed)
+        if (Ended?.Status == WorkStatus.Completed)
         {
-            return [.. completed];
+            return [.. Plan.FinalSteps.Select(step => GetStep(step.Id))];
         }
 
-        var plan = new StepPlan([.. Steps.Select(step => step.Step)]);
-        return [.. completed.Where(step => plan.FinalSteps.Any(last => last.Id == step.Step.Id))];
+        return [.. Steps.Where(step => step is { Status: WorkStatus.Completed } or { Step.Kind: StepKind.Plan, Output: not null })];
     }
 
     /// <summary>The final cost if the task is settled, or otherwise the sum of the step costs known so far.</summary>
-    public Amount Cost => Spent ?? Steps.Aggregate(Amount.Zero(Begun.Budget.Currency), (sum, step) => sum + step.Cost);
+    public Amount Cost => Spent ?? StepCosts;
 
-    private static ImmutableList<StepState> CreateSteps(TaskEvents.Begun begun)
+    private static TaskState Create(TaskEvents.Begun begun)
     {
         var (plan, refusal) = ParsePlan(begun.Request, begun.Budget.Currency);
         if (plan is null)
@@ -281,7 +304,7 @@ internal sealed record TaskState
         }
 
         var zero = Amount.Zero(begun.Budget.Currency);
-        return
+        ImmutableList<StepState> steps =
         [
             .. plan.Steps.Select(step => new StepState(
                 step,
@@ -295,6 +318,15 @@ internal sealed record TaskState
                 zero
             )),
         ];
+        return new TaskState
+        {
+            Begun = begun,
+            Plan = plan,
+            SubtaskLineage = TaskValidation.GetSubtaskLineage(begun, steps.Count),
+            Steps = steps,
+            StepCosts = zero,
+            LiveSteps = steps.Sum(CountLive),
+        };
     }
 
     // A busy worker can decline for days, so the history keeps only each worker's latest refusal.
@@ -353,6 +385,7 @@ internal sealed record TaskState
             Output = isAsked ? null : ended.Output,
             Text = ended.Text,
             Blocks = ended.Blocks,
+            NestedFailures = ended.NestedFailures,
             OutputBytes = GetOutputBytes(ended),
             IsDenied = ended.End == StepOutcome.Denied,
             Question = question,
@@ -379,15 +412,41 @@ internal sealed record TaskState
             return failed.Error;
         }
 
-        return error with
+        // A nested plan's error already names its step and counts its failures, so start from the inner error.
+        var path = failed.Step.Id;
+        if (failed is { IsDenied: false, NestedFailures: [var inner, ..] } && ErrorText.HasCode(inner.Error, error.Code))
         {
-            Message = $"{error.Message} (step '{failed.Step.Id}')",
-        };
+            error = ErrorText.Parse(inner.Error);
+            path = $"{path}.{inner.StepId}";
+        }
+
+        var count = GetFailures().Count();
+        var others = count > 1 ? $", one of {count} failed steps" : "";
+        return error with { Message = $"{error.Message} (step '{path}'{others})" };
+    }
+
+    private static int CountLive(StepState step) => step.IsReady || step.Status is WorkStatus.Working or WorkStatus.InputRequired ? 1 : 0;
+
+    private TaskState ReleaseDependents(TaskEvents.StepEnded ended)
+    {
+        var dependents = ended.End == StepOutcome.Done ? Plan.Dependents[ended.StepId] : [];
+        return dependents.Aggregate(this, (state, id) => state.UpdateStep(id, step => step with { PendingDependencies = step.PendingDependencies - 1 }));
     }
 
     private TaskState UpdateStep(string stepId, Func<StepState, StepState> change)
     {
-        var at = Steps.FindIndex(step => step.Step.Id == stepId);
-        return this with { Steps = Steps.SetItem(at, change(Steps[at])) };
+        var at = Plan.Positions[stepId];
+        var before = Steps[at];
+        var after = change(before);
+        return this with
+        {
+            Steps = Steps.SetItem(at, after),
+            IsDenied = IsDenied || after.IsDenied,
+            LiveSteps = LiveSteps - CountLive(before) + CountLive(after),
+            StepCosts = StepCosts - before.Cost + after.Cost,
+            OutputBytes = OutputBytes - before.OutputBytes + after.OutputBytes,
+            Running = after.Status == WorkStatus.Working ? Running.Add(at) : Running.Remove(at),
+            Asking = after.GetQuestions().Any() ? Asking.Add(at) : Asking.Remove(at),
+        };
     }
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -14,15 +15,14 @@ internal static class TaskValidation
     private const int MaxContextBytes = TaskLimits.MaxInputBytes + (64 * 1024);
 
     /// <summary>Returns the ancestors and inherited limits (the lineage) that a task passes to its subtasks.</summary>
-    public static TaskLineage GetSubtaskLineage(TaskEvents.Begun begun)
+    public static TaskLineage GetSubtaskLineage(TaskEvents.Begun begun, int steps)
     {
         var lineage = begun.Request.Lineage;
-        var steps = TaskState.ParsePlan(begun.Request, begun.Budget.Currency).Plan?.Steps.Length ?? 1;
-        return new TaskLineage(
-            [.. lineage.Path, ComputeFingerprint(begun.Request)],
-            (lineage.MaxTasks - steps) / steps,
-            lineage.IsPrivate || !begun.Request.IsShared
-        );
+        return new TaskLineage([.. lineage.Path, ComputeFingerprint(begun.Request)], lineage.MaxTasks - steps, lineage.IsPrivate || !begun.Request.IsShared)
+        {
+            // Six bytes fit in a JSON number. The time separates peers that derive a task ID from the same idempotency key.
+            Tree = lineage.Tree ?? long.Parse(Hash($"{begun.Id}/{begun.At.UtcTicks}", bytes: 6), NumberStyles.HexNumber, CultureInfo.InvariantCulture),
+        };
     }
 
     /// <summary>Returns the id of the subtask that runs a step's nested plan. Each attempt at the step has its own subtask.</summary>
@@ -77,12 +77,8 @@ internal static class TaskValidation
             return new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum nesting depth of {TaskLimits.MaxDepth} levels.");
         }
 
-        if (request.Lineage.MaxTasks < 1)
-        {
-            return new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum of {TaskLineage.MaxTreeTasks} subtasks in total.");
-        }
-
-        return TaskState.ParsePlan(request, request.Budget!.Value.Currency).Refusal;
+        var (plan, refusal) = TaskState.ParsePlan(request, request.Budget!.Value.Currency);
+        return refusal ?? TaskTree.ValidateSize(plan!.Steps.Length, request.Lineage.MaxTasks);
     }
 
     private static string Hash(string text, int bytes) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, bytes));

@@ -64,7 +64,7 @@ internal sealed class TaskListActor : JournaledActor
         _registry = registry;
         Recover<SnapshotOffer>(offer => _state = (TaskListState)offer.Snapshot);
         Recover<ITaskListEvent>(evt => _state = _state.Apply(evt));
-        Command<TaskListMessages.Add>(add => PersistAndAcknowledge(add.Task, add.Task.Id, isKnown: _state.Positions.ContainsKey(add.Task.Id)));
+        Command<TaskListMessages.Add>(add => Add(add.Task));
         Command<TaskListMessages.Close>(close =>
             PersistAndAcknowledge(
                 close.Task,
@@ -133,6 +133,17 @@ internal sealed class TaskListActor : JournaledActor
         });
     }
 
+    private void Add(TaskListEvents.Listed task)
+    {
+        if (_state.Validate(task) is { } refusal)
+        {
+            Sender.Tell(refusal);
+            return;
+        }
+
+        PersistAndAcknowledge(task, task.Id, isKnown: _state.Positions.ContainsKey(task.Id));
+    }
+
     private void Remove(TaskId id)
     {
         var isListed = _state.Positions.TryGetValue(id, out var position);
@@ -147,9 +158,9 @@ internal sealed class TaskListActor : JournaledActor
 
     private void CancelAll(TaskListMessages.CancelAll cancel)
     {
-        foreach (var task in _state.Open.Where(task => task.SessionId == cancel.SessionId))
+        foreach (var task in _state.GetOpen(cancel.SessionId))
         {
-            _registry.Get<TaskActorKeys.TaskRegion>().Tell(new TaskCommands.Cancel(task.Id), ActorRefs.NoSender);
+            _registry.Get<TaskActorKeys.TaskRegion>().Tell(new TaskCommands.Cancel(task), ActorRefs.NoSender);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -14,7 +15,14 @@ internal static class TaskListEvents
 {
     /// <summary>A task was added to the list before it began.</summary>
     public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At, Audience? Owner = null, string? Tenant = null)
-        : ITaskListEvent;
+        : ITaskListEvent
+    {
+        /// <summary>The ID of the task's tree.</summary>
+        public long Tree { get; init; }
+
+        /// <summary>The number of steps that the task adds to its tree.</summary>
+        public int Steps { get; init; }
+    }
 
     /// <summary>A task ended and its budget was settled.</summary>
     public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At) : ITaskListEvent;
@@ -37,6 +45,26 @@ internal sealed record TaskListState
 
     // A list continues after a task that was removed since the previous page.
     private ImmutableList<(TaskId Id, long Position)> RecentlyRemoved { get; init; } = [];
+
+    private long LastPosition { get; init; }
+
+    private ImmutableDictionary<TaskId, (long Tree, int Steps)> Sizes { get; init; } = ImmutableDictionary<TaskId, (long, int)>.Empty;
+
+    private ImmutableDictionary<long, int> TreeSteps { get; init; } = ImmutableDictionary<long, int>.Empty;
+
+    private ImmutableDictionary<SessionId, ImmutableHashSet<TaskId>> OpenBySession { get; init; } =
+        ImmutableDictionary<SessionId, ImmutableHashSet<TaskId>>.Empty;
+
+    /// <summary>Returns the tasks of a session that have not ended.</summary>
+    public ImmutableHashSet<TaskId> GetOpen(SessionId session) => OpenBySession.GetValueOrDefault(session, []);
+
+    /// <summary>Returns a refusal if a new task would make its tree too large, or null.</summary>
+    public Refusal? Validate(TaskListEvents.Listed task) =>
+        Positions.ContainsKey(task.Id) ? null : TaskTree.ValidateSize(task.Steps, TaskLimits.MaxSteps - TreeSteps.GetValueOrDefault(task.Tree));
+
+    /// <summary>Returns the event that adds a listed task.</summary>
+    public TaskListEvents.Listed ToEvent(TaskEntry task) =>
+        new(task.Id, task.TaskType, task.SessionId, task.StartedAt, task.Owner, task.Tenant) { Tree = Sizes[task.Id].Tree, Steps = Sizes[task.Id].Steps };
 
     /// <summary>Returns the state after applying an event.</summary>
     public TaskListState Apply(ITaskListEvent evt) =>
@@ -68,13 +96,21 @@ internal sealed record TaskListState
 
     private TaskListState Add(TaskListEvents.Listed listed)
     {
-        var position = Tasks.IsEmpty ? 1 : Tasks.Keys.Last() + 1;
+        var position = LastPosition + 1;
         var entry = new TaskEntry(listed.Id, WorkStatus.Working, listed.TaskType, listed.SessionId, listed.At, null)
         {
             Owner = listed.Owner ?? Audience.Private,
             Tenant = listed.Tenant,
         };
-        var grown = this with { Tasks = Tasks.Add(position, entry), Positions = Positions.Add(listed.Id, position) };
+        var grown = this with
+        {
+            Tasks = Tasks.Add(position, entry),
+            Positions = Positions.Add(listed.Id, position),
+            LastPosition = position,
+            Sizes = Sizes.Add(listed.Id, (listed.Tree, listed.Steps)),
+            TreeSteps = AddSteps(listed.Tree, listed.Steps),
+            OpenBySession = UpdateOpen(entry),
+        };
         if (grown.Tasks.Count <= TaskLimits.MaxListedTasks)
         {
             return grown;
@@ -88,7 +124,14 @@ internal sealed record TaskListState
     {
         var position = Positions[id];
         var retained = RecentlyRemoved.Count < TaskLimits.MaxListedTasks ? RecentlyRemoved : RecentlyRemoved.RemoveAt(0);
-        return this with { Tasks = Tasks.Remove(position), Positions = Positions.Remove(id), RecentlyRemoved = retained.Add((id, position)) };
+        return this with
+        {
+            Tasks = Tasks.Remove(position),
+            Positions = Positions.Remove(id),
+            RecentlyRemoved = retained.Add((id, position)),
+            Sizes = Sizes.Remove(id),
+            TreeSteps = AddSteps(Sizes[id].Tree, -Sizes[id].Steps),
+        };
     }
 
     private TaskListState Close(TaskListEvents.Closed closed)
@@ -99,6 +142,23 @@ internal sealed record TaskListState
         }
 
         var ended = Tasks[position] with { Status = closed.Status, EndedAt = closed.At };
-        return this with { Tasks = Tasks.SetItem(position, ended) };
+        return this with { Tasks = Tasks.SetItem(position, ended), OpenBySession = UpdateOpen(ended) };
+    }
+
+    private ImmutableDictionary<long, int> AddSteps(long tree, int steps)
+    {
+        var total = TreeSteps.GetValueOrDefault(tree) + steps;
+        return total == 0 ? TreeSteps.Remove(tree) : TreeSteps.SetItem(tree, total);
+    }
+
+    private ImmutableDictionary<SessionId, ImmutableHashSet<TaskId>> UpdateOpen(TaskEntry task)
+    {
+        if (task.SessionId is not { } session)
+        {
+            return OpenBySession;
+        }
+
+        var open = task.EndedAt is null ? GetOpen(session).Add(task.Id) : GetOpen(session).Remove(task.Id);
+        return open.IsEmpty ? OpenBySession.Remove(session) : OpenBySession.SetItem(session, open);
     }
 }

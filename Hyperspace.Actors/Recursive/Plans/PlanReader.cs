@@ -26,9 +26,9 @@ internal static class PlanReader
     /// <param name="depth">The nesting depth of the task, where 0 is a root task.</param>
     public static (StepPlan? Plan, Refusal? Refusal) Read(string json, Currency currency, int depth = 0)
     {
-        if (Encoding.UTF8.GetByteCount(json) > TaskLimits.MaxInputBytes)
+        if (Encoding.UTF8.GetByteCount(json) > TaskLimits.MaxPlanBytes)
         {
-            return (null, new Refusal(ErrorCodes.TooLarge, $"The plan exceeds the maximum of {TaskLimits.MaxInputBytes} bytes."));
+            return (null, new Refusal(ErrorCodes.TooLarge, $"The plan exceeds the maximum of {TaskLimits.MaxPlanBytes} bytes."));
         }
 
         try
@@ -57,7 +57,7 @@ internal static class PlanReader
 
         var read = steps.Select((step, i) => ReadStep(step, currency, depth, $"{path}.steps[{i}]")).ToImmutableArray();
         ValidateDependencies(read, path);
-        return new StepPlan(read);
+        return RejectCycles(new StepPlan(read), path);
     }
 
     private static PlanStep ReadStep(JsonNode? node, Currency currency, int depth, string path)
@@ -157,19 +157,32 @@ internal static class PlanReader
                 throw new JsonException($"{path}, step '{step.Id}': {unknown}");
             }
         }
+    }
 
-        // Repeatedly remove the steps that depend on no remaining step. Steps in a cycle are never removed.
-        var remaining = steps.ToList();
-        int removed;
-        do
+    // Kahn's algorithm: remove each step once its dependencies are removed. Steps in a cycle remain.
+    private static StepPlan RejectCycles(StepPlan plan, string path)
+    {
+        var remaining = plan.Steps.ToDictionary(step => step.Id, step => step.After.Length);
+        var ready = new Queue<string>(plan.Steps.Where(step => step.After.IsEmpty).Select(step => step.Id));
+        while (ready.TryDequeue(out var id))
         {
-            removed = remaining.RemoveAll(step => !step.After.Any(id => remaining.Exists(other => other.Id == id)));
-        } while (removed > 0);
+            remaining.Remove(id);
+            foreach (var dependent in plan.Dependents[id])
+            {
+                remaining[dependent]--;
+                if (remaining[dependent] == 0)
+                {
+                    ready.Enqueue(dependent);
+                }
+            }
+        }
 
         if (remaining.Count > 0)
         {
-            throw new JsonException($"{path} has a dependency cycle among the steps {string.Join(", ", remaining.Select(s => $"'{s.Id}'"))}.");
+            throw new JsonException($"{path} has a dependency cycle among the steps {string.Join(", ", remaining.Keys.Select(id => $"'{id}'"))}.");
         }
+
+        return plan;
     }
 
     private static void RejectUnknownFields(JsonObject node, string[] known, string path)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Common;
@@ -18,6 +19,9 @@ internal static class StepInput
     private const string Reference = "$from";
     private const string Output = "output";
 
+    // Thousands of steps can each refer to one item of a large output. The parsed output is only read, and lives as long as the task holds its text.
+    private static readonly ConditionalWeakTable<string, JsonNode?> ParsedOutputs = [];
+
     /// <summary>Returns the step ids that an input references.</summary>
     /// <exception cref="JsonException">A reference is not a non-empty string.</exception>
     public static IReadOnlySet<string> GetReferencedSteps(JsonNode? input)
@@ -30,20 +34,20 @@ internal static class StepInput
     /// <summary>Replaces every reference in an input with its value. Returns a refusal if a reference cannot be resolved or the result is too large.</summary>
     /// <param name="input">The input as JSON text.</param>
     /// <param name="getOutput">Returns a step's output as JSON text, given the step's id.</param>
-    public static (string? Json, Refusal? Refusal) Resolve(string input, Func<string, string> getOutput)
+    /// <param name="maxLength">The maximum total length of the referenced values, in characters.</param>
+    public static (string? Json, Refusal? Refusal) Resolve(string input, Func<string, string> getOutput, int maxLength = ToolLimits.MaxParametersLength)
     {
-        var outputs = new Dictionary<string, JsonNode?>(StringComparer.Ordinal);
         var length = 0;
         try
         {
             var json = Replace(StrictJson.ParseNode(input), ResolveWithinLimit).ToText();
-            return length <= ToolLimits.MaxParametersLength
+            return length <= maxLength
                 ? (json, null)
                 : (
                     null,
                     new Refusal(
                         ErrorCodes.TooLarge,
-                        $"The step's input exceeds {ToolLimits.MaxParametersLength} characters. Nothing was paid for this step. "
+                        $"The step's input exceeds {maxLength} characters. Nothing was paid for this step. "
                             + "Refer to a smaller part of the earlier output, or pass a link."
                     )
                 );
@@ -56,13 +60,8 @@ internal static class StepInput
         // A worker can write the plan, so stop copying at the limit, however often the plan refers to a large output.
         JsonNode? ResolveWithinLimit(string path)
         {
-            var id = path.Split('.')[0];
-            if (!outputs.TryGetValue(id, out var output))
-            {
-                outputs[id] = output = StrictJson.ParseNode(getOutput(id));
-            }
-
-            var value = length > ToolLimits.MaxParametersLength ? null : ResolvePath(path, output);
+            var output = ParsedOutputs.GetValue(getOutput(path.Split('.')[0]), text => StrictJson.ParseNode(text));
+            var value = length > maxLength ? null : ResolvePath(path, output);
             length += value.ToText().Length;
             return value;
         }

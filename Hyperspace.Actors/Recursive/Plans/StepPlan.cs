@@ -51,9 +51,16 @@ internal sealed record StepPlan(ImmutableArray<PlanStep> Steps)
     /// <summary>The id of the single step of a task that has no plan.</summary>
     public const string DefaultStepId = "task";
 
+    /// <summary>The position of each step, by its id.</summary>
+    public IReadOnlyDictionary<string, int> Positions { get; } = Steps.Index().ToDictionary(step => step.Item.Id, step => step.Index);
+
+    /// <summary>The ids of the steps that directly depend on each step.</summary>
+    public ILookup<string, string> Dependents { get; } =
+        Steps.SelectMany(step => step.After, (step, earlier) => (step.Id, Earlier: earlier)).ToLookup(edge => edge.Earlier, edge => edge.Id);
+
     /// <summary>Creates a plan that runs the whole task as one step.</summary>
     public static StepPlan CreateSingleStep(string? taskType, string input) => new([new PlanStep(DefaultStepId, StepKind.TaskType, taskType ?? "", input, [])]);
 
     /// <summary>The steps that no other step depends on. Their outputs form the task's output.</summary>
-    public IEnumerable<PlanStep> FinalSteps => Steps.Where(step => !Steps.Any(other => other.After.Contains(step.Id)));
+    public IEnumerable<PlanStep> FinalSteps => Steps.Where(step => !Dependents.Contains(step.Id));
 }

@@ -67,7 +67,8 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 
         var peer = task.GetStringOrNull("peer") ?? "";
         var workId = task.GetStringOrNull("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N");
-        var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), arguments.GetStringOrNull("message") ?? "", data, task.GetRawText())
+        var message = arguments.GetStringOrNull("message") is { Length: > 0 } text ? text : data;
+        var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), message ?? "", data, task.GetRawText())
         {
             Traceparent = TraceContext.Current,
             ReplyTo = arguments.GetStringOrNull("taskId"),

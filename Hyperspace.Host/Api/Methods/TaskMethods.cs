@@ -96,6 +96,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Text: task.Text,
             Blocks: ParseBlocks(task.Blocks),
             ResumedFrom: task.Request.ResumedFrom?.Value,
+            Failures: ApiResults.MapAll(task.Failures, failure => new Dto.FailedStep(failure.StepId, failure.Error)),
             Redacted: task.Redacted
         );
 
@@ -190,7 +191,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         }
 
         var audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience);
-        var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
+        var timeout = request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : TaskRequest.MaxTimeout;
         var taskRequest = new TaskRequest(
             request.Task.GetRawText(),
             request.TaskType,
@@ -200,6 +201,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             timeout
         )
         {
+            HasDeadline = request.TimeoutMs is not null,
             IsShared = request.Share,
             Audience = audience,
             Sharing = GetSharing(request, audience),
@@ -282,6 +284,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             SessionId = sessionId,
             Budget = budget,
             Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : earlier.Request.Timeout,
+            HasDeadline = request.TimeoutMs is not null || earlier.Request.HasDeadline,
             Context = null,
             Traceparent = TraceContext.Current,
             ResumedFrom = earlier.Id,

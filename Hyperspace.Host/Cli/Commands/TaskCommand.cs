@@ -32,7 +32,7 @@ internal static class TaskCommand
                 .Option(r => r.TaskType, "--type")
                 .Option(r => r.Plan, help: "A JSON file with the steps of a plan.", parse: Values.JsonFile)
                 .Option(r => r.Budget, help: "The maximum cost, in USDC (default: the remaining budget of --session, or else 0).")
-                .Option(r => r.TimeoutMs, "--timeout", "The timeout for the whole task, in seconds (default: 600).", ToMilliseconds)
+                .Option(r => r.TimeoutMs, "--timeout", "The deadline for the whole task, in seconds (default: none while it advances).", ToMilliseconds)
                 .With(r => r.SessionId, r => r.Audience, r => r.Reward)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursivePlan>("plan", "Generate a plan for 'task run --plan' without starting the task. Requires a peer started with --planner.")

@@ -26,7 +26,6 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     private const int IdPartBytes = 8;
     private const int GuidBytes = 16;
     private const int MaxContextBytes = 48 * 1024;
-    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromHours(1);
 
     /// <summary>Parses the parameters of a SendMessage call.</summary>
     /// <param name="parameters">The parameters as the client sent them.</param>
@@ -43,7 +42,7 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
         var context = SerializeBoundedContext(contextId, message);
         var plan = agent is null ? null : CreatePlan(agent.Value);
         var budget = ParseBudget(ReadMetadata(parameters, "budget"));
-        var request = new TaskRequest(input, taskType, plan, SessionId: null, budget, DefaultTimeout) { Context = context };
+        var request = new TaskRequest(input, taskType, plan, SessionId: null, budget, TaskRequest.MaxTimeout) { Context = context, HasDeadline = false };
         return new A2aTaskSubmission(CreateTaskId(contextId, messageId, input), request);
     }
 

@@ -10,7 +10,7 @@ public class PlanReaderTests
 {
     [Theory]
     [InlineData("""[]""", "an object with \"steps\"")]
-    [InlineData("""{"steps":[]}""", "1 to 64 steps")]
+    [InlineData("""{"steps":[]}""", "1 to 2000 steps")]
     [InlineData("""{"step":[{}]}""", "Did you mean 'plan.steps'")]
     [InlineData("""{"steps":[{"tool":"x"}]}""", "id is missing")]
     [InlineData("""{"steps":[{"id":"a"}]}""", "exactly one of taskType, tool, plan or approval")]

@@ -112,7 +112,7 @@ public class TaskBudgetTests
         {
             if (Send(TaskBudget.CreateReserveCommand(task.Begun)!))
             {
-                task.IsOpen = Send(TaskBudget.CreateBeginCommand(task.Begun));
+                task.IsOpen = Send(TaskBudget.CreateBeginCommand(task.Begun, TaskLineage.None));
                 _tasks.Add(task);
             }
         }

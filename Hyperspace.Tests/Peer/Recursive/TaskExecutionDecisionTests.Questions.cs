@@ -76,7 +76,7 @@ public partial class TaskExecutionDecisionTests
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Wait(3).Reply(WhichCity);
         var left = Request.Timeout - TimeSpan.FromSeconds(3);
         Assert.Equal(left + TaskLimits.MaxTimeoutPause, task.Single<TaskEffects.ScheduleDeadline>().Delay);
-        Assert.Empty(task.Wait(1).Do(t => t.OnStepDue(Step, 1, task.Now)).Effects);
+        Assert.Empty(task.Wait(1).Do(t => t.OnStepDue(Step, 1)).Effects);
         Assert.Empty(task.Do(t => t.OnWorkerLost(Step, 1)).Effects);
 
         task.Wait(7200).Restart();
@@ -86,14 +86,14 @@ public partial class TaskExecutionDecisionTests
         Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 2, TimeSpan.FromSeconds(4)), task.Single<TaskEffects.ScheduleStepTimeout>());
 
         // Only the call that carries the answer is ended and refunded.
-        Assert.Equal(2, task.Do(t => t.OnStepDue(Step, 2, task.Now)).Single<TaskEffects.EndCall>().Step.Attempt);
+        Assert.Equal(2, task.Do(t => t.OnStepDue(Step, 2)).Single<TaskEffects.EndCall>().Step.Attempt);
         Assert.Equal(WhichCity.Cost, task.Do(t => t.OnCallEnded(Step, 2, Stopped, task.Now)).State.Cost);
     }
 
     [Fact]
     public void Question_that_arrives_as_the_step_times_out_is_kept_and_not_refunded()
     {
-        var task = Driver.Funded().Route(First).Do(t => t.OnAlternativeSearched(Step, 1, isFound: true, DateTimeOffset.UnixEpoch));
+        var task = Driver.Funded().Route(First).Do(t => t.OnStepDue(Step, 1));
         Assert.Empty(task.Do(t => t.OnCallEnded(Step, 1, WhichCity, task.Now)).Effects.OfType<TaskEffects.Abandon>());
         Assert.Equal(WorkStatus.InputRequired, task.Execution.GetView()!.Status);
     }
@@ -201,12 +201,33 @@ public partial class TaskExecutionDecisionTests
     }
 
     [Fact]
-    public void Failed_step_ends_the_task_and_cancels_a_subtask_that_waits_for_an_answer()
+    public void Failed_step_leaves_an_independent_question_open()
     {
         var task = Start(NestedPlan, "outer");
         task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "Send?"), task.Now)).Do(t => t.OnRouted("other", Error(ErrorCodes.BudgetExceeded), task.Now));
-        Assert.Equal(WorkStatus.Failed, task.State.Ended?.Status);
-        Assert.Equal("outer", Assert.Single(task.Single<TaskEffects.CancelSteps>().Steps).Step.Id);
+        Assert.Null(task.State.Ended);
+        Assert.Single(task.State.Questions);
+    }
+
+    [Fact]
+    public void Denied_approval_cancels_independent_steps()
+    {
+        var task = Start(ApprovalPlan, "ok");
+        task.Do(t => t.OnRouted("other", First, task.Now)).Do(t => t.Answer("ok", "false", task.Now, canApprove: true));
+        Assert.Equal(ErrorCodes.OperationDenied, task.State.Ended?.Error?.Code);
+        Assert.Equal("other", Assert.Single(task.Single<TaskEffects.CancelSteps>().Steps).Step.Id);
+    }
+
+    [Fact]
+    public void Largest_plan_routes_every_ready_step_at_once()
+    {
+        var steps = Enumerable.Range(0, TaskLimits.MaxSteps).Select(i => $$"""{"id":"s{{i}}","taskType":"sum","input":"{{new string('x', 1000)}}"}""");
+        var request = Request with { Plan = $$"""{"steps":[{{string.Join(',', steps)}}]}""" };
+        Assert.Null(TaskValidation.Validate(request));
+        var task = Driver.Begun(request);
+        var routed = task.Effects.OfType<TaskEffects.Route>().Count();
+        routed += task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Effects.OfType<TaskEffects.Route>().Count();
+        Assert.Equal(TaskLimits.MaxSteps, routed);
     }
 
     [Theory]

@@ -12,16 +12,14 @@ public partial class TaskExecutionDecisionTests
 {
     private static readonly InvocationResult Stopped = new(false, "", null, ErrorText.Format(ErrorCodes.Timeout, "Stopped."), TimeSpan.Zero, default, null);
 
-    [Fact]
-    public void Hung_worker_loses_the_step_after_half_of_the_time_only_if_another_worker_exists()
-    {
-        var task = Driver.Funded().Route(First);
-        Assert.Equal(TimeSpan.FromMinutes(30), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
-        Assert.Equal(First.Worker, Assert.Single(task.Wait(1800).Do(t => t.OnStepDue(Step, 1, task.Now)).Single<TaskEffects.FindAlternative>().Excluded));
-        task.Do(t => t.OnAlternativeSearched(Step, 1, isFound: false, task.Now));
-        Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 1, TimeSpan.FromMinutes(15)), Assert.Single(task.Effects));
+    private static TaskRequest WithoutDeadline => Request with { Timeout = TaskRequest.MaxTimeout, HasDeadline = false };
 
-        task.Do(t => t.OnAlternativeSearched(Step, 1, isFound: true, task.Now)).Single<TaskEffects.EndCall>();
+    [Fact]
+    public void Silent_worker_loses_the_step_after_the_standstill_timeout()
+    {
+        var task = Driver.Begun(WithoutDeadline).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch)).Route(First);
+        Assert.Equal(TimeSpan.FromMinutes(10), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
+        task.Wait(600).Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.EndCall>();
         Assert.Empty(task.Reply(Stopped).Effects);
         var step = task.Do(t => t.OnCallEnded(Step, 1, Stopped, task.Now)).Single<TaskEffects.Route>().Step;
         Assert.Equal(First.Worker, task.Single<TaskEffects.ReportUnresponsive>().Worker);
@@ -29,13 +27,26 @@ public partial class TaskExecutionDecisionTests
         Assert.Equal(WorkStatus.Completed, task.Route(Second).Reply(Success).State.Ended?.Status);
     }
 
-    [Fact]
-    public void Slow_worker_keeps_the_step_while_it_reports_progress()
+    [Theory]
+    [InlineData(null, 1)]
+    [InlineData("""{"steps":[{"id":"task","taskType":"sum","timeoutMs":4000}]}""", 0)]
+    public void Progress_restarts_only_the_standstill_timeout(string? plan, int restarts)
     {
-        var task = Driver.Funded().Route(First).Do(t => t.OnProgressed(Step, First.Worker!.Value.Value.Split('/')[0], "half done"));
-        task.Wait(1800).Do(t => t.OnStepDue(Step, 1, task.Now));
-        Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 1, TimeSpan.FromMinutes(15)), Assert.Single(task.Effects));
-        task.Wait(900).Do(t => t.OnStepDue(Step, 1, task.Now)).Single<TaskEffects.FindAlternative>();
+        var task = Driver.Begun(WithoutDeadline with { Plan = plan });
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Do(t => t.OnProgressed(Step, "first", "half done"));
+        Assert.Equal(restarts, task.Effects.OfType<TaskEffects.ScheduleStepTimeout>().Count());
+    }
+
+    [Fact]
+    public void Silent_worker_keeps_the_step_until_an_explicit_deadline() =>
+        Assert.Empty(Driver.Funded().Route(First).Effects.OfType<TaskEffects.ScheduleStepTimeout>());
+
+    [Fact]
+    public void Task_without_a_deadline_waits_one_day_for_an_answer()
+    {
+        var task = Driver.Begun(WithoutDeadline);
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Reply(WhichCity);
+        Assert.Equal(TimeSpan.FromDays(1), task.Single<TaskEffects.ScheduleDeadline>().Delay);
     }
 
     [Fact]
@@ -44,7 +55,7 @@ public partial class TaskExecutionDecisionTests
         var task = Driver.Begun(Request with { Plan = """{"steps":[{"id":"task","tool":"first/sum","timeoutMs":4000,"tries":1}]}""" });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First);
         Assert.Equal(TimeSpan.FromSeconds(4), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
-        task.Do(t => t.OnStepDue(Step, 1, task.Now)).Single<TaskEffects.EndCall>();
+        task.Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.EndCall>();
         task.Do(t => t.OnCallEnded(Step, 1, Error(ErrorCodes.PeerUnreachable), task.Now)).Single<TaskEffects.Abandon>();
         Assert.Contains("did not finish within 4000 ms", task.State.Ended?.Error?.Message, StringComparison.Ordinal);
     }

@@ -168,7 +168,7 @@ class StructuredAnswer(_StructuredAnswerRequired, total=False):
 
 
 class TaskPlan(Record):
-    """A plan that divides a task into steps. Independent steps run concurrently."""
+    """A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents."""
 
     steps: List[TaskStep]
     """The steps of the plan."""
@@ -197,8 +197,8 @@ class TaskStep(Record):
     output: Optional[Dict[str, Any]]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
     timeout_ms: Optional[int]
-    """The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of
-    the task's remaining time if another worker is available to retry the step."""
+    """The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. If neither the step
+    nor the task has a timeout, an attempt ends when its worker reports nothing for ten minutes."""
     approval: Optional[str]
     """The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input
     becomes the step's output."""
@@ -964,6 +964,15 @@ class ExportedMemories(Record):
     """The notes, newest first."""
     key: Optional[str]
     """The encryption key for private notes, or null if with_key was false."""
+
+
+class FailedStep(Record):
+    """A step that failed and has no attempts left."""
+
+    step_id: str
+    """The step's ID. For a nested plan, the IDs of the outer and inner steps, separated by dots."""
+    error: str
+    """The error code and message."""
 
 
 class Feedback(Record):
@@ -2673,6 +2682,8 @@ class TaskResult(Record):
     """The complete output as MCP content blocks. Empty if the output has no files or links."""
     resumed_from: Optional[str]
     """The ID of the task that this task resumes, if any."""
+    failures: List[FailedStep]
+    """The steps that failed, including those of nested plans. recursive.resume repeats them."""
     input: Optional[Any]
     """The task's input. Present only if recursive.get was called with with_input."""
     redacted: Optional[str]
@@ -3004,7 +3015,7 @@ class _TaskPlanInputRequired(TypedDict):
 
 
 class TaskPlanInput(_TaskPlanInputRequired, total=False):
-    """A plan that divides a task into steps. Independent steps run concurrently."""
+    """A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents."""
 
 
 
@@ -3056,8 +3067,8 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     output: Mapping[str, Any]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
     timeoutMs: int
-    """The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of
-    the task's remaining time if another worker is available to retry the step."""
+    """The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. If neither the step
+    nor the task has a timeout, an attempt ends when its worker reports nothing for ten minutes."""
     approval: str
     """The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input
     becomes the step's output."""
@@ -3112,7 +3123,7 @@ SkillPage._records = {"skills": SkillInfo}
 StoredMemory._records = {"preview": NotePreview}
 StreamResult._records = {"receipt": Receipt}
 TaskProgress._records = {"task": TaskResult}
-TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion}
+TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion, "failures": FailedStep}
 TaskStepResult._records = {"history": TaskAttempt}
 Tool._records = {"annotations": DeclaredAnnotations}
 ToolResult._records = {"receipt": Receipt, "step": TraceStep, "budget": Budget}

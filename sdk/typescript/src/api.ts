@@ -1601,7 +1601,7 @@ export interface RecursiveRunParams {
   sessionId?: string | null | undefined
   /** The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends. */
   budget?: number | string | BudgetTerms | null | undefined
-  /** The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total. Default: 600000. */
+  /** The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted, the task runs while it advances, and a step times out after ten minutes without progress. */
   timeoutMs?: number | null | undefined
   /** Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll recursive.get. Default: true. */
   wait?: boolean | null | undefined
@@ -2231,7 +2231,7 @@ export interface StructuredAnswer {
   json: string
 }
 
-/** A plan that divides a task into steps. Independent steps run concurrently. */
+/** A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents. */
 export interface TaskPlan {
   /** The steps of the plan. */
   steps: TaskStep[]
@@ -2257,7 +2257,7 @@ export interface TaskStep {
   tries?: number | null | undefined
   /** A JSON Schema that the step's output must match. If the output does not match, another worker is tried. */
   output?: Record<string, unknown> | null | undefined
-  /** The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of the task's remaining time if another worker is available to retry the step. */
+  /** The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. If neither the step nor the task has a timeout, an attempt ends when its worker reports nothing for ten minutes. */
   timeoutMs?: number | null | undefined
   /** The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input becomes the step's output. */
   approval?: string | null | undefined
@@ -2965,6 +2965,14 @@ export interface ExportedMemories {
   notes: KeptMemory[]
   /** The encryption key for private notes, or null if withKey was false. */
   key?: string | null
+}
+
+/** A step that failed and has no attempts left. */
+export interface FailedStep {
+  /** The step's ID. For a nested plan, the IDs of the outer and inner steps, separated by dots. */
+  stepId: string
+  /** The error code and message. */
+  error: string
 }
 
 /** The result of a vote. */
@@ -4549,6 +4557,8 @@ export interface TaskResult {
   blocks: unknown[]
   /** The ID of the task that this task resumes, if any. */
   resumedFrom: string | null
+  /** The steps that failed, including those of nested plans. recursive.resume repeats them. */
+  failures: FailedStep[]
   /** The task's input. Present only if recursive.get was called with withInput. */
   input?: unknown
   /** A message for the author that lists the redactions in the recorded run. Absent if there are none. */

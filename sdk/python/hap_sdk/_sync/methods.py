@@ -1748,8 +1748,8 @@ class RecursiveMethods(ServeMixin, Methods):
         session_id: The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.
         budget: The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task
             ends.
-        timeout_ms: The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total.
-            Default: 600000.
+        timeout_ms: The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted,
+            the task runs while it advances, and a step times out after ten minutes without progress.
         wait: Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll
             recursive.get. Default: True.
         share: Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default:

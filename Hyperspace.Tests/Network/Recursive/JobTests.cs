@@ -1,0 +1,93 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Recursive;
+
+/// <summary>Tests jobs that split, map and merge: their size, their failures and their budgets.</summary>
+public sealed class JobTests : VirtualTimeTest
+{
+    private const string Job = """
+        {"steps":[
+        {"id":"split","taskType":"split"},
+        {"id":"map","plan":{"$from":"split.plan"}},
+        {"id":"merge","taskType":"merge","input":{"$from":"map"}}]}
+        """;
+
+    private TestPeer Caller => Network.Peers[0];
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        await Network.StartCircleAsync(2);
+    }
+
+    [Fact]
+    public async Task Job_returns_its_partial_result_and_resume_repeats_only_the_failures_before_a_large_merge()
+    {
+        var isRepaired = false;
+        await using var split = await ServeAsync("split", _ => new JsonObject { ["plan"] = CreatePlan(10) });
+        await using var item = await ServeAsync("item", task =>
+            isRepaired || (int)task["data"]! % 5 != 0 ? new string('x', 80_000) : throw new InvalidDataException("Bad.")
+        );
+        await using var merge = await ServeAsync("merge", task => task["data"]!.AsObject().Sum(part => ((string)part.Value!).Length));
+
+        var failed = await CallAsync(
+            "recursive.run",
+            new
+            {
+                task = "x",
+                plan = JsonNode.Parse(Job),
+                budget = 1,
+            }
+        );
+        Assert.Equal(["map.i0", "map.i5"], failed["failures"]!.AsArray().Select(failure => (string?)failure!["stepId"]));
+        Assert.EndsWith("(step 'map.i0', one of 2 failed steps)", (string?)failed["error"], StringComparison.Ordinal);
+        Assert.Equal((8, 0.09m), (failed["output"]!["map"]!.AsObject().Count, (decimal)failed["spent"]!));
+
+        isRepaired = true;
+        await Caller.RestartAsync();
+        var resumed = await CallAsync("recursive.resume", new { taskId = (string?)failed["taskId"] });
+        Assert.Null((string?)resumed["error"]);
+        Assert.Equal((800_000, 0.03m), ((int)resumed["output"]!, (decimal)resumed["spent"]!));
+        Assert.Equal((1, 12, 1), (split.Tasks.Count, item.Tasks.Count, merge.Tasks.Count));
+        Assert.All(item.Tasks, task => Assert.Equal(task["data"]!.ToJsonString(), (string?)task["task"]));
+    }
+
+    [Fact]
+    public async Task Sibling_subtasks_share_the_step_limit_of_their_tree()
+    {
+        // The first step of each nested plan fails, so its dependents count without running.
+        await using var item = await ServeAsync("item", _ => throw new InvalidDataException("Bad."));
+        var inner = CreatePlan(900);
+        foreach (var step in inner["steps"]!.AsArray().Skip(1))
+        {
+            step!["after"] = new JsonArray("i0");
+        }
+
+        var steps = Enumerable.Range(0, 3).Select(i => new { id = $"part{i}", plan = inner });
+        var task = await CallAsync(
+            "recursive.run",
+            new
+            {
+                task = "x",
+                plan = new { steps },
+                budget = 1,
+            }
+        );
+        Assert.Single(task["failures"]!.AsArray(), failure => $"{failure!["error"]}".Contains("needs 900, but 197 are left", StringComparison.Ordinal));
+        Assert.Equal(2, item.Tasks.Count);
+    }
+
+    private static JsonObject CreatePlan(int items) =>
+        new()
+        {
+            ["steps"] = new JsonArray([
+                .. Enumerable.Range(0, items).Select(i => JsonNode.Parse($$"""{"id":"i{{i}}","taskType":"item","input":{{i}},"tries":1}""")),
+            ]),
+        };
+
+    private Task<TaskAgent> ServeAsync(string taskType, Func<JsonNode, JsonNode?> work) =>
+        TaskAgent.ServeAsync(Network.Peers[1], taskType, (_, task) => Task.FromResult(work(task)), price: 0.01, maxConcurrency: 16);
+
+    private async Task<JsonNode> CallAsync(string method, object request) => (await Caller.CallAsync(method, request))!;
+}
