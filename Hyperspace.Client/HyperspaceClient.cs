@@ -72,6 +72,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     private readonly string _dataDirectory;
     private readonly PeerLocation? _configured;
     private readonly HttpClient _http;
+    private readonly CallLimiter _limiter = new();
     private readonly string _sessionKey = Guid.CreateVersion7().ToString("N");
     private string? _sessionId;
 
@@ -94,6 +95,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <inheritdoc/>
     public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
     {
+        using var turn = await _limiter.WaitAsync(request, IsRemote, cancellationToken).ConfigureAwait(false);
         var call = new PreparedCall(request is ToolInvoke { Folder: null } invoke && !IsRemote ? invoke with { Folder = _options.Folder } : request);
         for (var attempt = 1; ; attempt++)
         {
@@ -197,7 +199,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             {
                 try
                 {
-                    await CallAsync(new StateEnd(session)).ConfigureAwait(false);
+                    await CallAsync(new StateEnd(session, From: -1)).ConfigureAwait(false);
                 }
                 catch (HyperspaceException e) when (e.Code == SessionNotFound)
                 {

@@ -8,6 +8,9 @@ namespace Hyperspace.Actors.Guard;
 /// </summary>
 public sealed record GuardPolicy
 {
+    // Only another attempt can show that the tool has recovered.
+    private static readonly TimeSpan LoopPause = TimeSpan.FromSeconds(5);
+
     /// <summary>The patterns of allowed operations, or null to allow every operation that is not denied.</summary>
     public IReadOnlyList<string>? Allow { get; init; }
 
@@ -21,8 +24,8 @@ public sealed record GuardPolicy
     public int MaxOperationsPerSecond { get; init; } = 5000;
 
     /// <summary>
-    /// The number of times in a row that the same operation can fail with the same input before further attempts are rejected. A different operation, a
-    /// different input or a success resets the count. Network failures are not counted.
+    /// The number of times in a row that the same operation can fail with the same input before it is allowed only every five seconds. A different
+    /// operation, a different input or a success resets the count. Network failures are not counted.
     /// </summary>
     public int MaxRepeatedFailures { get; init; } = 8;
 
@@ -44,10 +47,11 @@ public sealed record GuardPolicy
                 ErrorCodes.RateLimited,
                 $"The session reached the rate limit of {MaxOperationsPerSecond} operations per second. Wait one second, then retry."
             );
-        return inputHash is not null && state.GetRepeatedFailures(operation, inputHash) >= MaxRepeatedFailures
+        return inputHash is not null && state.GetRepeatedFailures(operation, inputHash) >= MaxRepeatedFailures && (now - state.FailedAt)?.Duration() < LoopPause
             ? new Refusal(
                 ErrorCodes.LoopDetected,
-                $"Operation '{operation}' failed {MaxRepeatedFailures} consecutive times with this input. Change the input, or use another operation."
+                $"Operation '{operation}' failed {MaxRepeatedFailures} consecutive times with this input. "
+                    + $"Change the input, or use another operation. To poll, retry in {LoopPause.TotalSeconds} seconds."
             )
             : null;
     }

@@ -21,6 +21,9 @@ internal sealed record SessionRateLimitState(DateTimeOffset WindowStart, int Win
     /// <summary>The initial state, with no recorded operations.</summary>
     public static SessionRateLimitState Empty { get; } = new(DateTimeOffset.UnixEpoch, 0, null, 0);
 
+    /// <summary>The time at which the latest failed call ended.</summary>
+    public DateTimeOffset? FailedAt { get; init; }
+
     /// <summary>Returns the number of operations started in the rate-limit window that contains <paramref name="now"/>.</summary>
     public int GetOperationCount(DateTimeOffset now) => IsInWindow(now) ? WindowCount : 0;
 
@@ -39,7 +42,7 @@ internal sealed record SessionRateLimitState(DateTimeOffset WindowStart, int Win
         if (step.Ok || inputHash is null)
             return FailedCall is null ? this : this with { FailedCall = null, Failures = 0 };
         var call = GetCallKey(operation, inputHash);
-        return this with { FailedCall = call, Failures = FailedCall == call ? Failures + 1 : 1 };
+        return this with { FailedCall = call, Failures = FailedCall == call ? Failures + 1 : 1, FailedAt = step.StartedAt + step.Duration };
     }
 
     // If the clock moves backward, start a new window. Otherwise the window would last until the clock catches up.

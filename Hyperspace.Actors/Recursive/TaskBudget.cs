@@ -142,11 +142,7 @@ internal sealed class TaskBudget(TaskServices services)
 
     // A worker's outside costs can exceed the task's budget, which is all that the paying session has reserved.
     private static TaskSettlement ToSettlement(SessionView session) =>
-        new(
-            session.Budget.Spent < session.Budget.Max ? session.Budget.Spent : session.Budget.Max,
-            session.Trace.Any(step => step.Kind == StepKinds.Private),
-            session.AwaitsRefunds
-        );
+        new(session.Budget.Spent < session.Budget.Max ? session.Budget.Spent : session.Budget.Max, session.HasPrivateSteps, session.AwaitsRefunds);
 
     private TraceStep CreateStep(TaskState state, Amount spent)
     {

@@ -26,6 +26,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     /// <summary>The prefix of a session's persistence id.</summary>
     public const string Prefix = "session-";
 
+    // The number of used IDs that take as much space in a snapshot as a small event.
+    private const int IdsPerEvent = 32;
+
     private static readonly TimeSpan UnstartedTimeout = TimeSpan.FromSeconds(5);
 
     // Longer than any call can run. If the payee is still unreachable by then, it is queried the next time the session is loaded.
@@ -271,7 +274,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private void Write(List<ISessionEvent> events, SessionState state)
     {
         events.ForEach(_ => _snapshotSchedule.RecordEvent(1));
-        var isSnapshotDue = state.Ended is null && _snapshotSchedule.TryBeginSnapshot(state.Trace.Count + state.Meters.Count);
+        var size = state.Trace.Steps.Count + state.Meters.Count + ((state.Completed.Count + state.RetiredKeys.Count) / IdsPerEvent);
+        var isSnapshotDue = state.Ended is null && _snapshotSchedule.TryBeginSnapshot(size);
         if (isSnapshotDue)
         {
             // The snapshot includes the running free operations, so their reservations must precede it in the journal.
@@ -333,7 +337,13 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 ServesEndUsers = state.ServesEndUsers,
             },
             SessionCommands.ReportUsage usage => state.GetAllowance(usage.MeterId),
-            SessionCommands.Begin or SessionCommands.Get or SessionCommands.End => state.View(withTrace: true),
+            SessionCommands.Begin => state.View(withTrace: true),
+            SessionCommands.Get get => state.View(withTrace: false) with
+            {
+                Trace = state.Trace.From(get.From),
+                Totals = get.WithTotals ? state.Trace.ListTotals() : null,
+            },
+            SessionCommands.End end => state.View(withTrace: false) with { Trace = state.Trace.From(end.From) },
             _ => state.View(withTrace: false),
         };
 

@@ -36,8 +36,15 @@ internal static class SessionJournal
             Begun = Mapper.Write(state.Begun, new SessionBegunV1()),
             Ended = state.Ended is null ? null : Mapper.Write(state.Ended, new SessionEndedV1()),
             Open = { state.Open.Values.OrderBy(r => r.ReservationId, StringComparer.Ordinal).Select(r => Mapper.Write(r, new AmountReservedV1())) },
-            Completed = { state.Completed.Order(StringComparer.Ordinal) },
-            Trace = { state.Trace.Select(step => Mapper.Write(step, new TraceStepV1())) },
+            Spent = Mapper.Write(state.Spent, new MoneyV1()),
+            CompletedIds = ToMessage(state.Completed),
+            RetiredKeys = ToMessage(state.RetiredKeys),
+            ServesEndUsers = state.ServesEndUsers,
+            Trace = { state.Trace.Steps.Select(step => Mapper.Write(step, new TraceStepV1())) },
+            DroppedSteps = state.Trace.Dropped,
+            UnsettledSteps = { state.Trace.Unsettled.ToDictionary(step => step.Key, step => Mapper.Write(step.Value, new TraceStepV1())) },
+            Totals = { state.Trace.ListTotals().Select(total => Mapper.Write(total, new StepTotalV1())) },
+            HasPrivateSteps = state.Trace.HasPrivateSteps,
             Guard = Mapper.Write(state.Guard, new GuardV1()),
             Refundable =
             {
@@ -56,25 +63,53 @@ internal static class SessionJournal
             Keyed = { state.IdempotentOperations.OrderBy(k => k.Key, StringComparer.Ordinal).Select(k => Mapper.Write(k.Value, new KeyedOperationV1())) },
         };
 
+    private static UsedIdsV1 ToMessage(UsedIds ids) =>
+        new()
+        {
+            Current = { ids.Current.Hashes },
+            Previous = { ids.Previous.Hashes },
+            RotatedAtTicks = ids.RotatedAt.UtcTicks,
+        };
+
+    private static UsedIds ReadIds(UsedIdsV1? ids) =>
+        ids is null ? UsedIds.Empty : new(UsedIds.Generation.Of(ids.Current), UsedIds.Generation.Of(ids.Previous), new(ids.RotatedAtTicks, TimeSpan.Zero));
+
+    private static SessionTrace ReadTrace(SessionSnapshotV1 message)
+    {
+        var empty = new SessionTrace
+        {
+            Dropped = message.DroppedSteps,
+            HasPrivateSteps = message.HasPrivateSteps,
+            Unsettled = message.UnsettledSteps.ToImmutableSortedDictionary(s => s.Key, s => Mapper.Read<TraceStep>(s.Value) with { Index = s.Key }),
+        };
+        var trace = message.Trace.Select(Mapper.Read<TraceStep>).Aggregate(empty, (earlier, step) => earlier.Add(step));
+        var totals = message.Totals.Select(Mapper.Read<StepTotal>).ToImmutableDictionary(total => (total.Kind, total.Name), total => total.Cost);
+        return message.Spent is null ? trace : trace with { Totals = totals };
+    }
+
     private static SessionState ToRecord(SessionSnapshotV1 message)
     {
         var begun = Mapper.Read<SessionEvents.Begun>(message.Begun);
         var open = message.Open.Select(Mapper.Read<SessionEvents.AmountReserved>).ToImmutableDictionary(reservation => reservation.ReservationId);
-        var trace = message.Trace.Select((step, index) => Mapper.Read<TraceStep>(step) with { Index = index }).ToImmutableList();
+        var trace = ReadTrace(message);
         var meters = message.Meters.Select(Mapper.Read<SessionEvents.UsageReported>).ToImmutableDictionary(meter => meter.MeterId);
         var zero = Amount.Zero(begun.Max.Currency);
         return new SessionState
         {
             Begun = begun,
             Ended = message.Ended is null ? null : Mapper.Read<SessionEvents.Ended>(message.Ended),
-            Spent = trace.Aggregate(zero, (sum, step) => sum + step.Cost) + meters.Values.Aggregate(zero, (sum, meter) => sum + meter.Cost),
+            Spent = message.Spent is null
+                ? trace.Totals.Values.Concat(meters.Values.Select(meter => meter.Cost)).Aggregate(zero, (sum, cost) => sum + cost)
+                : Mapper.Read<Amount>(message.Spent),
             Meters = meters,
+            MetersByAge = [.. meters.Values.Select(meter => (meter.At, meter.MeterId))],
+            ServesEndUsers = message.ServesEndUsers || meters.Values.Any(meter => meter.ServesEndUsers),
             Tokens = message.Tokens,
             Reserved = open.Values.Aggregate(zero, (sum, reservation) => sum + reservation.Amount),
             Open = open,
-            Completed = [.. message.Completed],
+            Completed = message.Completed.Aggregate(ReadIds(message.CompletedIds), (ids, id) => ids.Add(id, begun.At)),
+            RetiredKeys = ReadIds(message.RetiredKeys),
             Trace = trace,
-            TraceTextBytes = trace.Sum(TraceText.GetTextBytes),
             Guard = Mapper.Read<SessionRateLimitState>(message.Guard),
             Refundable = message.Refundable.ToImmutableDictionary(
                 r => r.ReservationId,

@@ -11,14 +11,23 @@ internal static class SessionLimits
     /// <summary>The maximum size of a session's context text, in bytes. The same limit applies to the session's final result.</summary>
     public const int MaxContextBytes = 64 * 1024;
 
-    /// <summary>The maximum number of steps in a session's trace, which is the list of its completed operations.</summary>
+    /// <summary>The maximum number of steps in a session's trace. Older steps are dropped, and still count in the totals.</summary>
     public const int MaxSteps = 10_000;
+
+    /// <summary>The number of tools, payees and tasks for which a session keeps separate total costs. Further ones share a total.</summary>
+    public const int MaxTotals = 10_000;
+
+    /// <summary>The number of its newest idempotency keys that a session always remembers, so that a retry is not charged again.</summary>
+    public const int MinRememberedIds = 1_000_000;
+
+    /// <summary>The time for which a session remembers an idempotency key, however many keys follow.</summary>
+    public static readonly TimeSpan MinIdRetention = TimeSpan.FromDays(1);
 
     /// <summary>The number of adapters and recorded runs whose totals a session remembers. If a forgotten one reports again, its total counts twice.</summary>
     public const int MaxMeters = 10_000;
 
     /// <summary>The maximum number of budget reservations that a session can have open at the same time.</summary>
-    public const int MaxOpenReservations = 1024;
+    public const int MaxOpenReservations = 8192;
 
     /// <summary>The maximum number of bytes of an operation's kind or name that are stored in the session's trace.</summary>
     public const int MaxStepNameBytes = 256;
@@ -30,8 +39,8 @@ internal static class SessionLimits
     public const int MaxErrorBytes = 2 * 1024;
 
     /// <summary>
-    /// The maximum total size of the inputs and outputs in a session's trace, in bytes. This limit ensures that a complete view of the session fits in one
-    /// message between processes.
+    /// The maximum total size of the inputs and outputs in a session's trace, in bytes. The oldest text is replaced with a notice, so that the session
+    /// fits in one message between processes.
     /// </summary>
     public const int MaxTraceTextBytes = 4 * 1024 * 1024;
 
@@ -42,5 +51,5 @@ internal static class SessionLimits
     public const int MaxResultCacheBytes = 2 * 1024 * 1024;
 
     /// <summary>The maximum number of callers that can wait for in-flight operations at the same time.</summary>
-    public const int MaxWaiters = 1024;
+    public const int MaxWaiters = MaxOpenReservations;
 }

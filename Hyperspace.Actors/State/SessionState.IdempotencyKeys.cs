@@ -23,7 +23,12 @@ internal sealed partial record SessionState
         ImmutableDictionary.Create<string, IdempotentOperation>(StringComparer.Ordinal);
 
     /// <inheritdoc cref="Contracts.State.Reserved.ServesEndUsers"/>
-    public bool ServesEndUsers => Meters.Values.Any(meter => meter.ServesEndUsers);
+    public bool ServesEndUsers { get; init; }
+
+    /// <summary>The keys of the settled operations that have left the trace. They have no result, and cannot start another operation.</summary>
+    public UsedIds RetiredKeys { get; init; } = UsedIds.Empty;
+
+    private ImmutableDictionary<int, string> KeysByStep { get; init; } = ImmutableDictionary<int, string>.Empty;
 
     /// <summary>The total size of the cached outcomes in <see cref="IdempotentOperations"/>, in bytes.</summary>
     public int CachedResultBytes { get; private init; }
@@ -39,6 +44,7 @@ internal sealed partial record SessionState
         this with
         {
             IdempotentOperations = operations.ToImmutableDictionary(operation => operation.Reserved.IdempotencyKey!, StringComparer.Ordinal),
+            KeysByStep = operations.Where(o => o.Step is not null).ToImmutableDictionary(o => o.Step!.Value, o => o.Reserved.IdempotencyKey!),
             CachedResultBytes = operations.Sum(operation => GetResultBytes(operation.Answer)),
             CachedKeysByStep = operations
                 .Where(o => GetResultBytes(o.Answer) > 0)
@@ -52,14 +58,11 @@ internal sealed partial record SessionState
     public SessionState WithPayloadsOfNewest(int steps)
     {
         var first = Trace.Count - steps;
-        var trace = Trace.ConvertAll(step => step.Index < first ? step with { Input = Expire(step.Input), Output = Expire(step.Output) } : step);
         var operations = IdempotentOperations.Values.Select(known =>
             known is { Answer: { } answer } && known.Step < first ? known with { Answer = ToReceiptOnly(answer) } : known
         );
-        var trimmed = this with { Trace = trace, TraceTextBytes = trace.Sum(TraceText.GetTextBytes) };
+        var trimmed = this with { Trace = Trace.ExpireTextBefore(first) };
         return trimmed.WithIdempotentOperations([.. operations]);
-
-        static string? Expire(string? text) => text is null ? null : TraceText.ExpiredPlaceholder;
     }
 
     /// <summary>
@@ -70,7 +73,13 @@ internal sealed partial record SessionState
         if (!IdempotentOperations.TryGetValue(recall.IdempotencyKey, out var known))
         {
             var zero = Amount.Zero(Begun.Max.Currency);
-            return new IdempotencyLookupResult(Begun.Id, null, zero, zero, null, null);
+            return RetiredKeys.Contains(recall.IdempotencyKey)
+                ? new Refusal(
+                    ErrorCodes.AlreadyServed,
+                    $"Idempotency key '{recall.IdempotencyKey}' was used over {SessionLimits.MaxSteps} steps ago, and its result is no longer stored. "
+                        + "Nothing was run or charged again. Use a new key to repeat the operation."
+                )
+                : new IdempotencyLookupResult(Begun.Id, null, zero, zero, null, null);
         }
 
         if (known.Reserved.Operation != recall.Operation || known.Reserved.InputHash != recall.InputHash)
@@ -109,10 +118,32 @@ internal sealed partial record SessionState
     }
 
     /// <summary>Returns the completed operations that are charged although their results were lost.</summary>
-    public IEnumerable<SessionEvents.AmountReserved> GetLostOperations() =>
-        IdempotentOperations
-            .Values.Where(known => known is { Answer: null, Step: { } step } && Trace[step] is { Ok: false, Cost.IsZero: false })
-            .Select(known => known.Reserved);
+    public IEnumerable<SessionEvents.AmountReserved> GetLostOperations() => IdempotentOperations.Values.Where(IsLost).Select(known => known.Reserved);
+
+    private bool IsLost(IdempotentOperation known) => known is { Answer: null, Step: { } step } && Trace[step] is { Ok: false, Cost.IsZero: false };
+
+    /// <summary>Forgets a step that has left the trace, except for its key. Does nothing while the step's result or refund is outstanding.</summary>
+    private SessionState Retire(int step)
+    {
+        var known = KeysByStep.TryGetValue(step, out var key) ? IdempotentOperations.GetValueOrDefault(key) : null;
+        if (step >= Trace.Dropped || (known?.Step == step && IsLost(known)) || Refundable.Values.Any(paid => paid.Step == step))
+        {
+            return this;
+        }
+
+        var next = this with { Trace = Trace with { Unsettled = Trace.Unsettled.Remove(step) }, KeysByStep = KeysByStep.Remove(step) };
+
+        // A later operation may have taken over the key.
+        return known?.Step != step
+            ? next
+            : next with
+            {
+                IdempotentOperations = IdempotentOperations.Remove(key!),
+                RetiredKeys = RetiredKeys.Add(key!, Trace[^1].StartedAt),
+                CachedKeysByStep = CachedKeysByStep.Remove(step),
+                CachedResultBytes = CachedResultBytes - GetResultBytes(known.Answer),
+            };
+    }
 
     private SessionState AwaitRefund(IdempotentOperation operation) =>
         this with
@@ -132,22 +163,14 @@ internal sealed partial record SessionState
             return SessionDecision.NoChange;
         }
 
-        var lost = Trace[at];
-        var availableBytes = SessionLimits.MaxTraceTextBytes - TraceTextBytes + TraceText.GetTextBytes(lost);
-        var step = TraceText.TruncateStep(Conceal(restore.Step), availableBytes) with { Cost = lost.Cost };
+        var step = ToTraceStep(restore.Step, Trace[at].Cost);
         return SessionDecision.FromEvent(new SessionEvents.Restored(restore.IdempotencyKey, step, ToStoredResult(restore.Result)!));
     }
 
     private SessionState Restore(SessionEvents.Restored restored)
     {
         var at = IdempotentOperations[restored.IdempotencyKey].Step!.Value;
-        return ReplaceStep(at, restored.Step).CacheResult(restored.IdempotencyKey, at, restored.Answer);
-    }
-
-    private SessionState ReplaceStep(int index, TraceStep step)
-    {
-        var otherBytes = TraceTextBytes - TraceText.GetTextBytes(Trace[index]);
-        return this with { Trace = Trace.SetItem(index, step with { Index = index }), TraceTextBytes = otherBytes + TraceText.GetTextBytes(step) };
+        return (this with { Trace = Trace.Replace(at, restored.Step) }).CacheResult(restored.IdempotencyKey, at, restored.Answer).Retire(at);
     }
 
     /// <summary>
@@ -189,6 +212,7 @@ internal sealed partial record SessionState
         return this with
         {
             IdempotentOperations = keyed,
+            KeysByStep = KeysByStep.SetItem(step, key),
             CachedResultBytes = bytes,
             CachedKeysByStep = cachedKeysByStep,
         };

@@ -43,19 +43,20 @@ internal sealed partial record SessionState
     /// <summary>The highest totals that each source of outside usage has reported, by meter ID.</summary>
     public ImmutableDictionary<string, SessionEvents.UsageReported> Meters { get; init; } = ImmutableDictionary<string, SessionEvents.UsageReported>.Empty;
 
+    /// <summary>The IDs of <see cref="Meters"/>, ordered by their last report.</summary>
+    public ImmutableSortedSet<(DateTimeOffset? At, string Id)> MetersByAge { get; init; } = [];
+
     /// <summary>The total amount of the open reservations.</summary>
     public required Amount Reserved { get; init; }
 
     /// <summary>The budget reservations that have not yet been charged or released.</summary>
     public ImmutableDictionary<string, SessionEvents.AmountReserved> Open { get; init; } = ImmutableDictionary<string, SessionEvents.AmountReserved>.Empty;
 
-    /// <summary>
-    /// The ids of the budget reservations that have been charged or released. Each reservation has one step in the session's <see cref="Trace"/>.
-    /// </summary>
-    public ImmutableHashSet<string> Completed { get; init; } = [];
+    /// <summary>The ids of the budget reservations that have been charged or released.</summary>
+    public UsedIds Completed { get; init; } = UsedIds.Empty;
 
     /// <summary>The completed operations, in order.</summary>
-    public ImmutableList<TraceStep> Trace { get; init; } = [];
+    public SessionTrace Trace { get; init; } = new();
 
     /// <summary>
     /// The operations that were charged but may still be refunded. Each entry identifies the payment channel to poll for the refund. It also holds the
@@ -63,9 +64,6 @@ internal sealed partial record SessionState
     /// </summary>
     public ImmutableDictionary<string, (string ChannelKey, int Step, string? TokenId)> Refundable { get; init; } =
         ImmutableDictionary.Create<string, (string, int, string?)>(StringComparer.Ordinal);
-
-    /// <summary>The total size of the inputs and outputs in <see cref="Trace"/>, in bytes.</summary>
-    public int TraceTextBytes { get; init; }
 
     /// <summary>The counters that are used to rate-limit the session's operations and to detect loops.</summary>
     public SessionRateLimitState Guard { get; init; } = SessionRateLimitState.Empty;
@@ -202,9 +200,11 @@ internal sealed partial record SessionState
             Ended?.At,
             Begun.Context,
             Ended?.Result,
-            withTrace ? Trace : []
+            withTrace ? Trace.Steps : []
         )
         {
+            StepCount = Trace.Count,
+            HasPrivateSteps = Trace.HasPrivateSteps,
             AwaitsRefunds = !Refundable.IsEmpty,
             Owner = Begun.Owner,
             TokenId = Begun.TokenId,
@@ -272,7 +272,7 @@ internal sealed partial record SessionState
 
         if (Completed.Contains(reserve.ReservationId))
             return new Refusal(ErrorCodes.Conflict, $"Budget reservation '{reserve.ReservationId}' is already completed. Use another id.");
-        if (reserve.IdempotencyKey is { } key && IdempotentOperations.TryGetValue(key, out var used) && !ReplacesLostFreeCall(reserve, used))
+        if (reserve.IdempotencyKey is { } key && IsKeyTaken(key, reserve))
             return new Refusal(
                 ErrorCodes.Conflict,
                 $"Idempotency key '{key}' is already in use in this session. Look up the result of the earlier operation, or use a new key."
@@ -294,8 +294,6 @@ internal sealed partial record SessionState
             );
         }
 
-        if (Open.Count + Trace.Count >= SessionLimits.MaxSteps)
-            return new Refusal(ErrorCodes.TooLarge, $"The session has reached the maximum of {SessionLimits.MaxSteps} steps. Begin a new session.");
         if (Open.Count >= SessionLimits.MaxOpenReservations)
             return new Refusal(
                 ErrorCodes.RateLimited,
@@ -309,6 +307,9 @@ internal sealed partial record SessionState
             }
         );
     }
+
+    private bool IsKeyTaken(string key, SessionCommands.Reserve reserve) =>
+        IdempotentOperations.TryGetValue(key, out var used) ? !ReplacesLostFreeCall(reserve, used) : RetiredKeys.Contains(key);
 
     private static bool ReplacesLostFreeCall(SessionCommands.Reserve reserve, IdempotentOperation earlier) =>
         earlier is { Step: not null, Answer: null, Reserved.ChannelKey: null } && earlier.Reserved.ReservationId == reserve.Replaces;
@@ -416,12 +417,14 @@ internal sealed partial record SessionState
 
         // Each cold start of a function is a new meter, so the longest-idle one makes way. Its usage stays in the totals.
         var isFull = Meters.Count >= SessionLimits.MaxMeters && !Meters.ContainsKey(usage.MeterId);
-        var meters = isFull ? Meters.Remove(Meters.Values.MinBy(meter => meter.At ?? DateTimeOffset.MinValue)!.MeterId) : Meters;
+        var replaced = isFull ? MetersByAge.Min : (known.At, Id: known.MeterId);
         return this with
         {
             Spent = Spent - known.Cost + usage.Cost,
             Tokens = Tokens - known.Tokens + usage.Tokens,
-            Meters = meters.SetItem(usage.MeterId, usage),
+            Meters = Meters.Remove(replaced.Id).SetItem(usage.MeterId, usage),
+            MetersByAge = MetersByAge.Remove(replaced).Add((usage.At, usage.MeterId)),
+            ServesEndUsers = ServesEndUsers || usage.ServesEndUsers,
         };
     }
 
@@ -441,59 +444,32 @@ internal sealed partial record SessionState
             Spent = Spent + step.Cost,
             Reserved = Reserved - reservation.Amount,
             Open = Open.Remove(reservationId),
-            Completed = Completed.Add(reservationId),
-            Trace = Trace.Add(step with { Index = Trace.Count }),
-            TraceTextBytes = TraceTextBytes + TraceText.GetTextBytes(step),
+            Completed = Completed.Add(reservationId, reservation.At),
+            Trace = Trace.Add(step),
             Guard = Guard.RecordCompletion(reservation.Operation, reservation.InputHash, step),
         };
-        return next.CompleteIdempotentOperation(reservation, keepKey, result);
+        return next.CompleteIdempotentOperation(reservation, keepKey, result).Retire(Trace.Dropped);
     }
 
     private SessionState Refund(SessionEvents.Refunded refunded)
     {
-        var rest = Refundable.Remove(refunded.ReservationId);
-        var index = Refundable[refunded.ReservationId].Step;
-        if (refunded.Output is { } output)
+        var step = Trace[Refundable[refunded.ReservationId].Step];
+        var corrected = refunded switch
         {
-            var recovered = TraceText.TruncateStep(
-                Trace[index] with
-                {
-                    Ok = true,
-                    Error = null,
-                    Output = output,
-                },
-                SessionLimits.MaxTraceTextBytes - TraceTextBytes
-            );
-
-            // The first line names the stored result, so even a full trace keeps it.
-            if (recovered.Output == TraceText.OmittedPlaceholder)
-                recovered = recovered with { Output = output.Split('\n')[0] };
-            return ReplaceStep(index, recovered) with { Refundable = rest };
-        }
-
-        if (refunded.Amount.IsZero)
-            return this with { Refundable = rest };
-        var step = Trace[index];
-        return this with
-        {
-            Refundable = rest,
-            Spent = Spent - refunded.Amount,
-            Trace = Trace.SetItem(
-                index,
-                step with
-                {
-                    Cost = step.Cost - refunded.Amount,
-                    Error = step.Ok ? step.Error : $"{step.Error} The amount of {refunded.Amount} was refunded.",
-                }
-            ),
+            { Output: { } output } => TraceText.TruncateStep(step with { Ok = true, Error = null, Output = output }),
+            { Amount.IsZero: true } => step,
+            _ => step with { Cost = step.Cost - refunded.Amount, Error = step.Ok ? step.Error : $"{step.Error} The amount of {refunded.Amount} was refunded." },
         };
+        var next = this with
+        {
+            Refundable = Refundable.Remove(refunded.ReservationId),
+            Spent = Spent - step.Cost + corrected.Cost,
+            Trace = Trace.Replace(step.Index, corrected),
+        };
+        return next.Retire(step.Index);
     }
 
-    private TraceStep ToTraceStep(TraceStep step, Amount cost) =>
-        TraceText.TruncateStep(Conceal(step), SessionLimits.MaxTraceTextBytes - TraceTextBytes) with
-        {
-            Cost = cost,
-        };
+    private TraceStep ToTraceStep(TraceStep step, Amount cost) => TraceText.TruncateStep(Conceal(step)) with { Cost = cost };
 
     private TraceStep Conceal(TraceStep step) =>
         ServesEndUsers

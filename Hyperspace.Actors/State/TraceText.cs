@@ -8,19 +8,17 @@ namespace Hyperspace.Actors.State;
 /// <summary>Measures and truncates the text in a session's trace.</summary>
 internal static class TraceText
 {
-    /// <summary>The placeholder that replaces an input or output once the trace has reached <see cref="SessionLimits.MaxTraceTextBytes"/>.</summary>
+    /// <summary>The placeholder that replaces an old input or output once the trace has reached <see cref="SessionLimits.MaxTraceTextBytes"/>.</summary>
     public const string OmittedPlaceholder = "[left out: the session's trace is full]";
 
     /// <summary>The placeholder that replaces an input or output after the retention period.</summary>
     public const string ExpiredPlaceholder = "[deleted after the retention period]";
 
-    /// <summary>
-    /// Truncates the text of one step in the session's trace to the size limits. If the step's input and output still exceed
-    /// <paramref name="remainingTextBytes"/> bytes, both are replaced with a placeholder.
-    /// </summary>
-    public static TraceStep TruncateStep(TraceStep step, int remainingTextBytes)
-    {
-        var truncated = step with
+    private const int MaxRecoveredLineBytes = 320;
+
+    /// <summary>Truncates the text of one step to the size limits.</summary>
+    public static TraceStep TruncateStep(TraceStep step) =>
+        step with
         {
             // The journal does not store the index, so it is cleared to match a replayed event. Applying the event assigns the index.
             Index = 0,
@@ -30,16 +28,14 @@ internal static class TraceText
             Input = Truncate(step.Input, SessionLimits.MaxStepTextBytes),
             Output = Truncate(step.Output, SessionLimits.MaxStepTextBytes),
         };
-        if (GetTextBytes(truncated) <= remainingTextBytes)
-        {
-            return truncated;
-        }
 
-        return truncated with
-        {
-            Input = truncated.Input is null ? null : OmittedPlaceholder,
-            Output = truncated.Output is null ? null : OmittedPlaceholder,
-        };
+    /// <summary>Replaces a step's input and output with a placeholder. The line that names a recovered result stays, because the result was paid for.</summary>
+    public static TraceStep DropText(TraceStep step)
+    {
+        var isRecovered = step.Output?.StartsWith(TraceStep.RecoveredPrefix, StringComparison.Ordinal) == true;
+        return step with { Input = Drop(step.Input), Output = isRecovered ? Truncate(step.Output!.Split('\n')[0], MaxRecoveredLineBytes) : Drop(step.Output) };
+
+        static string? Drop(string? text) => GetByteCount(text) == 0 ? text : OmittedPlaceholder;
     }
 
     /// <summary>Removes recognized credentials from a text.</summary>

@@ -34,8 +34,9 @@ public sealed record BudgetTerms(decimal Max, [CurrencyCode] string? Currency = 
 
 /// <summary>Returns a session, including its trace.</summary>
 /// <param name="SessionId">The session ID.</param>
+/// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
 [Method("state.get", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record StateGet([MaxLength(128)] string SessionId) : IRequest<Session>;
+public sealed record StateGet([MaxLength(128)] string SessionId, int From = 0) : IRequest<Session>;
 
 /// <summary>Lists sessions, newest first.</summary>
 /// <param name="Limit">The maximum number of sessions to return.</param>
@@ -45,8 +46,9 @@ public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadO
 /// <summary>Ends a session. Ending a session that has already ended has no effect.</summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="Result">The result to store with the session, as arbitrary JSON.</param>
+/// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
 [Method("state.end", Allow.Agent | Allow.Remote, ResultText.HasOrigin), Repeatable]
-public sealed record StateEnd([MaxLength(128)] string SessionId, JsonElement? Result = null) : IRequest<Session>;
+public sealed record StateEnd([MaxLength(128)] string SessionId, JsonElement? Result = null, int From = 0) : IRequest<Session>;
 
 /// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>
 /// <param name="SessionId">The session ID.</param>
@@ -64,7 +66,8 @@ public sealed record GuardCheck([MaxLength(128)] string SessionId, [MaxLength(25
 /// <param name="EndedAt">The time at which the session ended, or null if it is active.</param>
 /// <param name="Context">The context that was passed to state.begin.</param>
 /// <param name="Result">The result that was passed to state.end.</param>
-/// <param name="Trace">The operations performed in the session, in order.</param>
+/// <param name="Trace">The newest 10,000 operations, in order. Beyond 4 MiB of inputs and outputs, a notice replaces the oldest text.</param>
+/// <param name="Steps">The number of operations, including those that the trace no longer lists.</param>
 public sealed record Session(
     string Id,
     string? AgentId,
@@ -74,7 +77,8 @@ public sealed record Session(
     DateTimeOffset? EndedAt,
     JsonElement? Context,
     JsonElement? Result,
-    IReadOnlyList<TraceStep> Trace
+    IReadOnlyList<TraceStep> Trace,
+    int Steps
 );
 
 /// <summary>A summary of a session, as returned by state.list.</summary>

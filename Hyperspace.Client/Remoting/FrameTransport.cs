@@ -21,7 +21,7 @@ internal static class FrameTransport
     public const int MaxBodyBytes = 4 * 1024 * 1024;
 
     /// <summary>The maximum number of one client's calls in flight.</summary>
-    public const int MaxCalls = 1024;
+    public const int MaxCalls = 4096;
 
     // Leaves room for the frame's header and for Akka's envelope.
     private const int MaxFrameBytes = MaxBodyBytes + 16 * 1024;

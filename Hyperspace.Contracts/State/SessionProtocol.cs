@@ -17,6 +17,9 @@ public static class SessionCommands
     /// <summary>The name of the operation to which a session's token limit applies.</summary>
     public const string ModelOperation = "inference.request";
 
+    /// <summary>The value of <see cref="Get.From"/> that selects no step.</summary>
+    public const int NoSteps = int.MaxValue;
+
     /// <summary>Starts a session. This command is idempotent for the same ID and parameters. Replies with <see cref="SessionView"/>.</summary>
     /// <param name="SessionId">The ID of the new session.</param>
     /// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
@@ -154,10 +157,13 @@ public static class SessionCommands
     /// Ends the session. Open reservations can still be committed or released. Repeating this command has no effect, and the session keeps the result from the
     /// first command. Replies with <see cref="SessionView"/>.
     /// </summary>
-    public sealed record End(SessionId SessionId, string? Result) : ScopedCommand, ISessionMessage;
+    public sealed record End(SessionId SessionId, string? Result, int From = 0) : ScopedCommand, ISessionMessage;
 
     /// <summary>Gets the session, including its trace. Replies with <see cref="SessionView"/>.</summary>
-    public sealed record Get(SessionId SessionId) : ScopedCommand, ISessionMessage;
+    /// <param name="SessionId">The session ID.</param>
+    /// <param name="From">The index of the first step to return. A negative value counts from the end.</param>
+    /// <param name="WithTotals">Whether to return <see cref="SessionView.Totals"/>.</param>
+    public sealed record Get(SessionId SessionId, int From = 0, bool WithTotals = false) : ScopedCommand, ISessionMessage;
 }
 
 /// <summary>Confirms that an amount was reserved from the session's budget.</summary>
@@ -219,7 +225,14 @@ public sealed record TraceStep(
     string? Error,
     string? Input,
     string? Output
-);
+)
+{
+    /// <summary>The start of an output whose first line names a recovered result.</summary>
+    public const string RecoveredPrefix = "[Recovered. ";
+}
+
+/// <summary>The total cost of a session's steps of one kind and name. The name is empty for the steps beyond the limit of separate totals.</summary>
+public sealed record StepTotal(string Kind, string Name, Amount Cost);
 
 /// <summary>A snapshot of a session's budget. The spent, reserved and remaining amounts sum to the maximum, unless outside costs exceeded it.</summary>
 public sealed record BudgetView(Amount Max, Amount Spent, Amount Reserved, Amount Remaining)
@@ -251,7 +264,7 @@ public enum SessionStatus
 /// <param name="Context">The JSON context that was passed when the session started.</param>
 /// <param name="Result">The result that was passed when the session ended.</param>
 /// <param name="Trace">
-/// The trace steps, in order. Replies to <c>Get</c> and <c>End</c> contain the full trace, and a reply to <c>Commit</c> contains only the added step. Other
+/// The trace steps, in order. Replies to <c>Get</c> and <c>End</c> contain the selected steps, and a reply to <c>Commit</c> only the added step. Other
 /// replies omit the trace, because they are sent for every step.
 /// </param>
 public sealed record SessionView(
@@ -266,6 +279,15 @@ public sealed record SessionView(
     IReadOnlyList<TraceStep> Trace
 )
 {
+    /// <summary>The number of steps, including those that a full trace has dropped.</summary>
+    public int StepCount { get; init; }
+
+    /// <summary>Whether any step, even a dropped one, has read private files.</summary>
+    public bool HasPrivateSteps { get; init; }
+
+    /// <summary>The costs of all paid steps, including dropped ones. A view has them only on request.</summary>
+    public IReadOnlyList<StepTotal>? Totals { get; init; }
+
     /// <summary>Whether a part of the spent amount may still be refunded.</summary>
     public bool AwaitsRefunds { get; init; }
 

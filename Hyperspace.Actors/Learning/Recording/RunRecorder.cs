@@ -134,7 +134,7 @@ internal sealed class RunRecorder(
 
         try
         {
-            var get = new SessionCommands.Get(sessionId) { Scope = ProjectScope.Unrestricted };
+            var get = new SessionCommands.Get(sessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
             return await sessions.AskAsync<object>(get, SessionTimeout).ConfigureAwait(false) as Refusal;
         }
         catch (AskTimeoutException)

@@ -26,7 +26,7 @@ internal static class LostResults
     {
         try
         {
-            var note = $"[Recovered. For up to a day, tool.recover returns the whole result with resultId {resultId}]\n";
+            var note = $"{Contracts.State.TraceStep.RecoveredPrefix}For up to a day, tool.recover returns the whole result with resultId {resultId}]\n";
             return ToolOutcome.Parser.ParseFrom(outcome) is { Ok: true } result ? Truncation.ToLength(note + result.Content, Reservation.MaxTraceLength) : null;
         }
         catch (InvalidProtocolBufferException)

@@ -216,10 +216,7 @@ internal abstract class ToolCall : IDisposable
         var stored = new KeptAnswer { Receipt = receipt };
         outcome.Tag = ResultTag;
 
-        // A caller's own key promises the exact result even after a restart.
-        var isSecret =
-            Reservation.ServesEndUsers || (!CallerHasKey && Redactor.FindCredential($"{outcome.Content} {outcome.Structured} {outcome.Error}") is not null);
-        if (!isSecret && outcome.CalculateSize() <= ToolResultCache.LargeThresholdBytes)
+        if (outcome.CalculateSize() <= ToolResultCache.LargeThresholdBytes && !IsSecret(outcome))
         {
             stored.EncryptedOutcome = UnsafeByteOperations.UnsafeWrap(Services.Peer.Cipher.Encrypt(outcome.ToByteArray()));
         }
@@ -241,6 +238,10 @@ internal abstract class ToolCall : IDisposable
         );
 
     protected static Refusal Append(Refusal error, string advice) => error with { Message = $"{error.Message} {advice}" };
+
+    // A caller's own key promises the exact result even after a restart.
+    private bool IsSecret(ToolOutcome outcome) =>
+        Reservation.ServesEndUsers || (!CallerHasKey && Redactor.FindCredential($"{outcome.Content} {outcome.Structured} {outcome.Error}") is not null);
 
     private ToolOutcome? ReadOutcome(KeptAnswer? stored) =>
         stored is not null && Services.Peer.Cipher.Decrypt(stored.EncryptedOutcome.Span) is { } bytes ? ToolOutcome.Parser.ParseFrom(bytes) : stored?.Outcome;

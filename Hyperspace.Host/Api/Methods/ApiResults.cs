@@ -73,7 +73,8 @@ internal static class ApiResults
             session.EndedAt,
             ToJsonElement(session.Context),
             ToJsonElement(session.Result),
-            MapAll(session.Trace, From)
+            MapAll(session.Trace, From),
+            session.StepCount
         );
 
     public static Dto.Tool From(DiscoveredTool tool, IPeerDirectory directory) =>

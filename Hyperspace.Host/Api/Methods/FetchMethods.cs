@@ -53,7 +53,7 @@ internal static class FetchMethods
     {
         // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
         var max = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
-        var session = await actors.GetSessionAsync(request.SessionId, ct);
+        var session = await actors.GetTotalsAsync(request.SessionId, ct);
         var timeout = ToTimeout(request.TimeoutMs);
         var key = request.IdempotencyKey ?? CreateIdempotencyKey();
         var debts = new SessionDebts(actors, session, key, ct);

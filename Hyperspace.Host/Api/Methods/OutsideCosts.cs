@@ -20,10 +20,10 @@ internal static class OutsideCosts
 
         try
         {
-            var session = await actors.GetSessionAsync(sessionId, cancellationToken);
+            var session = await actors.GetTotalsAsync(sessionId, cancellationToken);
             foreach (var steps in run.Steps.GroupBy(step => step.Cost.Currency).OrderBy(steps => steps.Key != session.Budget.Max.Currency))
             {
-                if (GetUncountedMicroUnits(steps, session.Trace) is > 0 and var microUnits)
+                if (GetUncountedMicroUnits(steps, session.Totals!) is > 0 and var microUnits)
                 {
                     var report = new SessionCommands.ReportUsage(session.Id, runId, new Amount(microUnits, steps.Key), Tokens: 0);
                     await actors.AskAsync<ActorKeys.Sessions, MeterAllowance>(report, cancellationToken: cancellationToken);
@@ -39,9 +39,9 @@ internal static class OutsideCosts
     }
 
     // A run may name a tool without its provider.
-    private static ulong GetUncountedMicroUnits(IEnumerable<TrajectoryStepView> steps, IReadOnlyList<TraceStep> trace)
+    private static ulong GetUncountedMicroUnits(IEnumerable<TrajectoryStepView> steps, IReadOnlyList<StepTotal> totals)
     {
-        var charged = trace.ToLookup(step => GetShortName(step.Name), step => (decimal)step.Cost.MicroUnits);
+        var charged = totals.ToLookup(step => GetShortName(step.Name), step => (decimal)step.Cost.MicroUnits);
         var recorded = steps.GroupBy(step => GetShortName(step.Name), step => (decimal)step.Cost.MicroUnits);
         return ulong.CreateSaturating(recorded.Sum(costs => Math.Max(0, costs.Sum() - charged[costs.Key].Sum())));
     }

@@ -96,11 +96,17 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
     private async Task<List<(string Seller, long Micro)>> GetCostsAsync(SessionView view)
     {
         List<(string, long)> costs = [];
-        foreach (var step in view.Trace.Where(step => !step.Cost.IsZero))
+        foreach (var step in view.Totals!.Where(step => !step.Cost.IsZero))
         {
+            if (step.Name.Length == 0)
+            {
+                Problems.Add(new(ErrorCodes.TooLarge, $"The session is too long to name the payees of {step.Cost}. Run 'hyperspace ledger settle'."));
+                continue;
+            }
+
             if (step.Kind == StepKinds.Task)
             {
-                costs.AddRange(await GetCostsAsync(await actors.GetSessionAsync($"ses_{step.Name}", cancellationToken)));
+                costs.AddRange(await GetCostsAsync(await actors.GetTotalsAsync($"ses_{step.Name}", cancellationToken)));
                 continue;
             }
 

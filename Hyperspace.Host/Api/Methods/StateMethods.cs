@@ -20,7 +20,9 @@ internal static class StateMethods
     public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, PeerOptions options, ActorSystem system) =>
         [
             ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(actors, system, request, ct))),
-            ApiMethod.Create(async (Dto.StateGet request, CancellationToken ct) => ApiResults.From(await actors.GetSessionAsync(request.SessionId, ct))),
+            ApiMethod.Create(
+                async (Dto.StateGet request, CancellationToken ct) => ApiResults.From(await actors.GetStepsAsync(request.SessionId, request.From, ct))
+            ),
             ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(actors, directory, options, request.Limit, ct)),
             ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => ApiResults.From(await EndAsync(actors, request, ct))),
             ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(actors, request, ct)),
@@ -46,7 +48,7 @@ internal static class StateMethods
         var isShared = directory.HasOtherScopes();
         var ids = await Task.Run(() => SessionList.GetNewest(options, isShared ? Math.Max(limit, MaxScanned) : limit), ct);
         var replies = await Task.WhenAll(
-            ids.Select(id => actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id), null, ct, ProjectScope.Unrestricted))
+            ids.Select(id => actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id, From: -1), null, ct, ProjectScope.Unrestricted))
         );
         var visible = replies.Where(session => session.Owner is { } owner ? actors.Scope.Includes(owner) : !isShared);
         return ApiResults.MapAll(visible.Take(limit), ToListedSession);
@@ -54,7 +56,7 @@ internal static class StateMethods
 
     private static Task<SessionView> EndAsync(PeerActors actors, Dto.StateEnd request, CancellationToken ct)
     {
-        var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText());
+        var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText(), request.From);
         return actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct);
     }
 
@@ -74,13 +76,24 @@ internal static class StateMethods
             ApiResults.From(session.Budget),
             session.StartedAt,
             session.EndedAt,
-            session.Trace.Count,
+            session.StepCount,
             session.Trace is [.., var last] ? last.StartedAt : session.StartedAt
         );
 
-    /// <summary>Returns a session's current state.</summary>
+    /// <summary>Returns a session's current state, without its trace.</summary>
     public static Task<SessionView> GetSessionAsync(this PeerActors actors, string sessionId, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(new SessionId(sessionId)), cancellationToken: cancellationToken);
+        actors.GetStepsAsync(sessionId, SessionCommands.NoSteps, cancellationToken);
+
+    /// <summary>Returns a session with its steps from an index on.</summary>
+    public static Task<SessionView> GetStepsAsync(this PeerActors actors, string sessionId, int from, CancellationToken cancellationToken) =>
+        actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(new SessionId(sessionId), from), cancellationToken: cancellationToken);
+
+    /// <summary>Returns a session with its <see cref="SessionView.Totals"/>.</summary>
+    public static Task<SessionView> GetTotalsAsync(this PeerActors actors, string sessionId, CancellationToken cancellationToken)
+    {
+        var get = new SessionCommands.Get(new SessionId(sessionId), SessionCommands.NoSteps, WithTotals: true);
+        return actors.AskAsync<ActorKeys.Sessions, SessionView>(get, cancellationToken: cancellationToken);
+    }
 
     /// <summary>Derives a session id from the idempotency key that the session was started with.</summary>
     public static string DeriveSessionId(string idempotencyKey) =>

@@ -281,7 +281,7 @@ internal static class ToolMethods
         SessionView session;
         try
         {
-            session = await actors.GetSessionAsync(request.SessionId, ct);
+            session = await actors.GetStepsAsync(request.SessionId, from: 0, ct);
         }
         catch (JsonRpcException e) when (e.StableCode == Contracts.ErrorCodes.SessionNotFound)
         {
@@ -294,7 +294,8 @@ internal static class ToolMethods
 
         // The ID names only the seller. The step names the tool, which may have read a web page.
         var trackOutsideText = actors.Outside.Watch();
-        await trackOutsideText(ApiResults.From(session).Trace.Where(step => $"{step.Output}".Contains(request.ResultId, StringComparison.Ordinal)));
+        var steps = session.Trace.Where(step => step.Output?.Contains(request.ResultId, StringComparison.Ordinal) == true).ToList();
+        await trackOutsideText(steps.Count == 0 ? Contracts.Wire.TextOrigin.Web : ApiResults.From(session with { Trace = steps }).Trace);
         return ApiResults.From(result, "{}");
     }
 }

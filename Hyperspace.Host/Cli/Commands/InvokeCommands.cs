@@ -237,6 +237,7 @@ internal static class InvokeCommands
             new("reserved", budget.Reserved > 0 ? Quantities.Money(budget.Reserved, budget.Currency) : null),
             new("started", session.StartedAt),
             new("ended", session.EndedAt),
+            new("not shown", session.Steps > session.Trace.Count ? $"{session.Steps - session.Trace.Count} earlier calls" : null),
             new("context", session.Context),
             new("result", session.Result),
         ]);

@@ -122,7 +122,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
             isId ? null : args.Agent,
             isId ? new TaskPlan([new TaskStep("task", Tool: args.Agent, Tries: 1)]) : null,
             session,
-            args.MaxCost ?? Math.Min(DefaultMaxCost, (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Budget.Remaining),
+            args.MaxCost ?? Math.Min(DefaultMaxCost, (await run.Api.CallAsync(new StateGet(session, From: -1), cancellationToken)).Budget.Remaining),
             Wait: false,
             IdempotencyKey: Caller.CallId ?? Guid.CreateVersion7().ToString("N")
         );

@@ -40,13 +40,13 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
         }
 
         var sessionId = await run.GetSessionIdAsync(cancellationToken);
-        var session = await run.Api.CallAsync(new StateGet(sessionId), cancellationToken);
+        var session = await run.Api.CallAsync(new StateGet(sessionId, From: -MaxCalls), cancellationToken);
         var budget = session.Budget;
         var calls = session.Trace.Select(step => $"\n{step.Name}: {DescribeOutcome(step)}, {step.Cost} {budget.Currency}");
-        var omitted = session.Trace.Count > MaxCalls ? $"\nNot shown: {session.Trace.Count - MaxCalls} earlier calls." : "";
+        var omitted = session.Steps > MaxCalls ? $"\nNot shown: {session.Steps - MaxCalls} earlier calls." : "";
         var today = await run.Api.CallAsync(new LedgerToday(), cancellationToken);
         return TextResult(
-            $"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{omitted}{string.Concat(calls.TakeLast(MaxCalls))}\n"
+            $"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{omitted}{string.Concat(calls)}\n"
                 + $"Today: {today.Spent} USDC spent of this peer's daily limit of {today.DailyLimit}."
         );
     }

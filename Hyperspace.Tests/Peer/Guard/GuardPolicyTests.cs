@@ -53,6 +53,19 @@ public class GuardPolicyTests
         Assert.Null(session.Execute(Reserve("again", 0, "search", "h1")).Refusal);
     }
 
+    [Fact]
+    public void Poll_that_was_rejected_as_a_loop_is_tried_again_after_a_pause()
+    {
+        var session = Begun(100, new GuardPolicy { MaxRepeatedFailures = 1 });
+        var failed = Work(ok: false, error: "TOOL_FAILED down");
+        Call(session, "first", "poll", "h", failed);
+        Assert.Equal(ErrorCodes.LoopDetected, session.Execute(Reserve("early", 0, "poll", "h"), TimeSpan.FromSeconds(4)).Refusal?.Code);
+        Call(session, "trial", "poll", "h", failed with { StartedAt = Start.AddSeconds(6) });
+        Assert.Equal(ErrorCodes.LoopDetected, session.Execute(Reserve("early", 0, "poll", "h"), TimeSpan.FromSeconds(5)).Refusal?.Code);
+        Call(session, "recovered", "poll", "h", Work());
+        Call(session, "next", "poll", "h", Work());
+    }
+
     [Theory]
     [InlineData("PEER_UNREACHABLE it is away")]
     [InlineData("TIMEOUT after 5 s")]

@@ -109,9 +109,9 @@ public class SessionIdempotencyKeyTests
         session.Execute(Reserve("s", 1));
         session.Execute(new SessionCommands.Commit(Id, "s", Micro(1), Work()));
         session.Execute(new SessionCommands.RestoreResult(Id, "k", Work(), Answer("found")));
-        Assert.Equal([(0, 7UL, true, null), (1, 1UL, true, null)], session.State!.Trace.Select(s => (s.Index, s.Cost.MicroUnits, s.Ok, s.Error)));
+        Assert.Equal([(0, 7UL, true, null), (1, 1UL, true, null)], session.State!.Trace.Steps.Select(s => (s.Index, s.Cost.MicroUnits, s.Ok, s.Error)));
         Assert.Equal(Micro(8), session.State.Spent);
-        Assert.Equal(session.State.Trace.Sum(TraceText.GetTextBytes), session.State.TraceTextBytes);
+        Assert.Equal(session.State.Trace.Steps.Sum(TraceText.GetTextBytes), session.State.Trace.TextBytes);
         Assert.Equal(new IdempotencyLookupResult(Id, "r", Micro(7), Micro(7), "channel", Answer("found")), Recall(session.State, "k", "a"));
     }
 

@@ -118,7 +118,7 @@ public class SessionJournalTests
     }
 
     [Fact]
-    public void Snapshot_round_trips_through_its_frozen_bytes()
+    public void Snapshot_without_totals_is_read_from_its_frozen_bytes()
     {
         const string hex =
             "0a240a03732d3112056167656e741a08086412045553444322027b7d288081dcb5b9b592ef081a1a0a01621208080a1204555344431a0161308081dc"
@@ -130,12 +130,12 @@ public class SessionJournalTests
         session.Execute(Reserve("a", 20, "search", "h"));
         session.Execute(Reserve("c", 5, "search", "h"));
         session.Execute(new SessionCommands.Commit(Id, "a", Micro(15), Work(ok: false, error: "TOOL_FAILED no")));
-        Assert.Equal(hex, Convert.ToHexStringLower(SessionJournal.Format.ToBytes(session.State!)));
         var back = (SessionState)SessionJournal.Format.FromBytes("session-snapshot:1", Convert.FromHexString(hex));
         Assert.Equal(session.State!.View(false), back.View(false) with { Trace = session.State.View(false).Trace });
-        Assert.Equal(session.State.Trace, back.Trace);
+        Assert.Equal(session.State.Trace.Steps, back.Trace.Steps);
         Assert.Equal(session.State.Open.OrderBy(o => o.Key), back.Open.OrderBy(o => o.Key));
-        Assert.Equal(session.State.Guard, back.Guard);
+        Assert.Equal(session.State.Guard with { FailedAt = null }, back.Guard);
+        Assert.Equal(SessionJournal.Format.ToBytes(session.State), SessionJournal.Format.ToBytes(back with { Guard = session.State.Guard }));
     }
 
     [FsCheck.Xunit.Property]
@@ -165,10 +165,12 @@ public class SessionJournalTests
         var session = Begun(100);
         for (var meter = 0; meter < SessionLimits.MaxMeters + 5; meter++)
         {
-            Assert.Null(session.Execute(new SessionCommands.ReportUsage(Id, $"{meter}", Micro(0), 1)).Refusal);
+            Assert.Null(session.Execute(new SessionCommands.ReportUsage(Id, $"{meter}", Micro(1), 1)).Refusal);
         }
 
         Assert.Equal((SessionLimits.MaxMeters + 5, SessionLimits.MaxMeters), (session.State!.Tokens, session.State.Meters.Count));
+        var restored = (SessionState)SessionJournal.Format.FromBytes("session-snapshot:1", SessionJournal.Format.ToBytes(session.State));
+        Assert.Equal(Micro(SessionLimits.MaxMeters + 5), restored.Spent);
     }
 
     [Fact]

@@ -28,8 +28,8 @@ public class SessionStateTests
                 Assert.True(state.Spent + state.Reserved <= state.Begun.Max);
                 Assert.Equal(model.Spent, state.Spent.MicroUnits);
                 Assert.Equal(model.Reserved, state.Reserved.MicroUnits);
-                Assert.Equal(state.Spent.MicroUnits, state.Trace.Aggregate(0UL, (sum, s) => sum + s.Cost.MicroUnits));
-                Assert.Equal(Enumerable.Range(0, state.Trace.Count), state.Trace.Select(s => s.Index));
+                Assert.Equal(state.Spent.MicroUnits, state.Trace.Steps.Aggregate(0UL, (sum, s) => sum + s.Cost.MicroUnits));
+                Assert.Equal(Enumerable.Range(0, state.Trace.Count), state.Trace.Steps.Select(s => s.Index));
                 var view = state.View(withTrace: true).Budget;
                 Assert.Equal(view.Max, view.Spent + view.Reserved + view.Remaining);
             }
@@ -55,8 +55,8 @@ public class SessionStateTests
             Assert.Equal(format.ToBytes(session.State), format.ToBytes(other));
             Assert.Equal(session.State.Spent, other.Spent);
             Assert.Equal(session.State.Reserved, other.Reserved);
-            Assert.Equal(session.State.TraceTextBytes, other.TraceTextBytes);
-            Assert.Equal(session.State.Trace, other.Trace);
+            Assert.Equal(session.State.Trace.TextBytes, other.Trace.TextBytes);
+            Assert.Equal(session.State.Trace.Steps, other.Trace.Steps);
         }
     }
 
@@ -197,7 +197,7 @@ public class SessionStateTests
         var session = Begun(0);
         Assert.Null(session.Execute(Reserve("r", 0)).Refusal);
         session.Execute(new SessionCommands.Commit(Id, "r", Micro(0), Work()));
-        Assert.Single(session.State!.Trace);
+        Assert.Single(session.State!.Trace.Steps);
     }
 
     [Fact]
@@ -228,35 +228,16 @@ public class SessionStateTests
     }
 
     [Fact]
-    public void Steps_trace_text_open_reservations_and_contexts_are_bounded()
+    public void Open_reservations_and_contexts_are_bounded()
     {
         Assert.Equal(ErrorCodes.TooLarge, new Session().Execute(new SessionCommands.Begin(Id, null, Micro(1), new string('x', 65_537))).Refusal?.Code);
         var session = Begun(100, new GuardPolicy { MaxOperationsPerSecond = int.MaxValue });
         Assert.Equal(ErrorCodes.TooLarge, session.Execute(new SessionCommands.End(Id, new string('x', 65_537))).Refusal?.Code);
         Assert.Equal(ErrorCodes.InvalidParams, session.Execute(Reserve(new string('x', 257), 0)).Refusal?.Code);
 
-        var text = new string('x', SessionLimits.MaxStepTextBytes);
-        for (var i = 0; i < SessionLimits.MaxSteps - SessionLimits.MaxOpenReservations; i++)
-        {
+        for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
             session.Execute(Reserve($"r{i}", 0));
-            var output = i < 2 * SessionLimits.MaxTraceTextBytes / text.Length ? text : text[..100];
-            Assert.Null(session.Execute(new SessionCommands.Commit(Id, $"r{i}", Micro(0), Work() with { Output = output })).Refusal);
-        }
-
-        Assert.InRange(session.State!.TraceTextBytes, SessionLimits.MaxTraceTextBytes - SessionLimits.MaxStepTextBytes, SessionLimits.MaxTraceTextBytes);
-        Assert.Equal(TraceText.OmittedPlaceholder, session.State.Trace[^1].Output);
-        for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
-            Assert.Null(session.Execute(Reserve($"open{i}", 0)).Refusal);
-        Assert.Equal(ErrorCodes.TooLarge, session.Execute(Reserve("one more", 0)).Refusal?.Code);
-        Assert.Null(session.Execute(new SessionCommands.Release(Id, "open0", Work())).Refusal);
-        Assert.Equal(ErrorCodes.TooLarge, session.Execute(Reserve("one more", 0)).Refusal?.Code);
-        var snapshot = SessionJournal.Format.ToBytes(session.State);
-        Assert.InRange(snapshot.Length, SessionLimits.MaxTraceTextBytes, Hyperspace.Actors.Runtime.Cluster.Transport.ClusterLimits.MaxMessageBytes);
-
-        var busy = Begun(100);
-        for (var i = 0; i < SessionLimits.MaxOpenReservations; i++)
-            busy.Execute(Reserve($"r{i}", 0));
-        Assert.Equal(ErrorCodes.RateLimited, busy.Execute(Reserve("one more", 0)).Refusal?.Code);
+        Assert.Equal(ErrorCodes.RateLimited, session.Execute(Reserve("one more", 0)).Refusal?.Code);
     }
 
     [Fact]

@@ -36,6 +36,7 @@ class DataDirectory:
 
 
 _MAX_SOCKET_PATH_BYTES = 103
+_MAX_OPEN_FILES = 8192
 
 
 def connect_unix(path: Optional[str]) -> Optional[socket.socket]:
@@ -43,6 +44,7 @@ def connect_unix(path: Optional[str]) -> Optional[socket.socket]:
     if sys.platform == "win32" or path is None:
         return None
     connection = socket.socket(socket.AF_UNIX)
+    _raise_file_limit(connection.fileno())
     connection.setblocking(False)
     try:
         if len(os.fsencode(path)) <= _MAX_SOCKET_PATH_BYTES:
@@ -55,6 +57,17 @@ def connect_unix(path: Optional[str]) -> Optional[socket.socket]:
     except OSError:
         connection.close()
         return None
+
+
+def _raise_file_limit(descriptor: int) -> None:
+    """Double the soft limit of open files once half of it is in use. Each call has a connection, and macOS allows only 256 by default."""
+    if sys.platform != "win32":
+        import resource
+
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        wanted = min(2 * soft, _MAX_OPEN_FILES, 2 * soft if hard == resource.RLIM_INFINITY else hard)
+        if 2 * descriptor > soft and wanted > soft:
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
 def working_folder() -> Optional[str]:

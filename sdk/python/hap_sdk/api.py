@@ -2340,7 +2340,9 @@ class Session(Record):
     result: Any
     """The result that was passed to state.end."""
     trace: List[TraceStep]
-    """The operations performed in the session, in order."""
+    """The newest 10,000 operations, in order. Beyond 4 MiB of inputs and outputs, a notice replaces the oldest text."""
+    steps: int
+    """The number of operations, including those that the trace no longer lists."""
 
 
 class SessionSettlement(Record):

@@ -23,7 +23,7 @@ from hap_sdk import HAPError, Record
 from .clients import WithAsyncClient, WithSyncClient
 from .fake_peer import TOKEN, error, half, in_sequence, lost, result, status
 
-SESSION = {"id": "ses_1", "status": "active", "budget": {"max": 5, "spent": 0}, "trace": []}
+SESSION = {"id": "ses_1", "status": "active", "budget": {"max": 5, "spent": 0}, "trace": [], "steps": 0}
 CHANNEL = {"channelId": "0x1", "phase": "open", "accepted": 0}
 
 
@@ -156,7 +156,7 @@ class Calls(WithAsyncClient):
     def test_session_is_refreshed_after_successful_and_failed_calls(self) -> None:
         steps = [{"index": 0, "name": "p/t"}, {"index": 1, "name": "p/t"}]
         self.peer.responses["state.begin"] = SESSION
-        self.peer.responses["state.get"] = in_sequence(result({**SESSION, "trace": steps[:1]}), result({**SESSION, "trace": steps}))
+        self.peer.responses["state.get"] = in_sequence(result({**SESSION, "trace": steps[:1], "steps": 1}), result({**SESSION, "trace": steps[1:], "steps": 2}))
         self.peer.responses["tool.invoke"] = in_sequence(result({"ok": True}), error(-32009, "It is broken.", code="TOOL_FAILED"))
         session = self.wait_for(self.client.state.begin(budget={"max": 5.0}))
         self.assertEqual([], session.trace)
@@ -170,7 +170,7 @@ class Calls(WithAsyncClient):
         steps = [{"index": index, "name": "p/t"} for index in range(3)]
         responses = [result({"ok": True, "step": step, "budget": {"max": 5, "spent": step["index"] + 1}}) for step in steps]
         self.peer.responses["state.begin"] = SESSION
-        self.peer.responses["state.get"] = {**SESSION, "budget": {"max": 5, "spent": 3}, "trace": steps}
+        self.peer.responses["state.get"] = {**SESSION, "budget": {"max": 5, "spent": 3}, "trace": steps[1:], "steps": 3}
         self.peer.responses["tool.invoke"] = in_sequence(responses[0], responses[2], responses[1])
         session = self.wait_for(self.client.state.begin({"max": 5}))
         self.wait_for(self.client.tool.invoke("p/t", session.id))
@@ -178,7 +178,16 @@ class Calls(WithAsyncClient):
         self.assertEqual("p/t", session.trace[0].name)
         self.wait_for(self.client.tool.invoke("p/t", session.id))
         self.wait_for(self.client.tool.invoke("p/t", session.id))
-        self.assertEqual((steps, 3, 1), (session.trace, session.budget.spent, len(self.peer.params("state.get"))))
+        self.assertEqual((steps, 3, [1]), (session.trace, session.budget.spent, [params["from"] for params in self.peer.params("state.get")]))
+
+    def test_full_trace_drops_its_oldest_steps_and_text(self) -> None:
+        self.peer.responses["state.begin"] = SESSION
+        session = self.wait_for(self.client.state.begin({"max": 5}))
+        for index in range(10_002):
+            session.add({"step": {"index": index ^ 1, "output": "x" * 500}, "budget": {"spent": (index ^ 1) + 1}})
+        self.assertEqual(list(range(2, 10_002)), [step["index"] for step in session.trace])
+        self.assertEqual((10_002, 10_002, 500), (session.steps, session.budget.spent, len(session.trace[-1].output)))
+        self.assertIn("trace is full", session.trace[0].output)
 
     def test_invoke_sends_the_working_directory_unless_a_folder_or_url_is_specified(self) -> None:
         self.peer.responses["tool.invoke"] = {"ok": True}

@@ -1843,12 +1843,16 @@ export interface StateEndParams {
   sessionId: string
   /** The result to store with the session, as arbitrary JSON. */
   result?: unknown
+  /** The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default: 0. */
+  from?: number | null | undefined
 }
 
 /** The parameters of state.get. */
 export interface StateGetParams {
   /** The session ID. */
   sessionId: string
+  /** The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default: 0. */
+  from?: number | null | undefined
 }
 
 /** The parameters of state.list. */
@@ -4239,8 +4243,10 @@ export interface Session {
   context: unknown
   /** The result that was passed to state.end. */
   result: unknown
-  /** The operations performed in the session, in order. */
+  /** The newest 10,000 operations, in order. Beyond 4 MiB of inputs and outputs, a notice replaces the oldest text. */
   trace: TraceStep[]
+  /** The number of operations, including those that the trace no longer lists. */
+  steps: number
 }
 
 /** The result of settling a session. */

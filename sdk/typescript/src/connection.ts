@@ -1,12 +1,16 @@
 import { LocalTransport } from '#node'
 import { type CallOptions, type Method, errorCodes, methods } from './api.js'
 import { HyperspaceError } from './errors.js'
+import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
 import { HttpsTransport, NoResponseError, type PeerOptions, ProofError, type Reply, type Transport } from './transport.js'
 
 // The backoff before each retry, in milliseconds. The total covers a peer restart.
 const retryDelays = [100, 300, 1000, 3000, 3000]
 const cancelTimeoutMs = 5000
+// These stay below the peer's limits of concurrent requests.
+const maxCallsPerTool = 512
+const maxRemoteCalls = 96
 
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
@@ -25,14 +29,23 @@ export interface Message {
 /** A client for a peer's API. Retries after a lost response only if the call cannot be executed or paid twice. */
 export class Connection {
   readonly #transport: Transport
+  readonly #limiter: Limiter
 
   constructor(options: PeerOptions) {
     this.#transport = options.url && /^https:/i.test(options.url) ? new HttpsTransport(options.url, options.token) : new LocalTransport(options)
+    this.#limiter = new Limiter(this.#transport instanceof HttpsTransport ? maxRemoteCalls : maxCallsPerTool)
   }
 
   /** Calls a method. */
   async call(method: Method, params: object = {}, options: CallOptions = {}): Promise<unknown> {
     const call = new Call(method, params)
+    const send = () => this.#send(call, params, options)
+    if (method !== 'tool.invoke') return send()
+    // Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
+    return this.#limiter.run(this.#transport instanceof HttpsTransport ? '' : (params as { toolId: string }).toolId, options.signal, send)
+  }
+
+  async #send(call: Call, params: object, options: CallOptions): Promise<unknown> {
     options.signal?.throwIfAborted()
     try {
       return await this.#withRetries(call, options, async () => {
@@ -40,7 +53,7 @@ export class Connection {
         return call.resultOf(JSON.parse(await readBody(response)) as Message)
       })
     } catch (error) {
-      if (method === 'tool.invoke' && options.signal?.aborted) {
+      if (call.method === 'tool.invoke' && options.signal?.aborted) {
         // If this request fails, the peer cancels the call when no retry arrives.
         const cancel = { sessionId: (params as { sessionId: string }).sessionId, idempotencyKey: call.key }
         await Promise.allSettled([this.call('tool.cancel', cancel, { signal: AbortSignal.timeout(cancelTimeoutMs) })])

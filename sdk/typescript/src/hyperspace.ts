@@ -15,6 +15,7 @@ import {
   type Session,
   type StateBeginParams,
   type StateEndParams,
+  type StateGetParams,
   type StreamResult,
   type Tool,
   type ToolDiscoverParams,
@@ -62,8 +63,8 @@ export interface StateApi extends Omit<Api['state'], 'begin' | 'end' | 'get'> {
   /** Ends a session. This method is idempotent. */
   end(sessionId: string, more?: Omit<StateEndParams, 'sessionId'>, options?: CallOptions): Promise<LiveSession>
   end(params: StateEndParams, options?: CallOptions): Promise<LiveSession>
-  /** Returns a session and its trace. */
-  get(sessionId: string | { sessionId: string }, options?: CallOptions): Promise<LiveSession>
+  /** Returns a session and its trace. With `from`, the result is a snapshot that later calls do not update. */
+  get(sessionId: string | StateGetParams, options?: CallOptions): Promise<LiveSession>
 }
 
 /** Methods to discover, call and offer tools. */
@@ -234,14 +235,15 @@ export class Hyperspace implements AsyncDisposable {
   }
 
   #state(): Pick<StateApi, 'begin' | 'end' | 'get'> {
-    const track = async (session: Promise<Session>) => this.#sessions.hold(await session)
+    const track = async (method: 'state.begin' | 'state.end' | 'state.get', params: object, options?: CallOptions) => {
+      const session = (await this.#connection.call(method, params, options)) as Session
+      return (params as StateGetParams | undefined)?.from ? this.#sessions.disposable(session) : this.#sessions.hold(session)
+    }
     return {
-      begin: (params, options) => track(this.call('state.begin', params, options)),
+      begin: (params, options) => track('state.begin', params, options),
       end: (session: string | StateEndParams, more?: object, options?: CallOptions) =>
-        typeof session === 'string'
-          ? track(this.call('state.end', { sessionId: session, ...more }, options))
-          : track(this.call('state.end', session, more as CallOptions | undefined)),
-      get: (session, options) => track(this.call('state.get', typeof session === 'string' ? { sessionId: session } : session, options)),
+        typeof session === 'string' ? track('state.end', { sessionId: session, ...more }, options) : track('state.end', session, more),
+      get: (session, options) => track('state.get', typeof session === 'string' ? { sessionId: session } : session, options),
     }
   }
 
@@ -292,7 +294,7 @@ export class Hyperspace implements AsyncDisposable {
 
   async #endDefaultSession(sessionId: string): Promise<void> {
     try {
-      await this.call('state.end', { sessionId })
+      await this.call('state.end', { sessionId, from: -1 })
     } catch (error) {
       if (!isSessionNotFound(error)) throw error
     }

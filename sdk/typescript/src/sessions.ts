@@ -1,14 +1,20 @@
-import type { Session, ToolResult } from './api.js'
+import type { Session, ToolResult, TraceStep } from './api.js'
 import { type Connection, isPeerErrorCode } from './connection.js'
 import { HyperspaceError } from './errors.js'
 
-/** A session whose budget and trace are updated after each call. `await using` ends the session. */
+// A local trace has the same bounds as the peer's.
+const maxSteps = 10_000
+const maxTextLength = 4 * 1024 * 1024
+const omitted = "[left out: the session's trace is full]"
+
+/** A session whose budget and trace are updated in place after each call. `await using` ends the session. */
 export type LiveSession = Session & AsyncDisposable
 
 /** Tracks the session objects that the application still references, by ID. */
 export class Sessions {
   readonly #connection: Connection
   readonly #tracked = new Map<string, WeakRef<LiveSession>>()
+  readonly #trackers = new WeakMap<LiveSession, Tracker>()
 
   constructor(connection: Connection) {
     this.#connection = connection
@@ -16,49 +22,134 @@ export class Sessions {
 
   /** Returns the tracked object for a session, updated with the given state. */
   hold(session: Session): LiveSession {
-    const tracked = this.#tracked.get(session.id)?.deref()
-    if (tracked) return Object.assign(tracked, session)
-    const live = Object.defineProperty(session, Symbol.asyncDispose, {
-      value: () => this.#connection.call('state.end', { sessionId: session.id }),
-    }) as LiveSession
-    this.#tracked.set(session.id, new WeakRef(live))
-    return live
+    let tracker = this.#find(session.id)
+    if (!tracker) {
+      const live = this.disposable({ ...session, trace: [] })
+      tracker = new Tracker(this.#connection, live)
+      this.#tracked.set(session.id, new WeakRef(live))
+      this.#trackers.set(live, tracker)
+    }
+    tracker.take(session)
+    return tracker.session
+  }
+
+  /** Makes `await using` end a session, without tracking it. */
+  disposable(session: Session): LiveSession {
+    const end = () => this.#connection.call('state.end', { sessionId: session.id, from: -1 })
+    return Object.defineProperty(session, Symbol.asyncDispose, { value: end }) as LiveSession
   }
 
   /** Runs a call in a session, then updates the session, even if the call failed. */
-  async during<T>(sessionId: string, work: () => Promise<T>): Promise<T> {
+  during<T>(sessionId: string, work: () => Promise<T>): Promise<T> {
+    return this.#find(sessionId)?.during(work) ?? work()
+  }
+
+  #find(sessionId: string): Tracker | undefined {
+    const live = this.#tracked.get(sessionId)?.deref()
+    if (!live) this.#tracked.delete(sessionId)
+    return live && this.#trackers.get(live)
+  }
+}
+
+/** Builds one session's trace from responses, which arrive in any order. It fetches only the steps that no response carries. */
+class Tracker {
+  readonly #connection: Connection
+  // The text length of each step that still has its text, by index, oldest first.
+  readonly #lengths = new Map<number, number>()
+  #textLength = 0
+  #firstMissing = 0
+  #calls = 0
+  #lastFetch: Promise<unknown> = Promise.resolve()
+  #nextFetch: Promise<void> | undefined
+
+  constructor(
+    connection: Connection,
+    readonly session: LiveSession,
+  ) {
+    this.#connection = connection
+  }
+
+  async during<T>(work: () => Promise<T>): Promise<T> {
+    let isStale = false
+    this.#calls++
     try {
       const result = await work()
-      if (!this.#add(sessionId, result as Partial<ToolResult> | undefined)) await this.#refresh(sessionId)
+      const { step, budget } = (result ?? {}) as Partial<ToolResult>
+      if (step && budget) {
+        if (step.index >= this.session.steps) Object.assign(this.session, { budget, steps: step.index + 1 })
+        this.#place(step)
+      }
+      // A missing step may belong to a pending call. After the last one, it belongs to another client.
+      isStale = !step || (this.#calls === 1 && this.#firstMissing < this.session.steps)
       return result
     } catch (error) {
-      if (error instanceof HyperspaceError && isPeerErrorCode(error.code)) await this.#refresh(sessionId)
+      isStale = error instanceof HyperspaceError && isPeerErrorCode(error.code)
       throw error
+    } finally {
+      this.#calls--
+      if (isStale) await this.#refresh()
     }
   }
 
-  /** Appends the step from a call's result to the trace. Returns false if the session must be fetched from the peer instead. */
-  #add(sessionId: string, { step, budget }: Partial<ToolResult> = {}): boolean {
-    const tracked = this.#tracked.get(sessionId)?.deref()
-    // A gap in the trace means that an earlier step belongs to a pending call or to another client.
-    if (!tracked || !step || !budget || step.index > tracked.trace.length) return false
-    if (step.index === tracked.trace.length) Object.assign(tracked, { trace: [...tracked.trace, step], budget })
-    return true
+  /** Applies a snapshot that has all steps which are missing here. */
+  take({ trace, ...state }: Session): void {
+    for (const step of trace) this.#place(step)
+    this.#skipKnown(state.steps)
+    // A concurrent response may be more recent.
+    Object.assign(this.session, state, state.steps < this.session.steps && { steps: this.session.steps, budget: this.session.budget })
   }
 
-  async #refresh(sessionId: string): Promise<void> {
-    const tracked = this.#tracked.get(sessionId)?.deref()
-    if (!tracked) {
-      this.#tracked.delete(sessionId)
-      return
+  #place(step: TraceStep): void {
+    const trace = this.session.trace as TraceStep[]
+    const at = this.#search(step.index)
+    trace.splice(at, trace[at]?.index === step.index ? 1 : 0, step)
+    const length = JSON.stringify([step.input, step.output]).length
+    this.#forgetText(step.index)
+    this.#lengths.set(step.index, length)
+    this.#textLength += length
+    if (trace.length > maxSteps) this.#forgetText(trace.shift()!.index)
+    this.#skipKnown(0)
+    while (this.#textLength > maxTextLength) {
+      const index = this.#lengths.keys().next().value!
+      const position = this.#search(index)
+      const old = trace[position]
+      if (old?.index === index) trace[position] = { ...old, input: old.input && omitted, output: old.output && omitted }
+      this.#forgetText(index)
     }
-    try {
-      const now = (await this.#connection.call('state.get', { sessionId })) as Session
-      // A concurrent response may be more recent. A trace only grows, so keep the longer trace.
-      if (now.trace.length >= tracked.trace.length) Object.assign(tracked, now)
-    } catch (error) {
-      // A failed refresh must not hide the call's own result or error. The next call updates the session.
-      if (!(error instanceof HyperspaceError)) throw error
+  }
+
+  #forgetText(index: number): void {
+    this.#textLength -= this.#lengths.get(index) ?? 0
+    this.#lengths.delete(index)
+  }
+
+  #skipKnown(start: number): void {
+    this.#firstMissing = Math.max(this.#firstMissing, start)
+    for (let at = this.#search(this.#firstMissing); this.session.trace[at]?.index === this.#firstMissing; at++) this.#firstMissing++
+  }
+
+  /** Returns the position of the first step whose index is at least the given one. */
+  #search(index: number): number {
+    let [low, high] = [0, this.session.trace.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (this.session.trace[middle]!.index < index) low = middle + 1
+      else high = middle
     }
+    return low
+  }
+
+  /** Fetches the missing steps. All calls that end during one fetch share the next. */
+  #refresh(): Promise<void> {
+    const fetch = async () => {
+      this.#nextFetch = undefined
+      try {
+        this.take((await this.#connection.call('state.get', { sessionId: this.session.id, from: this.#firstMissing })) as Session)
+      } catch (error) {
+        // A failed refresh must not hide the call's own result or error. The next call updates the session.
+        if (!(error instanceof HyperspaceError)) throw error
+      }
+    }
+    return (this.#lastFetch = this.#nextFetch ??= this.#lastFetch.then(fetch, fetch))
   }
 }

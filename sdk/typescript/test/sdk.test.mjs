@@ -121,27 +121,59 @@ test('a non-idempotent call is not retried and fails with CONNECTION_LOST', asyn
   }
 })
 
-test("a session's trace is built from out-of-order responses and fetched only when a step is missing", async () => {
-  const budget = spent => ({ max: 5, spent })
-  const steps = [0, 1, 2, 3].map(index => ({ index, name: 'a/b' }))
-  const waiting = []
+/** Starts a fake peer with one session. `onCall` receives a function that answers a call, which has already added its step. */
+async function startSession(onCall, output = 'ok') {
+  const steps = []
+  const fetched = []
+  const addStep = () => steps[steps.push({ index: steps.length, name: 'a/b', input: null, output }) - 1]
   const peer = await startFakePeer((response, { id, method, params }) => {
-    if (method === 'state.begin') reply(response, id, { id: 's', budget: budget(0), trace: [] })
-    else if (method === 'state.get') reply(response, id, { id: 's', budget: budget(3), trace: steps.slice(0, 3) })
-    else waiting[params.params.index] = () => reply(response, id, { ok: true, step: steps[params.params.index], budget: budget(params.params.index + 1) })
-    if (waiting.filter(Boolean).length === 3 && method === 'tool.invoke') for (const index of [0, 2, 1]) waiting[index]()
-    else if (params.params?.index === 3) waiting[3]()
+    if (method !== 'tool.invoke') {
+      if (method === 'state.get') fetched.push(steps.length - params.from)
+      return reply(response, id, { id: 's', budget: { spent: steps.length }, steps: steps.length, trace: steps.slice(params.from) })
+    }
+    const step = addStep()
+    onCall((hasStep = true) => reply(response, id, { ok: true, ...(hasStep && { step, budget: { spent: step.index + 1 } }) }))
   })
   const hyperspace = new Hyperspace({ url: peer.url, token: 't' })
-  const session = await hyperspace.state.begin({ budget: { max: 5 } })
-  const invoke = index => hyperspace.tool.invoke({ toolId: 'a/b', sessionId: 's', params: { index } })
-  await Promise.all([0, 1, 2].map(invoke))
-  assert.deepEqual([session.trace, session.budget], [steps.slice(0, 3), budget(3)])
-  const fetchCount = () => peer.calls.filter(call => call.method === 'state.get').length
-  const before = fetchCount()
-  assert.ok(before <= 1)
-  await invoke(3)
-  assert.deepEqual([session.trace, session.budget, fetchCount()], [steps, budget(4), before])
+  const session = await hyperspace.state.begin({ budget: 5 })
+  const invoke = count => Promise.all(Array.from({ length: count }, () => hyperspace.tool.invoke({ toolId: 'a/b', sessionId: 's' })))
+  return { peer, session, steps, fetched, addStep, invoke }
+}
+
+test("a session's trace is built from reordered responses, and only another client's steps are fetched", async () => {
+  const waiting = []
+  const { peer, session, steps, fetched, addStep, invoke } = await startSession(answer => {
+    if (waiting.unshift(answer) === 20) for (const next of waiting.splice(0)) next()
+  })
+  await invoke(20)
+  assert.deepEqual([session.trace, session.budget.spent, fetched], [steps, 20, []])
+  addStep()
+  await invoke(20)
+  assert.deepEqual([session.trace, session.budget.spent, fetched], [steps, 41, [21]])
+  await peer.close()
+})
+
+test('responses without a step fetch each step once', async () => {
+  const { peer, session, steps, fetched, invoke } = await startSession(answer => answer(false))
+  await invoke(50)
+  assert.deepEqual([session.trace, fetched.reduce((a, b) => a + b)], [steps, 50])
+  await peer.close()
+})
+
+test('a burst waits in the client, and its full trace keeps the last result', async () => {
+  const waiting = []
+  let sentAtOnce
+  const release = () => {
+    sentAtOnce = waiting.length
+    for (const next of waiting) next()
+  }
+  const { peer, session, invoke } = await startSession(answer => {
+    if (sentAtOnce) answer()
+    else if (waiting.push(answer) === 512) setImmediate(release)
+  }, 'x'.repeat(8000))
+  await invoke(600)
+  assert.deepEqual([sentAtOnce, session.steps, session.trace.length, session.trace.at(-1).output.length], [512, 600, 600, 8000])
+  assert.match(session.trace[0].output, /trace is full/)
   await peer.close()
 })
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import logging
+import threading
 import time
 from typing import Any, Awaitable, Callable, Dict, Iterator, List, Mapping, Optional, Type, TypeVar, Union, cast
 from weakref import WeakValueDictionary
@@ -15,7 +16,7 @@ from .._http import Address, NoResponse
 from .._peer import PeerProcess
 from ..records import Record, read
 from .exchange import send_request
-from .io import CancelledError, sleep
+from .io import CancelledError, Semaphore, sleep
 from .live import Live, LiveSession
 
 T = TypeVar("T")
@@ -23,6 +24,10 @@ Budget = Union[Amount, BudgetTermsInput, Record]
 
 _START_TIMEOUT = 60.0
 _CANCEL_TIMEOUT = 5.0
+# These stay below the peer's limits of concurrent requests.
+_MAX_CALLS_PER_TOOL = 512
+_MAX_REMOTE_CALLS = 96
+_lines_lock = threading.Lock()
 _log = logging.getLogger("hap_sdk")
 
 
@@ -38,6 +43,8 @@ class Caller:
         self._was_reached = False
         self._sessions: WeakValueDictionary[str, LiveSession] = WeakValueDictionary()
         self._versions = itertools.count()
+        self._lines: WeakValueDictionary[str, Semaphore] = WeakValueDictionary()
+        self.is_remote = False
         self._budget, self._session_key = budget, rpc.new_id()
         self._default_session: Optional[str] = None
         self.on_close: List[Callable[[], Awaitable[None]]] = []
@@ -54,15 +61,37 @@ class Caller:
         # Retryable methods do not modify a session.
         session = None if method in REPEATABLE else self.session(sent)
         version = next(self._versions)
+        result = read(await (self._send_in_turn(method, sent, timeout) if session is None else self._send_in(session, method, sent, timeout)), kind)
+        return self._bind(result, version, is_partial=bool(sent.get("from")))
+
+    async def _send_in(self, session: LiveSession, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
+        """Send a call, then update its session, even if the call failed."""
+        is_answered = has_step = False
+        session._local.count_calls(1)
         try:
-            result = await self._send(method, sent, timeout)
+            result = await self._send_in_turn(method, params, timeout)
+            is_answered, has_step = True, session.add(result)
+            return result
         except HAPError as error:
-            if error.number is not None:
-                await self.refresh(session)
+            is_answered = error.number is not None
             raise
-        if session is not None and not session.add(result):
-            await self.refresh(session)
-        return self._bind(read(result, kind), version)
+        finally:
+            # A missing step may belong to a pending call. After the last one, it belongs to another client.
+            has_gap = session._local.count_calls(-1) == 0 and session._local.first_missing < session.steps
+            if is_answered and (has_gap or not has_step):
+                await self.refresh(session)
+
+    async def _send_in_turn(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
+        if method != "tool.invoke":
+            return await self._send(method, params, timeout)
+        # Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
+        async with self._line("remote", _MAX_REMOTE_CALLS) if self.is_remote else self._line(f"tool {params.get('toolId')}", _MAX_CALLS_PER_TOOL):
+            return await self._send(method, params, timeout)
+
+    def _line(self, name: str, limit: int) -> Semaphore:
+        """Return a semaphore that lasts while it is in use, so that it belongs to the current event loop."""
+        with _lines_lock:
+            return self._lines.setdefault(name, Semaphore(limit))
 
     async def call_in_default_session(self, method: str, params: Mapping[str, Any], kind: Type[Record]) -> Any:
         """Call a method in the client's default session, and begin the session if needed."""
@@ -90,7 +119,7 @@ class Caller:
         session, self._default_session, self._session_key = self._default_session, None, rpc.new_id()
         if session is not None:
             try:
-                await self.call("state.end", {"sessionId": session})
+                await self.call("state.end", {"sessionId": session, "from": -1})
             except HAPError as error:
                 if error.code != "SESSION_NOT_FOUND":
                     raise
@@ -100,17 +129,20 @@ class Caller:
         return self._sessions.get(str(params.get("sessionId", "")))
 
     async def refresh(self, session: Optional[LiveSession]) -> None:
-        """Fetch a session's current state from the peer."""
+        """Fetch a session's state and its missing steps. All calls that end during one fetch share the next."""
         if session is None:
             return
-        version = next(self._versions)
-        try:
-            now = read(await self._send("state.get", {"sessionId": session.id}), LiveSession)
-        except HAPError as error:
-            # A failed refresh must not hide the result of the original call.
-            _log.warning("Failed to refresh the trace of session %s: %s", session.id, error)
-            return
-        session.take(now, version)
+        requested = next(self._versions)
+        async with self._line(f"session {session.id}", 1):
+            if session._version > requested:
+                return
+            version = next(self._versions)
+            try:
+                session.take(read(await self._send("state.get", {"sessionId": session.id, "from": session._local.first_missing}), LiveSession), version)
+            except HAPError as error:
+                # A failed refresh must not hide the result of the original call.
+                _log.warning("Failed to refresh the trace of session %s: %s", session.id, error)
+                session._version = version
 
     async def with_retries(self, send: Callable[[Address], Awaitable[T]], is_retryable: bool, timeout: Optional[float] = None) -> T:
         """Run ``send`` against the peer. Waits while the peer starts, and retries only if nothing can be executed or paid twice."""
@@ -164,13 +196,13 @@ class Caller:
         except HAPError as error:
             _log.warning("Failed to cancel the call to %s. The peer cancels it when no retry arrives: %s", call.get("toolId"), error)
 
-    def _bind(self, result: Any, version: int) -> Any:
+    def _bind(self, result: Any, version: int, is_partial: bool) -> Any:
         """Bind the sessions and channels in a result to this caller. A session that is already tracked is updated and reused."""
         parts = cast(List[Any], result) if isinstance(result, list) else [result]
         for part in parts:
             if isinstance(part, Live):
                 part.belong_to(self)
-        if not isinstance(result, LiveSession):
+        if is_partial or not isinstance(result, LiveSession):
             return cast(Any, result)
         known = self._sessions.setdefault(result.id, result)
         known.take(result, version)

@@ -14,6 +14,7 @@ from typing import Any, Awaitable, Callable, Coroutine, Optional, Tuple
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
 Event = asyncio.Event
+Semaphore = asyncio.Semaphore
 
 _POLL_INTERVAL = 0.1
 

@@ -2115,21 +2115,25 @@ class StateMethods(Methods):
         params = {"budget": budget, "agentId": agent_id, "context": context, "idempotencyKey": idempotency_key, "maxTokens": max_tokens}
         return await self._caller.call("state.begin", params, LiveSession)
 
-    async def end(self, session_id: str, result: Any = None) -> LiveSession:
+    async def end(self, session_id: str, result: Any = None, *, from_: Optional[int] = None) -> LiveSession:
         """Ends a session. Ending a session that has already ended has no effect.
 
         session_id: The session ID.
         result: The result to store with the session, as arbitrary JSON.
+        from_: The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default:
+            0.
         """
-        params = {"sessionId": session_id, "result": result}
+        params = {"sessionId": session_id, "result": result, "from": from_}
         return await self._caller.call("state.end", params, LiveSession)
 
-    async def get(self, session_id: str) -> LiveSession:
+    async def get(self, session_id: str, *, from_: Optional[int] = None) -> LiveSession:
         """Returns a session, including its trace.
 
         session_id: The session ID.
+        from_: The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default:
+            0.
         """
-        params = {"sessionId": session_id}
+        params = {"sessionId": session_id, "from": from_}
         return await self._caller.call("state.get", params, LiveSession)
 
     async def list(self, *, limit: Optional[int] = None) -> List[api.ListedSession]:

@@ -72,6 +72,7 @@ class SyncHAPClient(Api):
             return replace(address or directory.address(), project=os.path.abspath(folder or "."), client=client)
 
         super().__init__(Caller(find, self._program, retries, timeout, default_folder, budget))
+        self._caller.is_remote = address is not None and address.is_remote
 
     def call(self, method: str, params: Optional[Mapping[str, Any]] = None) -> Any:
         """Call a method by its API name, with the API's camelCase parameter names. Results can be passed back as parameters unchanged."""

@@ -12,6 +12,7 @@ from typing import Any, Callable, Optional
 
 sleep = time.sleep
 Event = threading.Event
+Semaphore = threading.Semaphore
 
 
 def check_handler(function: Callable[..., Any]) -> None:

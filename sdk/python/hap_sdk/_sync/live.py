@@ -3,9 +3,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Dict, List, Optional, cast
+from typing import TYPE_CHECKING, Any, Dict, Optional, cast
 
 from .. import api
+from .._trace import Trace
 from ..records import Record, read
 
 if TYPE_CHECKING:
@@ -28,23 +29,22 @@ class LiveSession(api.Session, Live):
     _records = api.Session._records
     _version = -1
 
+    def __init__(self, *args: Any, **fields: Any) -> None:
+        super().__init__(*args, **fields)
+        self._local = Trace()
+
     def take(self, snapshot: api.Session, version: int) -> None:
-        """Apply a snapshot of the session unless it is stale. Responses can arrive out of order, and a trace only grows."""
-        if version > self._version and len(snapshot.get("trace", [])) >= len(self.get("trace", [])):
-            self._version = version
-            self.update(snapshot)
+        """Apply a snapshot of the session. ``version`` orders the requests, because responses can arrive out of order."""
+        self._local.take(self, snapshot, version > self._version)
+        self._version = max(version, self._version)
 
     def add(self, response: Any) -> bool:
-        """Append the step from a call's result to the trace. Returns False if the session must be fetched from the peer instead."""
+        """Add the step from a call's result to the trace. Returns False if the result has none."""
         fields = cast(Dict[str, Any], response) if isinstance(response, dict) else {}
         step, budget = fields.get("step"), fields.get("budget")
-        known: List[Any] = self.get("trace", [])
-        # A gap in the trace means that an earlier step belongs to a pending call or to another client.
-        if not step or not budget or step["index"] > len(known):
-            return False
-        if step["index"] == len(known):
-            self.update(read({"trace": [*known, step], "budget": budget}, api.Session))
-        return True
+        if step and budget:
+            self._local.add(self, read(step, api.TraceStep), read(budget, api.Budget))
+        return bool(step and budget)
 
     def end(self, result: Any = None) -> LiveSession:
         """End the session. This method is idempotent."""
