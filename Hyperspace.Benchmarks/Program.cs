@@ -103,6 +103,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     loop,
     CompareCommand.Create(json, seconds),
     FleetCommand.Create(json),
+    JobsCommand.Create(json),
     GatewayCommand.Create(json),
     FootprintCommand.Create(json),
     SpeedCommand.Create(json),

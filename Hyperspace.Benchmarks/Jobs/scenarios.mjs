@@ -1,0 +1,223 @@
+// A scenario returns a batch's result with its ideal time in seconds. Without its own target, it must take at most 1.25 × ideal + 3 s + its downtime.
+import { execFile } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { setTimeout as delay } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
+
+const price = 0.001
+const stepMs = 1000
+const faultAfterMs = 4500
+// The number of concurrent calls that a peer sends to one tool.
+const toolSlots = 64
+
+const run = promisify(execFile)
+const times = (count, create) => Array.from({ length: count }, (_, index) => create(index))
+
+/** Starts all items at once, and waits for them or for the cutoff. */
+async function batch({ signal }, count, runItem) {
+  const result = { count, done: 0, failures: {} }
+  const fail = error => {
+    const [code, example] = signal.aborted ? ['cut off', 'The cutoff passed.'] : [error.code ?? error.message.split(':')[0], error.message]
+    result.failures[code] ??= { count: 0, example }
+    result.failures[code].count++
+  }
+  const cutoff = once(signal, 'abort').then(() => signal.throwIfAborted())
+  const start = now()
+  await Promise.all(times(count, item => Promise.race([runItem(item), cutoff]).then(() => result.done++, fail)))
+  return { ...result, seconds: now() - start }
+}
+
+/** Runs a task to completion. If the peer goes down, repeats the request with its key. */
+async function runTask({ signal }, caller, params, idempotencyKey = randomUUID()) {
+  for (; ; await delay(250, undefined, { signal })) {
+    try {
+      const result = await caller.api.recursive.run({ ...params, idempotencyKey }, { signal })
+      if (result.status === 'completed') return result
+      throw new Error(result.error ?? result.status)
+    } catch (error) {
+      if (!caller.wasKilled || !['NO_PEER', 'CONNECTION_LOST'].includes(error.code)) throw error
+    }
+  }
+}
+
+const taskOf = (item, params) => ({ task: { item, ms: stepMs }, taskType: 'convert', budget: 3 * price, ...params })
+const runTasks = (bed, caller, count, params) => batch(bed, count, item => runTask(bed, caller, taskOf(item, params)))
+const planOf = (steps, ms) => ({
+  task: 'Convert the documents.',
+  budget: 2 * steps * price,
+  plan: { steps: times(steps, item => ({ id: `item${item}`, taskType: 'convert', input: { item, ms } })) },
+})
+
+const connect = (caller, { id, port }) => caller.api.node.connect({ multiaddr: `/ip4/127.0.0.1/tcp/${port}/p2p/${id}` })
+
+async function createCircle(founder, ...members) {
+  await founder.api.circle.create({ name: 'team' })
+  for (const { api } of members) await api.circle.join({ ticket: (await founder.api.circle.invite({ name: 'team' })).ticket })
+}
+
+/** Starts a caller and its sellers, who are strangers if the offer is public. The first `serving` sellers also start their service. */
+async function setUp(bed, count, offer, serving = count) {
+  const [caller, ...sellers] = await Promise.all(['caller', ...times(count, index => `seller${index}`)].map(name => bed.startPeer(name)))
+  if (offer.audience === 'public') await Promise.all(sellers.map(seller => connect(caller, seller)))
+  else await createCircle(caller, ...sellers)
+  const serve = seller => bed.startService(seller, { price, ...offer })
+  return { caller, sellers, serve, services: await Promise.all(sellers.slice(0, serving).map(serve)) }
+}
+
+const tasks = (count, sellers, atOnce, audience) => async bed => {
+  const { caller } = await setUp(bed, sellers, { atOnce, audience })
+  return { ...(await runTasks(bed, caller, count, { audience })), ideal: count / sellers / atOnce }
+}
+
+/** Runs 200 tasks on 12 slots, and injects a fault. The fault's duration is the downtime. */
+async function runWithFault(bed, caller, fault) {
+  const inject = async () => {
+    const start = now()
+    await fault()
+    return now() - start
+  }
+  const [result, down] = await Promise.all([runTasks(bed, caller, 200), delay(faultAfterMs).then(inject)])
+  return { ...result, ideal: 200 / 12, down }
+}
+
+const restartService = signal => async bed => {
+  const { caller, sellers, services, serve } = await setUp(bed, 1, { atOnce: 12 })
+  return runWithFault(bed, caller, () => kill(services[0], signal).then(() => serve(sellers[0])))
+}
+
+const restartPeer = role => async bed => {
+  const { caller, sellers } = await setUp(bed, 1, { atOnce: 12 })
+  const peer = Object.assign(role === 'caller' ? caller : sellers[0], { wasKilled: true })
+  return runWithFault(bed, caller, () => kill(peer.child).then(() => bed.startProcess(peer)))
+}
+
+const failOver = role => async bed => {
+  const { leader, follower } = await bed.startCluster()
+  const other = await bed.startPeer('other')
+  await createCircle(other, leader)
+  const [caller, seller] = role === 'caller' ? [follower, other] : [other, follower]
+  await bed.startService(seller, { price, atOnce: 12 })
+  return runWithFault(bed, caller, async () => {
+    follower.wasKilled = true
+    await kill(leader.child)
+    await until('the failover', async () => (await follower.api.node.info({}, { signal: AbortSignal.timeout(500) })).processId === follower.child.pid)
+  })
+}
+
+const calls = (count, { hasCircle, fallback } = {}) => async bed => {
+  const { caller, sellers } = await setUp(bed, 1, { kind: 'tool', audience: 'public' })
+  if (hasCircle) await createCircle(sellers[0])
+  const tool = await until('the tool', async () => (await caller.api.tool.discover({ query: 'convert a document' })).find(({ name }) => name === 'convert'))
+  const result = await batch(bed, count, item => caller.api.tool.call(tool, { item, ms: stepMs }, { fallback, signal: bed.signal }))
+  return { ...result, ideal: Math.max(1, count / toolSlots) }
+}
+
+const bullmq = (count, workerCount, concurrency) => async bed => {
+  await run('npm', ['install', '--no-package-lock', '--no-audit', '--no-fund'], { cwd: new URL('.', import.meta.url) })
+  const { Queue, QueueEvents, Worker } = await import('bullmq')
+  const connection = { host: '127.0.0.1', port: await freePort() }
+  await bed.spawn('redis', 'redis-server', ['--bind', connection.host, '--port', connection.port])
+  await until('Redis to start', () => run('redis-cli', ['-p', connection.port, 'ping']))
+  const [queue, events] = [Queue, QueueEvents].map(Client => new Client('convert', { connection }).setMaxListeners(0))
+  for (const client of [queue, events, ...times(workerCount, () => new Worker('convert', () => delay(stepMs), { connection, concurrency }))]) {
+    bed.defer(() => client.close())
+    await client.waitUntilReady()
+  }
+  const result = await batch(bed, count, async item => (await queue.add('item', { item })).waitUntilFinished(events))
+  return { ...result, ideal: count / workerCount / concurrency }
+}
+
+export const scenarios = {
+  'one-member': tasks(200, 1, 12),
+  'three-members': tasks(200, 3, 4),
+  'three-strangers': tasks(200, 3, 4, 'public'),
+  'tasks-1000': tasks(1000, 3, 16),
+
+  async 'plan-1000'(bed) {
+    const { caller } = await setUp(bed, 3, { atOnce: 16 })
+    return { ...(await batch(bed, 1, () => runTask(bed, caller, planOf(1000, stepMs)))), ideal: 1000 / 48 }
+  },
+
+  async 'workers-join'(bed) {
+    const { caller, sellers, serve } = await setUp(bed, 3, { atOnce: 4 }, 1)
+    const start = now()
+    const joining = delay(faultAfterMs).then(() => Promise.all(sellers.slice(1).map(serve)))
+    const [result, alone] = await Promise.all([runTasks(bed, caller, 200), joining.then(() => now() - start)])
+    return { ...result, ideal: alone + (200 - 4 * alone) / 12 }
+  },
+
+  'worker-redeployed': restartService('SIGTERM'),
+  'worker-killed': restartService('SIGKILL'),
+  'worker-peer-killed': restartPeer('seller'),
+  'caller-killed': restartPeer('caller'),
+
+  async 'second-caller'(bed) {
+    const { caller, sellers } = await setUp(bed, 2, { atOnce: 12 }, 1)
+    const [first, second] = await Promise.all([runTasks(bed, caller, 200), delay(faultAfterMs).then(() => runTasks(bed, sellers[1], 60))])
+    const ideal = 60 / 6
+    const both = { count: first.count + second.count, done: first.done + second.done, failures: { ...first.failures, ...second.failures } }
+    const note = `the first caller took ${first.seconds.toFixed(1)} s`
+    return { ...second, ...both, ideal, note, target: { value: second.seconds / ideal, max: 1.5, unit: '×' } }
+  },
+
+  async 'rated-zero'(bed) {
+    const { caller, sellers } = await setUp(bed, 2, { atOnce: 8 })
+    const isBad = ({ output }) => output === sellers[1].name
+    const rated = []
+    while (!rated.some(isBad) || rated.every(isBad)) rated.push(...(await Promise.all(times(16, item => runTask(bed, caller, taskOf(item))))))
+    for (const task of rated) await caller.api.recursive.rate({ taskId: task.taskId, reward: isBad(task) ? 0 : 1 })
+    const done = []
+    const result = await batch(bed, 96, async item => done.push(await runTask(bed, caller, taskOf(item))))
+    const note = `after ${rated.filter(isBad).length} ratings of 0 among ${rated.length}`
+    return { ...result, ideal: 96 / 8, note, target: { value: (100 * done.filter(isBad).length) / done.length, max: 12.5, unit: '%' } }
+  },
+
+  async 'cpu-per-step'(bed) {
+    const { caller, sellers } = await setUp(bed, 1, { atOnce: 8 })
+    const measure = async (plans, steps) => {
+      const before = cpuMs(caller) + cpuMs(sellers[0])
+      for (let plan = 0; plan < plans; plan++) await runTask(bed, caller, planOf(steps, 0))
+      return (cpuMs(caller) + cpuMs(sellers[0]) - before) / plans / steps
+    }
+    let [large, small] = [NaN, NaN]
+    // The small plans run last, so that the JIT compiler cannot favor the large plan.
+    const result = await batch(bed, 1, async () => {
+      await measure(20, 50)
+      large = await measure(1, 1000)
+      small = await measure(60, 8)
+    })
+    return { ...result, note: `${large.toFixed(1)} ms at 1,000 steps, ${small.toFixed(1)} ms at 8`, target: { value: large / small, max: 1.5, unit: '×' } }
+  },
+
+  'calls-500': calls(500),
+  'calls-fallback': calls(200, { fallback: 'convert a document' }),
+  'seller-with-circle': calls(50, { hasCircle: true }),
+
+  async 'self-delegation'(bed) {
+    const { caller } = await setUp(bed, 1, { atOnce: 4 })
+    return { ...(await batch(bed, 12, item => runTask(bed, caller, taskOf(item, { task: { item, ms: stepMs, subtasks: 4 } })))), ideal: 12 }
+  },
+
+  async 'one-session'(bed) {
+    const { caller } = await setUp(bed, 1, {})
+    const session = await caller.api.state.begin({ budget: 1 })
+    return { ...(await runTasks(bed, caller, 8, { sessionId: session.id, budget: undefined })), ideal: 8 }
+  },
+
+  async 'round-trip-100ms'(bed) {
+    const [caller, seller] = await Promise.all(['caller', 'seller'].map(name => bed.startPeer(name)))
+    await connect(caller, { id: seller.id, port: await bed.startDelayProxy(seller.port, 100) })
+    await bed.startService(seller, { price, atOnce: 12, audience: 'public' })
+    const result = await runTasks(bed, caller, 200, { audience: 'public' })
+    const [{ latencyMs }] = await caller.api.node.peers()
+    if (!(latencyMs >= 95)) throw new Error(`The peers bypassed the delay: a ping took ${latencyMs} ms.`)
+    return { ...result, ideal: 200 / 12, note: `ping ${Math.round(latencyMs)} ms` }
+  },
+
+  'caller-failover': failOver('caller'),
+  'worker-failover': failOver('seller'),
+  'bullmq-200': bullmq(200, 3, 4),
+  'bullmq-1000': bullmq(1000, 3, 16),
+}

@@ -1,0 +1,20 @@
+// A seller's process: a worker or a tool that waits for the requested time, and returns its own label.
+import { setTimeout as delay } from 'node:timers/promises'
+
+const { sdk, data, kind, label, ...options } = JSON.parse(process.argv[2])
+const { Hyperspace } = await import(sdk)
+const client = new Hyperspace({ data, autostart: false })
+process.once('SIGTERM', () => client.close().finally(() => process.exit()))
+process.once('disconnect', () => process.exit())
+
+async function work({ data: { item, ms, subtasks }, sessionId }) {
+  if (!subtasks) return delay(ms, label)
+  const parts = Array.from({ length: subtasks }, (_, part) => client.recursive.run({ task: { item, part, ms }, taskType: 'convert', sessionId }))
+  const failed = (await Promise.all(parts)).find(({ status }) => status !== 'completed')
+  if (failed) throw new Error(failed.error)
+  return label
+}
+
+process.send('started')
+if (kind === 'tool') await client.tool.offer(({ ms }) => delay(ms, label), { name: 'convert', description: 'Convert a document.', ...options })
+else await client.recursive.serve('convert', work, options)
