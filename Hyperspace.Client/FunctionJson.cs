@@ -10,7 +10,8 @@ namespace Hyperspace.Client;
 internal static class FunctionJson
 {
     /// <summary>The caller's text for an exception that is not a <see cref="HyperspaceException"/>, whose own message can contain secrets.</summary>
-    public const string UnexpectedError = "The function failed with an unexpected error.";
+    private const string UnexpectedError = "The function failed with an unexpected error.";
+    private const int MaxErrorLength = 2_048;
 
     public static JsonSerializerOptions Options { get; } =
         new(ApiJson.Options) { NumberHandling = JsonNumberHandling.Strict, TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
@@ -36,8 +37,21 @@ internal static class FunctionJson
         return JsonSerializer.SerializeToElement(schema);
     }
 
+    /// <summary>Returns the response for a call's result.</summary>
+    public static Api.ToolRespond ToResponse(string callId, object? result)
+    {
+        var blocks = ToBlocks(result)?.Deserialize<JsonElement[]>();
+        return new(callId, JsonSerializer.SerializeToElement(blocks is null ? result ?? "" : "", Options), Blocks: blocks);
+    }
+
+    /// <summary>Returns the response for a failed call.</summary>
+    public static Api.ToolRespond ToFailure(string callId, Exception? error) =>
+        error is HyperspaceException
+            ? new(callId, Error: error.Message[..Math.Min(error.Message.Length, MaxErrorLength)], Rejected: true)
+            : new(callId, Error: UnexpectedError);
+
     /// <summary>Returns a result that consists of files as MCP content blocks, or null for any other result.</summary>
-    public static JsonArray? ToBlocks(object? result) =>
+    private static JsonArray? ToBlocks(object? result) =>
         result switch
         {
             byte[] data => new JsonArray(new ResultFile(data).ToBlock()),

@@ -1,31 +1,35 @@
-using System.Net;
-using System.Net.Sockets;
+using System.Collections.Concurrent;
 using System.Reflection;
-using System.Security.Cryptography;
-using System.Text;
+using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Client;
 
-/// <summary>A function that is offered as a tool. The peer calls it through a loopback endpoint. Disposing the offer withdraws the tool.</summary>
+/// <summary>A function that is offered as a tool. It shares the calls with other offers of the same name, and reconnects if the peer restarts.</summary>
 public sealed class FunctionOffer : IAsyncDisposable
 {
-    private const string BlocksMediaType = "application/vnd.hyperspace.blocks+json";
+    // The peer closes the connection on a larger request, which would look like an outage.
+    private const int MaxResultBytes = (4 * 1024 * 1024) - 1024;
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan DrainMargin = TimeSpan.FromSeconds(2);
 
-    private readonly IHyperspaceApi _api;
+    private readonly HyperspaceClient _client;
     private readonly Delegate _function;
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-    private readonly CancellationTokenSource _withdrawn = new();
-    private readonly string _authorization = $"Bearer {RandomNumberGenerator.GetHexString(32)}";
-    private readonly Task _accepting;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private FunctionOffer(IHyperspaceApi api, Delegate function)
+    // Completing an entry cancels its call.
+    private readonly ConcurrentDictionary<string, TaskCompletionSource> _running = new(StringComparer.Ordinal);
+    private volatile string? _connectionId;
+    private bool _isClosing;
+
+    private FunctionOffer(HyperspaceClient client, Delegate function, ToolServe terms)
     {
-        _api = api;
+        _client = client;
         _function = function;
-        _listener.Start();
-        _accepting = AcceptAsync();
+        Completion = ServeAsync(terms, _stop.Token);
     }
 
     /// <summary>The tool ID, in the form PEER/NAME.</summary>
@@ -34,48 +38,42 @@ public sealed class FunctionOffer : IAsyncDisposable
     /// <summary>A description of who can call the tool, and of how to publish it.</summary>
     public string Access { get; private set; } = "";
 
-    /// <summary>Withdraws the tool and cancels its running calls.</summary>
+    /// <summary>Completes when this offer stops serving. Fails with a <see cref="HyperspaceException"/> if the peer ends the offer.</summary>
+    public Task Completion { get; }
+
+    /// <summary>The time for which disposal lets running calls finish, up to ten minutes. The default is 25 seconds.</summary>
+    public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromMilliseconds(ToolDrain.DefaultTimeoutMs);
+
+    /// <summary>Stops accepting calls, and lets the running ones finish. The peer withdraws the tool unless another offer serves it.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (_withdrawn.IsCancellationRequested)
+        if (!Interlocked.Exchange(ref _isClosing, true))
         {
-            return;
+            if (_connectionId is { } id)
+            {
+                var drain = ToolDrain.Create(id, DrainTimeout);
+#pragma warning disable RS0030 // The client waits for another process.
+                _stop.CancelAfter(TimeSpan.FromMilliseconds(drain.TimeoutMs) + DrainMargin);
+#pragma warning restore RS0030
+
+                // If this request fails, the end of the connection ends the offer.
+                await ((Task)_client.CallAsync(drain, _stop.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await _stop.CancelAsync().ConfigureAwait(false);
+            _stop.Dispose();
         }
 
-        try
-        {
-            if (ToolId.Length > 0)
-            {
-                await _api.CallAsync(new ToolUnregister(ToolId)).ConfigureAwait(false);
-            }
-        }
-        finally
-        {
-            await _withdrawn.CancelAsync().ConfigureAwait(false);
-            await _accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _listener.Dispose();
-            _withdrawn.Dispose();
-        }
+        await Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Starts the function's endpoint and registers the tool.</summary>
-    internal static async Task<FunctionOffer> StartAsync(
-        IHyperspaceApi api,
-        Delegate function,
-        Func<JsonElement, ToolProvider, ToolRegister> createRegistration,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Starts serving, and returns when the peer has registered the tool.</summary>
+    internal static async Task<FunctionOffer> StartAsync(HyperspaceClient client, Delegate function, ToolServe terms, CancellationToken cancellationToken)
     {
-        var schema = CreateSchema(function.Method);
-        var offer = new FunctionOffer(api, function);
+        var offer = new FunctionOffer(client, function, terms with { InputSchema = CreateSchema(function.Method) });
         try
         {
-            var provider = new ToolProvider(
-                "http",
-                $"http://{offer._listener.LocalEndpoint}/",
-                new Dictionary<string, string> { ["Authorization"] = offer._authorization }
-            );
-            (offer.ToolId, _, offer.Access) = await api.CallAsync(createRegistration(schema, provider), cancellationToken).ConfigureAwait(false);
+            await Task.WhenAny(offer._registered.Task, offer.Completion).Unwrap().WaitAsync(cancellationToken).ConfigureAwait(false);
             return offer;
         }
         catch
@@ -99,54 +97,88 @@ public sealed class FunctionOffer : IAsyncDisposable
         );
     }
 
-    private static (string MediaType, string Body) Serialize(object? result) =>
-        result switch
-        {
-            null or string => ("text/plain", result as string ?? ""),
-            _ when FunctionJson.ToBlocks(result) is { } blocks => (BlocksMediaType, blocks.ToJsonString()),
-            _ => ("application/json", JsonSerializer.Serialize(result, FunctionJson.Options)),
-        };
+    private static bool IsOutage(Exception error) =>
+        error is IOException or OperationCanceledException or JsonException
+        || error is HyperspaceException { Code: not ("UNAUTHORIZED" or "OPERATION_DENIED" or "INVALID_PARAMS" or "CONFLICT") };
 
-    private async Task AcceptAsync()
+    private static bool IsTooLarge(ToolRespond response) =>
+        (response.Blocks ?? []).Append(response.Output!.Value).Sum(part => (long)JsonMarshal.GetRawUtf8Value(part).Length + 1) > MaxResultBytes;
+
+    private async Task ServeAsync(ToolServe terms, CancellationToken stop)
     {
-        var withdrawn = _withdrawn.Token;
-        while (true)
+        while (!Volatile.Read(ref _isClosing))
         {
-            var socket = await _listener.AcceptSocketAsync(withdrawn).ConfigureAwait(false);
-            _ = Task.Run(() => RespondAsync(socket, withdrawn), CancellationToken.None);
+            try
+            {
+                await _client.ListenAsync(terms, OnMessage, stop).ConfigureAwait(false);
+            }
+            catch (Exception e) when (_registered.Task.IsCompleted && IsOutage(e))
+            {
+                // The peer is restarting, or the offer was disposed.
+            }
+            finally
+            {
+                // The peer has refunded this connection's calls.
+                _connectionId = null;
+                _running.Values.ToList().ForEach(call => call.TrySetResult());
+            }
+
+#pragma warning disable RS0030 // The client waits for another process.
+            await Task.Delay(ReconnectDelay, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+#pragma warning restore RS0030
         }
     }
 
-    private async Task RespondAsync(Socket socket, CancellationToken withdrawn)
+    private void OnMessage(JsonNode message)
     {
-        using var connection = new FunctionConnection(socket);
-        await connection.ReadHeadersAsync(withdrawn).ConfigureAwait(false);
-        if (!CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(connection.GetHeader("Authorization")), Encoding.UTF8.GetBytes(_authorization)))
+        switch ((string?)message["method"])
         {
-            await connection.RespondAsync(HttpStatusCode.Unauthorized, Serialize(null), withdrawn).ConfigureAwait(false);
-            await connection.WaitForCloseAsync(withdrawn).ConfigureAwait(false);
-            return;
+            case null:
+                (ToolId, _, Access, _connectionId) = PreparedCall.GetResult(message).Deserialize<ToolOffer>(ApiJson.Options)!;
+                _registered.TrySetResult();
+                break;
+            case "tool.request":
+                _ = RespondAsync(message["params"].Deserialize<AssignedCall>(ApiJson.Options)!);
+                break;
+            case "tool.cancelled":
+                _running.GetValueOrDefault((string)message["params"]!["callId"]!)?.TrySetResult();
+                break;
         }
+    }
 
-        var request = await connection.ReadBodyAsync(withdrawn).ConfigureAwait(false);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(withdrawn);
+    private async Task RespondAsync(AssignedCall call)
+    {
+        var abandoned = _running.GetOrAdd(call.CallId, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        using var stop = new CancellationTokenSource();
         var canceled = stop.Token;
-        var running = Task.Run(() => RunAsync(request, canceled), CancellationToken.None);
-        if (await Task.WhenAny(running, connection.WaitForCloseAsync(withdrawn)).ConfigureAwait(false) != running)
-        {
-            await stop.CancelAsync().ConfigureAwait(false);
-            return;
-        }
-
-        var (status, content) = await running.ConfigureAwait(false);
-        await connection.RespondAsync(status, content, withdrawn).ConfigureAwait(false);
+        var running = Task.Run(() => RunAsync(call, canceled), CancellationToken.None);
+        var first = await Task.WhenAny(running, abandoned).ConfigureAwait(false);
+        _running.TryRemove(call.CallId, out _);
+        await (first == abandoned ? stop.CancelAsync() : SendAsync(await running.ConfigureAwait(false))).ConfigureAwait(false);
     }
 
-    private async Task<(HttpStatusCode, (string, string))> RunAsync(byte[] request, CancellationToken canceled)
+    private async Task SendAsync(ToolRespond response)
     {
         try
         {
-            using var given = JsonDocument.Parse(request);
+            await _client.CallAsync(response, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (HyperspaceException e) when (response.Error is null && e.Code != "NOT_FOUND")
+        {
+            // Otherwise the caller would wait for its deadline.
+            await Console.Error.WriteLineAsync($"Tool {ToolId} could not deliver a result: {e.Message}").ConfigureAwait(false);
+            await SendAsync(new(response.CallId, Error: "The result could not be delivered.")).ConfigureAwait(false);
+        }
+        catch (HyperspaceException)
+        {
+            // The call has ended, or the peer has stopped. Either way, the caller is refunded.
+        }
+    }
+
+    private async Task<ToolRespond> RunAsync(AssignedCall call, CancellationToken canceled)
+    {
+        try
+        {
             object? Bind(ParameterInfo parameter)
             {
                 if (parameter.ParameterType == typeof(CancellationToken))
@@ -154,7 +186,7 @@ public sealed class FunctionOffer : IAsyncDisposable
                     return canceled;
                 }
 
-                return given.RootElement.TryGetProperty(parameter.Name!, out var value)
+                return call.Params.TryGetProperty(parameter.Name!, out var value)
                     ? value.Deserialize(parameter.ParameterType, FunctionJson.Options)
                     : parameter.DefaultValue;
             }
@@ -168,17 +200,18 @@ public sealed class FunctionOffer : IAsyncDisposable
                 result = type.IsGenericType ? running.GetType().GetProperty(nameof(Task<>.Result))!.GetValue(running) : null;
             }
 
-            return (HttpStatusCode.OK, Serialize(result));
+            var response = FunctionJson.ToResponse(call.CallId, result);
+            return IsTooLarge(response) ? new(call.CallId, Error: "TOO_LARGE: The function's result exceeds about 4 MB.") : response;
         }
         catch (HyperspaceException e)
         {
-            return (HttpStatusCode.UnprocessableEntity, Serialize(e.Message));
+            return FunctionJson.ToFailure(call.CallId, e);
         }
         catch (Exception e) when (!canceled.IsCancellationRequested)
         {
             // An unexpected exception can contain secrets, so it stays on this machine.
             await Console.Error.WriteLineAsync($"Tool {ToolId} failed: {e}").ConfigureAwait(false);
-            return (HttpStatusCode.InternalServerError, Serialize(FunctionJson.UnexpectedError));
+            return FunctionJson.ToFailure(call.CallId, e);
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
@@ -73,6 +74,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     private readonly PeerLocation? _configured;
     private readonly HttpClient _http;
     private readonly CallLimiter _limiter = new();
+    private readonly ConcurrentDictionary<FunctionOffer, bool> _offers = new();
     private readonly string _sessionKey = Guid.CreateVersion7().ToString("N");
     private string? _sessionId;
 
@@ -97,18 +99,38 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     {
         using var turn = await _limiter.WaitAsync(request, IsRemote, cancellationToken).ConfigureAwait(false);
         var call = new PreparedCall(request is ToolInvoke { Folder: null } invoke && !IsRemote ? invoke with { Folder = _options.Folder } : request);
+        try
+        {
+            using var response = await PostAsync(call, isStream: false, cancellationToken).ConfigureAwait(false);
+            var reply = await response.Content.ReadFromJsonAsync<JsonObject>(cancellationToken).ConfigureAwait(false);
+            return PreparedCall.GetResult(reply!).Deserialize<TResult>(ApiJson.Options)!;
+        }
+        catch (OperationCanceledException) when (request is ToolInvoke canceled && cancellationToken.IsCancellationRequested)
+        {
+            await CancelAsync(new ToolCancel(canceled.SessionId, call.Key!)).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Calls a method that keeps its connection open, and passes on its response and notifications until the connection ends.</summary>
+    internal async Task ListenAsync(IRequest request, Action<JsonNode> onMessage, CancellationToken cancellationToken)
+    {
+        using var response = await PostAsync(new PreparedCall(request), isStream: true, cancellationToken).ConfigureAwait(false);
+        using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
+        while (await lines.ReadLineAsync(cancellationToken).ConfigureAwait(false) is { } line)
+        {
+            onMessage(JsonNode.Parse(line)!);
+        }
+    }
+
+    private async Task<HttpResponseMessage> PostAsync(PreparedCall call, bool isStream, CancellationToken cancellationToken)
+    {
         for (var attempt = 1; ; attempt++)
         {
             var peer = await FindPeerAsync(cancellationToken).ConfigureAwait(false);
             try
             {
-                var reply = await SendAsync(peer, call, cancellationToken).ConfigureAwait(false);
-                return PreparedCall.GetResult(reply).Deserialize<TResult>(ApiJson.Options)!;
-            }
-            catch (OperationCanceledException) when (request is ToolInvoke canceled && cancellationToken.IsCancellationRequested)
-            {
-                await CancelAsync(new ToolCancel(canceled.SessionId, call.Key!)).ConfigureAwait(false);
-                throw;
+                return await SendAsync(peer, call, isStream, cancellationToken).ConfigureAwait(false);
             }
             catch (HttpRequestException e) when (attempt < MaxAttempts && (call.IsRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
             {
@@ -173,28 +195,32 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// </param>
     /// <param name="price">The price per call in USDC, or null for a free tool.</param>
     /// <param name="audience">The peers that can call the tool: "public", "private" or a circle's name (default: your circle, or private).</param>
+    /// <param name="atOnce">The maximum number of concurrent calls, from 1 to 100. Further calls wait.</param>
     /// <param name="cancellationToken">Cancels the registration.</param>
     /// <exception cref="HyperspaceException">The peer rejected the tool or is unreachable.</exception>
-    public Task<FunctionOffer> OfferAsync(
+    public async Task<FunctionOffer> OfferAsync(
         string name,
         string description,
         Delegate function,
         decimal? price = null,
         string? audience = null,
+        int atOnce = 100,
         CancellationToken cancellationToken = default
-    ) =>
-        FunctionOffer.StartAsync(
-            this,
-            function,
-            (schema, provider) => new(name, description, schema, provider, Price: price, Audience: audience),
-            cancellationToken
-        );
+    )
+    {
+        var terms = new ToolServe(name, description, InputSchema: default, price, AtOnce: atOnce, Audience: audience);
+        var offer = await FunctionOffer.StartAsync(this, function, terms, cancellationToken).ConfigureAwait(false);
+        _offers.TryAdd(offer, true);
+        _ = offer.Completion.ContinueWith(ended => _offers.TryRemove(offer, out _), TaskScheduler.Default);
+        return offer;
+    }
 
-    /// <summary>Ends the default session, if a call began it, and disposes the client.</summary>
+    /// <summary>Disposes the client's offers, ends the default session, if a call began it, and disposes the client.</summary>
     public async ValueTask DisposeAsync()
     {
         using (_http)
         {
+            await DisposeOffersAsync().ConfigureAwait(false);
             if (Interlocked.Exchange(ref _sessionId, null) is { } session)
             {
                 try
@@ -209,8 +235,14 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         }
     }
 
-    /// <inheritdoc/>
-    public void Dispose() => _http.Dispose();
+    /// <summary>Disposes the client, and ends its offers without waiting for their calls.</summary>
+    public void Dispose()
+    {
+        _http.Dispose();
+        _ = DisposeOffersAsync();
+    }
+
+    private Task DisposeOffersAsync() => Task.WhenAll(_offers.Keys.Select(offer => offer.DisposeAsync().AsTask()));
 
     // If this request fails, the peer cancels the call when no retry arrives.
     private async Task CancelAsync(ToolCancel cancel)
@@ -238,7 +270,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             ?? throw new HyperspaceException($"No trusted peer offers a tool named '{name}'. Pass a tool ID from tool.discover.", "TOOL_NOT_FOUND");
     }
 
-    private async Task<JsonObject> SendAsync(PeerLocation peer, PreparedCall call, CancellationToken cancellationToken)
+    private async Task<HttpResponseMessage> SendAsync(PeerLocation peer, PreparedCall call, bool isStream, CancellationToken cancellationToken)
     {
         using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
@@ -250,7 +282,10 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
 
         // JsonContent sets no content length, so the request would be chunked and the final chunk would need an extra packet.
         message.Content = new ByteArrayContent(call.Json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
-        using var response = await _http.SendAsync(message, cancellationToken).ConfigureAwait(false);
+        message.Headers.Accept.ParseAdd(isStream ? "application/x-ndjson" : "application/json");
+        var completion = isStream ? HttpCompletionOption.ResponseHeadersRead : HttpCompletionOption.ResponseContentRead;
+        var response = await _http.SendAsync(message, completion, cancellationToken).ConfigureAwait(false);
+        using var failed = response.IsSuccessStatusCode ? null : response;
         if (IsRemote && response.Headers.WwwAuthenticate.Count > 0)
         {
             const string Remedy = "Set HYPERSPACE_TOKEN to a remote token from 'hyperspace token create'.";
@@ -262,8 +297,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             throw new HyperspaceException($"The token has sent too many requests to {peer.Url}. Retry in one second.", "RATE_LIMITED");
         }
 
-        response.EnsureSuccessStatusCode();
-        return (await response.Content.ReadFromJsonAsync<JsonObject>(cancellationToken).ConfigureAwait(false))!;
+        return response.EnsureSuccessStatusCode();
     }
 
     private async Task<PeerLocation> FindPeerAsync(CancellationToken cancellationToken)

@@ -333,7 +333,8 @@ public sealed record ListedTask(
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
 /// <param name="Audience">The peers that can send tasks: "private", a circle's name or "public".</param>
 /// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
-public sealed record ServedTaskType(string TaskType, string ToolId, string Audience, string Access);
+/// <param name="ConnectionId">The ID to pass to tool.drain.</param>
+public sealed record ServedTaskType(string TaskType, string ToolId, string Audience, string Access, string ConnectionId);
 
 /// <summary>The response that confirms receipt of a worker's progress report, result or failure.</summary>
 /// <param name="TaskId">The task ID.</param>

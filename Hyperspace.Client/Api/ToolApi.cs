@@ -74,6 +74,7 @@ public sealed record ToolProvider(
 /// The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
+/// <param name="Capabilities">Lowercase tags for discovery.</param>
 [Method("tool.serve", Allow.Provider, ResultText.HasOrigin), Repeatable]
 public sealed record ToolServe(
     [MaxLength(128)] string Name,
@@ -82,20 +83,43 @@ public sealed record ToolServe(
     decimal? Price = null,
     [CurrencyCode] string Currency = "USDC",
     [Range(1, 100)] int AtOnce = 100,
-    [MaxLength(64)] string? Audience = null
+    [MaxLength(64)] string? Audience = null,
+    [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null
 ) : IRequest<ToolOffer>;
+
+/// <summary>
+/// Stops sending work to one connection of tool.serve or recursive.serve, and returns when its running work has ended. Keep that connection open until then.
+/// The offer is withdrawn unless another connection serves it.
+/// </summary>
+/// <param name="ConnectionId">The connection ID that tool.serve or recursive.serve returned.</param>
+/// <param name="TimeoutMs">The time that running work may take, in milliseconds. After it, calls are refunded, and tasks go to another worker.</param>
+[Method("tool.drain", Allow.Provider, ResultText.Trusted), Repeatable]
+public sealed record ToolDrain([MaxLength(64)] string ConnectionId, [Range(0, ToolDrain.MaxTimeoutMs)] int TimeoutMs = ToolDrain.DefaultTimeoutMs)
+    : IRequest<DrainedConnection>
+{
+    internal const int DefaultTimeoutMs = 25_000;
+    internal const int MaxTimeoutMs = 600_000;
+
+    internal static ToolDrain Create(string connectionId, TimeSpan timeout) => new(connectionId, (int)Math.Clamp(timeout.TotalMilliseconds, 0, MaxTimeoutMs));
+}
+
+/// <summary>Confirms that a connection no longer serves.</summary>
+/// <param name="Unfinished">The number of calls or tasks that did not end in time.</param>
+public sealed record DrainedConnection(int Unfinished);
 
 /// <summary>Answers a tool.request notification. An error, or a result of more than about 4 MB, fails the call and refunds it.</summary>
 /// <param name="CallId">The call ID from the notification.</param>
 /// <param name="Output">The result, as a string or structured data.</param>
 /// <param name="Error">The reason for a failure, which the caller receives. Omit it if the call succeeded.</param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
+/// <param name="Rejected">Whether the error is the fault of the request, such as an unknown order number, and no failure of the tool.</param>
 [Method("tool.respond", Allow.Provider, ResultText.Trusted)]
 public sealed record ToolRespond(
     [MaxLength(64)] string CallId,
     [MaxLength(4_194_304)] JsonElement? Output = null,
     [MaxLength(2_048)] string? Error = null,
-    [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null
+    [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null,
+    bool Rejected = false
 ) : IRequest<AnsweredCall>;
 
 /// <summary>Confirms the receipt of a call's result.</summary>
@@ -382,7 +406,13 @@ public sealed record StoredLogin(IReadOnlyList<string> Servers);
 /// <param name="ToolId">The tool ID, in the form PEER/NAME.</param>
 /// <param name="Audience">The peers that can use the offer: "public", "private" or a circle's name.</param>
 /// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
-public sealed record ToolOffer(string ToolId, string Audience, string Access);
+/// <param name="ConnectionId">The ID to pass to tool.drain. Only tool.serve returns it.</param>
+public sealed record ToolOffer(
+    string ToolId,
+    string Audience,
+    string Access,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? ConnectionId = null
+);
 
 /// <summary>Identifies a tool that was unregistered.</summary>
 /// <param name="ToolId">The tool ID, in the form PEER/NAME.</param>

@@ -25,10 +25,13 @@ public sealed class ActorOffer : IAsyncDisposable
     /// <summary>Completes when this node stops serving. Fails with a <see cref="HyperspaceException"/> if the peer ends the offer.</summary>
     public Task Completion { get; }
 
-    /// <summary>Stops serving, and cancels this node's running calls. The peer withdraws the tool unless another node serves it.</summary>
+    /// <inheritdoc cref="FunctionOffer.DrainTimeout"/>
+    public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromMilliseconds(ToolDrain.DefaultTimeoutMs);
+
+    /// <summary>Stops accepting work, and lets running work finish. The peer withdraws the tool unless another node serves it.</summary>
     public async ValueTask DisposeAsync()
     {
-        _server.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+        _server.Tell(new OfferActor.Drain(DrainTimeout), ActorRefs.NoSender);
         await Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -52,7 +52,13 @@ public static class HyperspaceHostingExtensions
                 return Done.Instance;
             });
         var connection = transport.ActorOf(Props.Create(() => new ConnectionActor(settings, log)), FrameTransport.ActorName);
-        return application.ActorOf(Props.Create(() => new HyperspacePeer(connection)), "hyperspace");
+        var peer = application.ActorOf(Props.Create(() => new HyperspacePeer(connection)), "hyperspace");
+        var shutdown = CoordinatedShutdown.Get(application);
+        var drain = new OfferActor.Drain(shutdown.Timeout(CoordinatedShutdown.PhaseServiceRequestsDone));
+#pragma warning disable RS0030 // Without a timeout, Ask reads no clock.
+        shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "hyperspace-drain", () => peer.Ask<Done>(drain, Timeout.InfiniteTimeSpan));
+#pragma warning restore RS0030
+        return peer;
 
         bool IsPeer(X509Certificate2 presented)
         {

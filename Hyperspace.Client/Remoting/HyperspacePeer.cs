@@ -16,6 +16,12 @@ public sealed class HyperspacePeer(IActorRef connection) : UntypedActor
         {
             Context.ActorOf(Props.Create(() => new OfferActor(connection, offer)));
         }
+        else if (message is OfferActor.Drain)
+        {
+            var offers = Context.GetChildren().ToList();
+            offers.ForEach(child => child.Tell(message));
+            Task.WhenAll(offers.Select(child => child.WatchAsync())).PipeTo(Sender, success: _ => Akka.Done.Instance);
+        }
         else
         {
             connection.Forward(message);

@@ -17,6 +17,10 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Dictionary<IActorRef, string> _running = [];
     private StreamCall? _call;
+    private string? _connectionId;
+
+    // Null unless the offer is draining.
+    private TimeSpan? _drainTimeLeft;
 
     public OfferActor(IActorRef connection, Start offer)
     {
@@ -28,6 +32,9 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
             Read();
         });
         Receive<StreamCall.Item>(OnItem);
+        Receive<Drain>(OnDrain);
+        Receive<CheckDrain>(_ => OnCheckDrain());
+        Receive<DrainedConnection>(_ => Context.Stop(Self));
         Receive<Status.Failure>(failure => OnFailure(failure.Cause.GetBaseException()));
         Receive<Terminated>(terminated => terminated.ActorRef.Equals(offer.Actor), _ => Context.Stop(Self));
         Receive<Terminated>(terminated => _ = _running.Remove(terminated.ActorRef));
@@ -54,10 +61,15 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
     {
         switch (item.Method)
         {
+            case null when _drainTimeLeft is not null:
+                Context.Stop(Self);
+                return;
             case null:
                 // The peer has failed the calls of an earlier connection, and sends its unfinished tasks again.
                 Cancel(id: null);
-                _offer.Started.TrySetResult(new ActorOffer(item.Read<ToolOffer>(), Self, _ended.Task));
+                var offer = item.Read<ToolOffer>();
+                _connectionId = offer.ConnectionId;
+                _offer.Started.TrySetResult(new ActorOffer(offer, Self, _ended.Task));
                 break;
             case "tool.request":
                 var call = item.Read<AssignedCall>();
@@ -78,6 +90,30 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
         Read();
     }
 
+    private void OnDrain(Drain drain)
+    {
+        if (_connectionId is null)
+        {
+            Context.Stop(Self);
+        }
+        else if (_drainTimeLeft is null)
+        {
+            _drainTimeLeft = drain.Timeout;
+            _connection.Tell(ToolDrain.Create(_connectionId, drain.Timeout), Self);
+            Timers.StartPeriodicTimer(nameof(CheckDrain), new CheckDrain(), RetryDelay);
+        }
+    }
+
+    // A peer that is down does not confirm the drain.
+    private void OnCheckDrain()
+    {
+        _drainTimeLeft -= RetryDelay;
+        if (_running.Count == 0 || _drainTimeLeft < TimeSpan.Zero)
+        {
+            Context.Stop(Self);
+        }
+    }
+
     private void Run(ReplyActor.Job job)
     {
         var props = Props.Create(() => new ReplyActor(_connection, _offer.Actor, job));
@@ -95,7 +131,7 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
 
     private void OnFailure(Exception error)
     {
-        if (_offer.Started.TrySetException(error) || CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
+        if (_offer.Started.TrySetException(error) || _drainTimeLeft is not null || CoordinatedShutdown.Get(Context.System).ShutdownReason is not null)
         {
             Context.Stop(Self);
         }
@@ -118,6 +154,11 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
     {
         public TaskCompletionSource<ActorOffer> Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
+
+    /// <summary>Ends an offer after its running work. The <see cref="HyperspacePeer"/> actor passes it to all offers, and replies when they end.</summary>
+    public sealed record Drain(TimeSpan Timeout) : INoSerializationVerificationNeeded;
+
+    private sealed record CheckDrain : INoSerializationVerificationNeeded;
 
     private sealed record Register : INoSerializationVerificationNeeded;
 }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Client.Api;
@@ -9,8 +8,6 @@ namespace Hyperspace.Client.Remoting;
 /// <summary>The sender of one call or task. It passes the offered actor's reply to the peer. Its termination signals a cancellation.</summary>
 internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyActor.Job job) : UntypedActor, IWithTimers
 {
-    private const int MaxErrorLength = 2_048;
-
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -58,9 +55,8 @@ internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyAct
 
     private void Complete(object? result)
     {
-        var blocks = FunctionJson.ToBlocks(result)?.Deserialize<JsonElement[]>();
-        var output = JsonSerializer.SerializeToElement(blocks is null ? result ?? "" : "", FunctionJson.Options);
-        Respond(job.IsTask ? new RecursiveComplete(job.Id, output, blocks) : new ToolRespond(job.Id, output, Blocks: blocks));
+        var response = FunctionJson.ToResponse(job.Id, result);
+        Respond(job.IsTask ? new RecursiveComplete(job.Id, response.Output!.Value, response.Blocks) : response);
     }
 
     private void Respond(IRequest response)
@@ -71,18 +67,16 @@ internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyAct
 
     private void Fail(Exception? error)
     {
-        var text = FunctionJson.UnexpectedError;
-        if (error is HyperspaceException)
-        {
-            text = error.Message[..Math.Min(error.Message.Length, MaxErrorLength)];
-        }
-        else
+        if (error is not HyperspaceException)
         {
             _log.Error(error, "The offered actor {0} failed.", actor.Path);
         }
 
         _hasFailed = true;
-        Respond(job.IsTask ? new RecursiveFail(job.Id, text) : new ToolRespond(job.Id, Error: text));
+        var failure = FunctionJson.ToFailure(job.Id, error);
+
+        // A result that could not be delivered is no fault of the request.
+        Respond(job.IsTask ? new RecursiveFail(job.Id, failure.Error!) : failure with { Rejected = failure.Rejected && _response is null });
     }
 
     // The constructor of a message and the properties of a result are the application's code.

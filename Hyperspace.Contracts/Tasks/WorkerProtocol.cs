@@ -32,7 +32,19 @@ public static class WorkerCommands
         /// <see cref="CallAssigned"/> messages.
         /// </summary>
         public ToolDefinition? Tool { get; init; }
+
+        /// <summary>The ID by which <see cref="Drain"/> names this registration.</summary>
+        public string ConnectionId { get; init; } = Guid.NewGuid().ToString("N");
     }
+
+    /// <summary>
+    /// Stops assigning work to one registration. It leaves when its work has ended or the timeout has passed. Replies with <see cref="WorkerDrained"/> then,
+    /// or immediately if the provider token has no such registration.
+    /// </summary>
+    public sealed record Drain(string ConnectionId, TimeSpan Timeout, string? TokenId);
+
+    /// <summary>Stops assigning work because the peer stops, and keeps the offers. Replies with <see cref="WorkerDrained"/> when no work is running.</summary>
+    public sealed record DrainAll;
 
     /// <summary>Reports that the sender stops and will not reconnect. An offer that nobody else serves is withdrawn immediately. No reply is sent.</summary>
     public sealed record Leave;
@@ -85,6 +97,9 @@ public static class WorkerCommands
     /// <param name="Error">The error message, or null if the task succeeded.</param>
     public sealed record Complete(string WorkId, string? Output, string? Error)
     {
+        /// <summary>Whether the error is the fault of the request.</summary>
+        public bool IsRejected { get; init; }
+
         /// <summary>The files and links that accompany the output, as MCP content blocks in JSON text.</summary>
         public IReadOnlyList<string> Blocks { get; init; } = [];
 
@@ -97,6 +112,9 @@ public static class WorkerCommands
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
 /// <param name="Audience">The peers that may submit tasks.</param>
 public sealed record WorkerRegistered(ToolId ToolId, Audience Audience);
+
+/// <summary>Confirms the end of a drain, with the number of work items that did not end in time.</summary>
+public sealed record WorkerDrained(int Unfinished);
 
 /// <summary>The IDs of the sessions from which a provider pays for its current tasks.</summary>
 public sealed record LentSessions(IReadOnlyList<string> Ids);
@@ -137,6 +155,9 @@ public sealed record TaskCanceled(string WorkId);
 /// <param name="Error">The error message, or null if the task succeeded.</param>
 public sealed record TaskDone(string? Output, string? Error)
 {
+    /// <inheritdoc cref="WorkerCommands.Complete.IsRejected"/>
+    public bool IsRejected { get; init; }
+
     /// <inheritdoc cref="WorkerCommands.Complete.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];
 }

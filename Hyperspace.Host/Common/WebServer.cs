@@ -1,4 +1,6 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Host.Common;
 
@@ -9,6 +11,10 @@ internal static class WebServer
     /// Creates a web application builder with configuration reload disabled. Reloading would start a file watcher that scans every folder below the working
     /// directory.
     /// </summary>
-    public static WebApplicationBuilder CreateBuilder() =>
-        WebApplication.CreateSlimBuilder(new WebApplicationOptions { Args = ["--hostBuilder:reloadConfigOnChange=false"] });
+    public static WebApplicationBuilder CreateBuilder()
+    {
+        var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { Args = ["--hostBuilder:reloadConfigOnChange=false"] });
+        builder.Services.AddSingleton<IHostLifetime, NoOpHostLifetime>();
+        return builder;
+    }
 }

@@ -309,11 +309,4 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         builder.Services.AddHttpForwarder().AddSingleton<MemberAgents>().AddSingleton<MemberListener>().AddSingleton<RemoteListener>();
         return builder.Build();
     }
-
-    private sealed class NoOpHostLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-    }
 }

@@ -150,16 +150,16 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs the peer until cancellation, SIGTERM, Ctrl-C or loss of leadership, then shuts down gracefully.</summary>
+    /// <summary>Runs the peer until cancellation, a stop request or loss of leadership, then shuts down gracefully.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var ended = _app.WaitForShutdownAsync(stop.Token);
+        await using var stopping = cancellationToken.Register(Services.GetRequiredService<GracefulStop>().Begin);
+        var ended = _app.WaitForShutdownAsync(CancellationToken.None);
         using var memory = new IdleGarbageCollector(_app.Services.GetRequiredService<TimeProvider>());
         if (_database is not null && await Task.WhenAny(ended, _database.LeaseLost) != ended)
         {
             LogLeadershipLost(PeerId);
-            await stop.CancelAsync();
+            _app.Lifetime.StopApplication();
         }
 
         await ended;
@@ -371,7 +371,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddSingleton<NetworkMonitor>();
         services.AddSingleton<StorageReport>();
         services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();
-        services.AddSingleton<NodeMethods>();
+        services.AddSingleton<NodeMethods>().AddSingleton<GracefulStop>();
         services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
         services.AddSingleton<AkkaRemoteServer>();
         services.AddSingleton<Func<Client.Api.AkkaListener?>>(s => () => s.GetRequiredService<AkkaRemoteServer>().Listener);

@@ -59,13 +59,13 @@ async function research(): Promise<void> {
     return pages
   }
   const write = ({ data }: { data: unknown }) => answerOf(data as { question: string; pages: Page[] })
-  const workers = [
+  await Promise.all([
     c.peer.recursive.serve('read-pages', readPages, { price: 0.005 }),
     c.peer.recursive.serve('write-answer', write, { price: 0.008 }),
     // This worker is cheaper, so it is tried first. Its answer has no sources and fails the plan's output schema.
     b.peer.recursive.serve('write-answer', () => ({ answer: 'It depends.', sources: [] }), { price: 0.002 }),
     b.peer.recursive.serve('check-quotes', ({ data }) => ({ ...(data as Answer), misquoted: misquoted(data as Answer, docs) }), { price: 0.002 }),
-  ]
+  ])
 
   const ask = async () => {
     for (const [type, count] of [['read-pages', 1], ['write-answer', 2], ['check-quotes', 1]] as const) {
@@ -90,9 +90,7 @@ async function research(): Promise<void> {
     ]
     return await a.peer.recursive.run({ task: question, plan: { steps }, sessionId: session.id })
   }
-  // A worker's promise settles before the task only if the worker fails.
-  const task = (await Promise.race([ask(), ...workers])) as TaskResult
-  print(task, nameOf, bought)
+  print(await ask(), nameOf, bought)
 }
 
 function print(task: TaskResult, nameOf: (toolId: string | null) => string, bought: string[]): void {

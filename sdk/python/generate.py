@@ -32,7 +32,7 @@ STREAMS = {"tool.stream": "TokenStream", "gossip.subscribe": "Subscription"}
 # Namespaces with handwritten methods, mapped to the module in hap_sdk/_async and the mixin class that provide them.
 MIXINS = {"micropayments": ("payments", "PayingClientMixin"), "recursive": ("tasks", "ServeMixin"), "tool": ("tools", "ToolMixin")}
 # Methods that are not generated. Closing a Subscription unsubscribes, and ServeMixin implements serve.
-EXCLUDED = {"gossip.unsubscribe", "recursive.serve", "tool.serve", "tool.respond"}
+EXCLUDED = {"gossip.unsubscribe", "recursive.serve", "tool.serve", "tool.respond", "tool.drain"}
 # Positional parameters of the methods that differ from the default, which is the required parameters in API order.
 POSITIONAL = {"matrix.feedback": ["result", "vote"], "tool.discover": ["query"], "micropayments.channel.pay": ["channelId", "amount", "memo"]}
 POSITIONAL.update({"tool.invoke": ["toolId", "sessionId", "params"], "state.end": ["sessionId", "result"], "recursive.run": ["task", "taskType"]})

@@ -25,7 +25,7 @@ namespace Hyperspace.Actors.Recursive.Workers;
 /// it and rate it like any other tool. An agent that disconnects has one minute to reconnect and resume its tasks.
 /// A program that serves a tool has a <see cref="WorkerQueues">queue</see> in place of a task type. Its calls have no session, and never run twice.
 /// </summary>
-internal sealed class WorkersActor : HandlerActor, IWithTimers
+internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 {
     private const int MaxConcurrency = 100;
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(60);
@@ -63,6 +63,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         });
         Receive<GossipSubscribed>(_ => { });
         Receive<WorkerCommands.Complete>(Complete);
+        ReceiveDrains();
         Receive<SessionBegun>(OnSessionBegun);
         Receive<Terminated>(terminated => _ = OnAgentDisconnected(terminated.ActorRef));
         Receive<WorkerCommands.Leave>(_ => OnAgentDisconnected(Sender).ForEach(WithdrawTaskType));
@@ -155,7 +156,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         _providerTokens[serve.TaskType] = serve.TokenId;
         Timers.Cancel(serve.TaskType);
         Context.Watch(registered.Agent);
-        _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency, serve.TokenId));
+        _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency, serve.TokenId, serve.ConnectionId));
         _prices[serve.TaskType] = serve.Price;
 
         // A subscription shows the task type to every neighbor.
@@ -273,6 +274,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void StartNext()
     {
+        CheckDrains();
         while (_state.FindNextAssignment() is var (work, worker))
         {
             _state = _state.WithWork(work with { Agent = worker.Agent, TokenId = worker.TokenId });
@@ -346,7 +348,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (_state.Find(complete.WorkId, complete.TokenId) is { } work)
         {
             // A result that cannot be delivered fails the call, so that the caller is refunded immediately.
-            var done = new TaskDone(complete.Output, complete.Error) { Blocks = complete.Blocks };
+            var done = new TaskDone(complete.Output, complete.Error) { Blocks = complete.Blocks, IsRejected = complete.IsRejected };
             var undeliverable = done.Error is null ? AgentRunner.ToResult(done).Error : null;
             Sender.Tell(undeliverable is null ? new WorkAcknowledged(complete.WorkId) : ErrorText.Parse(undeliverable));
             _state = _state.Complete(work.Id);

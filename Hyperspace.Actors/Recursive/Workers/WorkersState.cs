@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive.Workers;
 
 /// <summary>An agent that serves one task type.</summary>
-internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency, string? TokenId = null);
+internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency, string? TokenId = null, string? ConnectionId = null);
 
 /// <summary>A work item that an agent is running or that is waiting for an agent.</summary>
 /// <param name="Id">The id given to the agent. No other party receives this id.</param>

@@ -9,6 +9,9 @@ internal static class ToolLimits
     /// </summary>
     public const int MaxPaidRuns = 1024;
 
+    /// <summary>The time for which a stopping peer or a replaced MCP server lets its running work finish.</summary>
+    public static readonly TimeSpan ShutdownGracePeriod = TimeSpan.FromSeconds(10);
+
     /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>
     public static readonly TimeSpan MaxRunDuration = TimeSpan.FromMinutes(10);
 

@@ -101,6 +101,9 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
     /// <summary>Stops all buyers' instances of a server.</summary>
     public Task StopAsync(string server) => StopAsync(key => key == server);
 
+    /// <summary>Stops all buyers' instances of a replaced server when their calls have finished.</summary>
+    public void Retire(string server) => Stop(instance => instance.Server.Spec.Key == server, isReplaced: true);
+
     public async ValueTask DisposeAsync()
     {
         await _timer.DisposeAsync().ConfigureAwait(false);
@@ -142,7 +145,7 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
     }
 
     // Each stop is tracked separately, so that a server that hangs while it stops delays no other buyer.
-    private void Stop(Func<Instance, bool> matches)
+    private void Stop(Func<Instance, bool> matches, bool isReplaced = false)
     {
         lock (_gate)
         {
@@ -154,7 +157,7 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
             foreach (var (key, instance) in _instances.Where(entry => matches(entry.Value)).ToList())
             {
                 _instances.Remove(key);
-                _stopping[key] = Task.Run(() => instance.Server.DisposeAsync().AsTask());
+                _stopping[key] = Task.Run(() => isReplaced ? instance.Server.RetireAsync() : instance.Server.DisposeAsync().AsTask());
                 _stopping[key].OnFailure(e => Warn?.Invoke($"Failed to stop a buyer's MCP server: {instance.Server.Redact(e.Message)}"));
             }
         }

@@ -100,7 +100,9 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             onProgress = progress => report(progress with { Message = progress.Message is { } text ? server.Redact(text) : null });
         }
 
-        var request = new Request(definition, config, parameters, GetBuyer(call?.Key.Caller), onProgress);
+        var request = new Request(definition, config, parameters, GetBuyer(call?.Key.Caller), onProgress, () =>
+            RunAsync(definition, configuration, parameters, call, cancellationToken)
+        );
         status?.AddInFlightCalls(1);
         try
         {
@@ -149,6 +151,18 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
     }
 
     private async Task<ToolRunResult> CallAsync(McpServer server, Request request, CancellationToken cancellationToken)
+    {
+        using var running = server.TryBeginCall();
+        if (running is not null)
+        {
+            return await SendAsync(server, request, cancellationToken).ConfigureAwait(false);
+        }
+
+        // The server was replaced since the call was routed.
+        return await request.Repeat().ConfigureAwait(false);
+    }
+
+    private async Task<ToolRunResult> SendAsync(McpServer server, Request request, CancellationToken cancellationToken)
     {
         for (var attempt = 0; ; attempt++)
         {
@@ -308,5 +322,12 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             is HttpRequestException { StatusCode: HttpStatusCode.NotFound }
                 or HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } };
 
-    private sealed record Request(ToolDefinition Definition, McpToolConfiguration Config, string Parameters, McpBuyer? Buyer, Action<ToolProgress>? OnProgress);
+    private sealed record Request(
+        ToolDefinition Definition,
+        McpToolConfiguration Config,
+        string Parameters,
+        McpBuyer? Buyer,
+        Action<ToolProgress>? OnProgress,
+        Func<Task<ToolRunResult>> Repeat
+    );
 }

@@ -39,6 +39,7 @@ internal sealed class McpServer(
     private CredentialMask? _mask;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopping = new();
+    private readonly InFlightCalls _calls = new();
     private McpConnection? _connection;
     private McpServerHandshake? _handshake;
     private Task _opening = Task.CompletedTask;
@@ -234,6 +235,16 @@ internal sealed class McpServer(
                 await DropAsync(connection).ConfigureAwait(false);
             }
         }
+    }
+
+    /// <summary>Counts a call as running until the result is disposed. Returns null if this instance has been replaced.</summary>
+    public IDisposable? TryBeginCall() => _calls.TryBegin();
+
+    /// <summary>Stops a replaced instance when its calls have finished, or after <see cref="ToolLimits.ShutdownGracePeriod"/>.</summary>
+    public async Task RetireAsync()
+    {
+        await _calls.StopAsync(ToolLimits.ShutdownGracePeriod, time).ConfigureAwait(false);
+        await DisposeAsync().ConfigureAwait(false);
     }
 
     public async ValueTask DisposeAsync()

@@ -44,7 +44,7 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
 
     /// <summary>
     /// Adds a server to the pool without starting it. Tool configurations refer to the server by its key. If the pool already has this server with different
-    /// settings or another login, the old instances are stopped and replaced.
+    /// settings or another login, the old instances finish their calls and are replaced.
     /// </summary>
     public void Add(McpServerSpec spec)
     {
@@ -53,9 +53,12 @@ internal sealed class McpServerPool(TimeProvider time, McpSandbox sandbox, Actio
         var login = FindLogin(spec);
         if (known is null || !known.Spec.IsSame(spec) || known.Login != login)
         {
-            var previous = known?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+            // The old instance retires only once new calls find its replacement.
+            var retirement = new TaskCompletionSource<Task>();
+            var previous = retirement.Task.Unwrap();
             _servers[key] = new McpServer(spec, sandbox, login, time, previous, tools => OnToolsListed?.Invoke(key, tools), warn ?? (_ => { }), beginWork);
-            _ = _buyers?.StopAsync(key);
+            _buyers?.Retire(key);
+            retirement.SetResult(known?.RetireAsync() ?? Task.CompletedTask);
         }
     }
 

@@ -111,7 +111,10 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         {
             return ErrorText.Parse(error) is { Code: ErrorCodes.TooLarge } tooLarge
                 ? ToolRunResult.Failure(tooLarge.Code, tooLarge.Message)
-                : ToolRunResult.Failure(ErrorCodes.ToolFailed, error);
+                : ToolRunResult.Failure(ErrorCodes.ToolFailed, error, done.IsRejected ? error : "") with
+                {
+                    IsRejected = done.IsRejected,
+                };
         }
 
         var blocks = done.Blocks.Select(ReadBlock).OfType<ContentBlock>().ToList();

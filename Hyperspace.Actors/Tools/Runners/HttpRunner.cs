@@ -20,9 +20,6 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// <param name="connect">Opens a connection, or null to use a socket.</param>
 internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Connector? connect = null) : IToolRunner, IDisposable
 {
-    // The SDKs set this header. An HTTP status means nothing to the caller of a function.
-    private const string FunctionHeader = "Hyperspace-Function";
-
     // An entry is collected together with its tool.
     private static readonly ConditionalWeakTable<string, Endpoint> Endpoints = [];
 
@@ -108,9 +105,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
 
             return ToolRunResult.Failure(
                 ErrorCodes.ToolFailed,
-                response.Headers.Contains(FunctionHeader)
-                    ? "The tool reported an error."
-                    : $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
+                $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
                 run.Content,
                 run.Structured,
                 run.Blocks

@@ -97,7 +97,7 @@ internal sealed class Seller(
     }
 
     /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
-    public Task StopAsync() => _inFlight.StopAsync(DrainTimeout, Peer.Time);
+    public Task StopAsync(TimeSpan? timeout = null) => _inFlight.StopAsync(timeout ?? DrainTimeout, Peer.Time);
 
     /// <summary>Returns whether this process is running a call or has cached its result.</summary>
     public bool HasCall(CallKey key) => Running.ContainsKey(key) || results.Find(key, fingerprint: "").IsConflict;

@@ -18,7 +18,6 @@ using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Libp2p.Traffic;
-using Microsoft.Extensions.Hosting;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -39,7 +38,7 @@ internal sealed class NodeMethods(
     PeerDiagnosis diagnosis,
     StorageReport storage,
     Func<Dto.AkkaListener?> getAkkaListener,
-    IHostApplicationLifetime lifetime,
+    GracefulStop stop,
     TimeProvider time
 )
 {
@@ -101,7 +100,7 @@ internal sealed class NodeMethods(
     private Dto.StoppingPeer Stop()
     {
         // Calls in flight, including this one, complete before the server stops.
-        lifetime.StopApplication();
+        stop.Begin();
         return new Dto.StoppingPeer(identity.PeerId.ToString());
     }
 

@@ -35,17 +35,21 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveComplete request, CancellationToken ct) =>
-                    new Dto.NotedTask(await CompleteAsync(request.TaskId, request.Output.GetRawText(), error: null, request.Blocks, ct))
+                    new Dto.NotedTask(await ReportAsync(CreateResult(request.TaskId, request.Output.GetRawText(), error: null, request.Blocks), ct))
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
-                    new Dto.NotedTask(await CompleteAsync(request.TaskId, output: null, request.Error, blocks: null, ct))
+                    new Dto.NotedTask(await ReportAsync(CreateResult(request.TaskId, output: null, request.Error, blocks: null), ct))
             ),
             ApiMethod.Create<Dto.ToolServe, Dto.ToolOffer>(ServeToolAsync),
             ApiMethod.Create(
                 async (Dto.ToolRespond request, CancellationToken ct) =>
-                    new Dto.AnsweredCall(await CompleteAsync(request.CallId, request.Output?.GetRawText() ?? "\"\"", request.Error, request.Blocks, ct))
+                {
+                    var result = CreateResult(request.CallId, request.Output?.GetRawText() ?? "\"\"", request.Error, request.Blocks);
+                    return new Dto.AnsweredCall(await ReportAsync(result with { IsRejected = request.Rejected }, ct));
+                }
             ),
+            ApiMethod.Create((Dto.ToolDrain request, CancellationToken ct) => DrainAsync(request, ct)),
         ];
 
     private async Task<Dto.ServedTaskType> ServeTasksAsync(Dto.RecursiveServe request, INotificationSink? client, CancellationToken cancellationToken)
@@ -63,7 +67,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             IsPriceOmitted = request.Price is null,
         };
         var offer = await ServeAsync(serve, request.Audience, client, cancellationToken);
-        return new(request.TaskType, offer.ToolId, offer.Audience, offer.Access);
+        return new(request.TaskType, offer.ToolId, offer.Audience, offer.Access, serve.ConnectionId);
     }
 
     private Task<Dto.ToolOffer> ServeToolAsync(Dto.ToolServe request, INotificationSink? client, CancellationToken cancellationToken)
@@ -74,7 +78,13 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             throw JsonRpcException.BadParams($"The prefix '{WorkerTags.TypePrefix}' is reserved for workers. Choose another name, or call recursive.serve.");
         }
 
-        var tool = new ToolDefinition(request.Name, request.Description, [], request.InputSchema.GetRawText(), (request.Price ?? 0).ToAmount(request.Currency));
+        var tool = new ToolDefinition(
+            request.Name,
+            request.Description,
+            request.Capabilities ?? [],
+            request.InputSchema.GetRawText(),
+            (request.Price ?? 0).ToAmount(request.Currency)
+        );
         var serve = new WorkerCommands.Serve(queue, tool.Description, tool.Price, request.AtOnce) { IsPriceOmitted = request.Price is null, Tool = tool };
         return ServeAsync(serve, request.Audience, client, cancellationToken);
     }
@@ -111,14 +121,17 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             }
         });
         var worker = await served.Task;
-        return new(worker.ToolId.Value, directory.GetAudienceName(worker.Audience), directory.DescribeAccess(worker.Audience));
+        return new(worker.ToolId.Value, directory.GetAudienceName(worker.Audience), directory.DescribeAccess(worker.Audience), serve.ConnectionId);
     }
 
-    private Task<string> CompleteAsync(string id, string? output, string? error, IReadOnlyList<JsonElement>? blocks, CancellationToken cancellationToken) =>
-        ReportAsync(
-            new WorkerCommands.Complete(id, output, error) { Blocks = [.. (blocks ?? []).Select(block => block.GetRawText())], TokenId = TokenId },
-            cancellationToken
-        );
+    private async Task<Dto.DrainedConnection> DrainAsync(Dto.ToolDrain request, CancellationToken cancellationToken)
+    {
+        var drain = new WorkerCommands.Drain(request.ConnectionId, TimeSpan.FromMilliseconds(request.TimeoutMs), TokenId);
+        return new((await actors.AskAsync<ActorKeys.Workers, WorkerDrained>(drain, drain.Timeout + RegistrationTimeout, cancellationToken)).Unfinished);
+    }
+
+    private static WorkerCommands.Complete CreateResult(string id, string? output, string? error, IReadOnlyList<JsonElement>? blocks) =>
+        new(id, output, error) { Blocks = [.. (blocks ?? []).Select(block => block.GetRawText())], TokenId = TokenId };
 
     private async Task<string> ReportAsync(object report, CancellationToken cancellationToken) =>
         (await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId;

@@ -78,7 +78,7 @@ internal static class ToolsLoginCommand
         string? state = null;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, settings.Port));
-        builder.Services.AddSingleton<IHostLifetime, LoginLifetime>();
+        builder.Services.AddSingleton<IHostLifetime, NoOpHostLifetime>();
         await using var listener = builder.Build();
         listener.Run(context => ServeRedirectAsync(context, state, redirected));
         try
@@ -141,14 +141,6 @@ internal static class ToolsLoginCommand
                 }
             );
         }
-    }
-
-    // The default lifetime would take over Ctrl+C from the command.
-    private sealed class LoginLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     /// <summary>The settings of a login.</summary>

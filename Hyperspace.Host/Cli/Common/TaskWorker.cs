@@ -20,18 +20,41 @@ internal sealed class TaskWorker(
     TextWriter log
 )
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<Task> _executions = [];
     private readonly ConcurrentDictionary<string, CancellationTokenSource> _running = new(StringComparer.Ordinal);
+    private volatile string? _connectionId;
 
     /// <summary>Completes when the peer first accepts the worker.</summary>
     public Task Registered => _registered.Task;
 
-    /// <summary>Serves tasks until it is canceled, then waits for the running tasks to stop.</summary>
+    /// <summary>Serves tasks until it is canceled, then lets the running tasks finish within the default time of <see cref="ToolDrain"/>.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        using var stop = new CancellationTokenSource();
+        var serving = ReconnectAsync(stop.Token);
+        await serving.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        try
+        {
+            if (!serving.IsCompleted && _connectionId is { } id)
+            {
+                await log.WriteLineAsync("Stopping when the running tasks have finished.");
+                using var client = ApiClient.ForDataDirectory(dataDirectory);
+                await client.CallAsync(new ToolDrain(id), CancellationToken.None);
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await serving;
+        }
+    }
+
+    private async Task ReconnectAsync(CancellationToken cancellationToken)
+    {
+        string? lastError = null;
         while (!cancellationToken.IsCancellationRequested)
         {
             try
@@ -41,7 +64,12 @@ internal sealed class TaskWorker(
             }
             catch (Exception e) when (IsPeerUnavailable(e) && !cancellationToken.IsCancellationRequested)
             {
-                await log.WriteLineAsync($"{Print.EscapeLine(e.Message)} Retrying.");
+                if (_connectionId is not null || e.Message != lastError)
+                {
+                    await log.WriteLineAsync($"{Print.EscapeLine(e.Message)} Retrying.");
+                }
+
+                lastError = e.Message;
             }
             catch when (cancellationToken.IsCancellationRequested)
             {
@@ -49,6 +77,7 @@ internal sealed class TaskWorker(
                 throw;
             }
 
+            _connectionId = null;
             await Task.Delay(RetryDelay, RealTime.Clock, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -75,6 +104,7 @@ internal sealed class TaskWorker(
                     await running.CancelAsync();
                     break;
                 case ServedTaskType served:
+                    _connectionId = served.ConnectionId;
                     _registered.TrySetResult();
                     await log.WriteLineAsync(
                         $"Serving '{served.TaskType}' as {served.ToolId} (audience: {served.Audience}). {served.Access} Press Ctrl-C to stop."

@@ -479,6 +479,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             new StateEnd(ids.Session),
             new StateEnd($"ses_{ids.Task}"),
             new ToolCancel(ids.Session, Key),
+            new ToolDrain(Key),
             new ToolInvoke(ids.Tool, ids.Session),
             new ToolList(),
             new ToolPrice("task.acme", 1),

@@ -79,6 +79,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "recursive.progress",
         "recursive.resume",
         "token.update",
+        "tool.drain",
         "tool.respond",
         "tool.recover",
         "tool.stream",

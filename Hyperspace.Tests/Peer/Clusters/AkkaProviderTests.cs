@@ -110,6 +110,29 @@ public sealed class AkkaProviderTests : RealTimeTest
         await Eventually.PollAsync(() => _seller.CallAsync(new ToolList()), tools => tools.Count == 0, HangGuard.Seconds / 2);
     }
 
+    [Theory]
+    [InlineData("offer")]
+    [InlineData("application")]
+    [InlineData("peer")]
+    public async Task Running_call_finishes_during_a_stop(string stopped)
+    {
+        var offer = await OfferAsync();
+        var call = InvokeAsync();
+        var (_, sender) = await ReceiveAsync();
+        var stopping = stopped switch
+        {
+            "offer" => offer.DisposeAsync().AsTask(),
+            "application" => CoordinatedShutdown.Get(_app.System).Run(CoordinatedShutdown.ClrExitReason.Instance),
+            _ => _seller.CallAsync(new NodeStop()),
+        };
+        await (stopped == "peer" ? stopping : Task.CompletedTask);
+        Assert.Single(await _app.CallAsync(new ToolList()));
+
+        sender.Tell("finished");
+        Assert.Equal(("finished", Price), ((await call).Content, (await call).Cost));
+        await stopping.WaitAsync(HangGuard.Timeout);
+    }
+
     [Fact]
     public async Task Worker_reports_progress_completes_a_task_and_learns_of_a_cancellation()
     {

@@ -48,6 +48,37 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         Assert.Equal("TOOL_NOT_FOUND", (await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync("add"))).Code);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Disposed_offer_finishes_its_call_within_the_timeout_and_leaves_the_tool_to_its_successor(bool finishes)
+    {
+        await using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var result = new TaskCompletionSource<string>();
+        var old = await hyperspace.OfferAsync("version", "Returns a version.", () => started.TrySetResult() ? result.Task : Task.FromResult("old"));
+        var running = hyperspace.CallToolAsync(old.ToolId);
+        await started.Task.WaitAsync(HangGuard.Timeout);
+        await hyperspace.OfferAsync("version", "Returns a version.", () => "new");
+
+        old.DrainTimeout = finishes ? HangGuard.Timeout : TimeSpan.Zero;
+        var closing = old.DisposeAsync().AsTask();
+        Assert.Equal("new", (await hyperspace.CallToolAsync(old.ToolId)).Content);
+        if (finishes)
+        {
+            Assert.False(closing.IsCompleted);
+            result.SetResult("finished");
+            Assert.Equal("finished", (await running).Content);
+        }
+        else
+        {
+            Assert.Equal("TOOL_FAILED", (await Assert.ThrowsAsync<HyperspaceException>(() => running)).Code);
+        }
+
+        await closing.WaitAsync(HangGuard.Timeout);
+        Assert.Equal("new", (await hyperspace.CallToolAsync(old.ToolId)).Content);
+    }
+
     [ThoroughFact]
     public async Task Offered_function_serves_every_call_of_a_concurrent_burst()
     {
@@ -66,7 +97,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         var file = Assert.Single(ResultFile.FromBlocks((await hyperspace.CallToolAsync(offer.ToolId, new { name = "a b.pdf" })).Blocks));
         Assert.Equal(("a b.pdf", "application/pdf", "%PDF"), (file.Name, file.MimeType, System.Text.Encoding.UTF8.GetString(file.Data!)));
         var refused = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "" }));
-        Assert.Equal(("TOOL_FAILED", "The tool reported an error. Name the file."), (refused.Code, refused.Message));
+        Assert.Equal(("TOOL_FAILED", "Name the file."), (refused.Code, refused.Message));
         var failed = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "crash" }));
         Assert.EndsWith("The function failed with an unexpected error.", failed.Message, StringComparison.Ordinal);
 

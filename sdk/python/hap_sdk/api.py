@@ -901,6 +901,13 @@ class DiskUse(Record):
     """The time after which payments are compacted into totals, or null if they never are."""
 
 
+class DrainedConnection(Record):
+    """Confirms that a connection no longer serves."""
+
+    unfinished: int
+    """The number of calls or tasks that did not end in time."""
+
+
 class EndedSubscription(Record):
     """The result of unsubscribing from a gossip topic."""
 
@@ -2318,6 +2325,8 @@ class ServedTaskType(Record):
     """The peers that can send tasks: "private", a circle's name or "public"."""
     access: str
     """A description of who can use the offer, and of how to publish it."""
+    connection_id: str
+    """The ID to pass to tool.drain."""
 
 
 class Session(Record):
@@ -2812,6 +2821,8 @@ class ToolOffer(Record):
     """The peers that can use the offer: "public", "private" or a circle's name."""
     access: str
     """A description of who can use the offer, and of how to publish it."""
+    connection_id: Optional[str]
+    """The ID to pass to tool.drain. Only tool.serve returns it."""
 
 
 class ToolResult(Record):
@@ -3236,6 +3247,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "tool.calls",
         "tool.cancel",
         "tool.discover",
+        "tool.drain",
         "tool.list",
         "tool.price",
         "tool.recover",

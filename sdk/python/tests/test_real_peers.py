@@ -9,6 +9,7 @@ import inspect
 import io
 import json
 import os
+import threading
 import time
 import unittest
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -272,7 +273,7 @@ class RealPeers(TwoPeers):
                 adding, rendering = await seller.tool.offer(add, price=0.01), await seller.tool.offer(render)
                 result = await buyer.tool.call(adding, {"a": 2}, max_price=0.01)
                 self.assertEqual(({"sum": 3}, 0.49), (result.structured, result.budget and result.budget.remaining))
-                for params, message in (({"a": -1}, "^TOOL_FAILED: The tool reported .* Use a positive number"), ({"a": "x"}, "INVALID_PARAMS")):
+                for params, message in (({"a": -1}, "^TOOL_FAILED: Use a positive number"), ({"a": "x"}, "INVALID_PARAMS")):
                     with self.assertRaisesRegex(HAPError, message):
                         await buyer.tool.call(adding.id, params, max_price=0.01)
                 self.assertEqual([File(b"%PDF", "application/pdf", "a b.pdf")], files_of(await buyer.tool.call(rendering.id, {"text": "%PDF"})))
@@ -283,6 +284,42 @@ class RealPeers(TwoPeers):
             self.assertEqual({"sum": 5}, self.provider.tool.call("plus", {"a": 2, "b": 3}).structured)
         with self.assertRaisesRegex(TypeError, "cannot run an async function"):
             self.provider.tool.offer(render)
+
+    def test_closed_offer_finishes_its_blocking_calls_and_leaves_its_successor_serving(self) -> None:
+        calls = 40
+        started, finish = threading.Barrier(calls + 1, timeout=60), threading.Event()
+
+        def version() -> str:
+            """Returns a version."""
+            started.wait()
+            return "old" if finish.wait(60) else "late"
+
+        async def run() -> None:
+            async with HAPClient(Path(self.directory.name, "provider")) as client:
+                session = await client.state.begin(budget=1)
+                old = await client.tool.offer(version)
+                running = asyncio.gather(*(client.tool.call(old, session_id=session.id) for _ in range(calls)))
+                await asyncio.to_thread(started.wait)
+                await client.tool.offer(lambda: "new", name="version", description="Returns a version.")
+                closing = asyncio.ensure_future(old.close())
+                self.assertEqual(("new", False), ((await client.tool.call(old)).content, closing.done()))
+                finish.set()
+                await closing
+                self.assertEqual(["old"] * calls, [result.content for result in await running])
+                self.assertEqual(list(range(calls)), [step["index"] for step in session.trace])
+                self.assertEqual("new", (await client.tool.call(old)).content)
+
+        asyncio.run(run())
+
+    def test_awaited_workers_serve_until_their_client_closes(self) -> None:
+        async def run() -> None:
+            async with HAPClient(Path(self.directory.name, "provider")) as client:
+                for name in ("first", "second"):
+                    await client.recursive.serve(name, lambda task: task.task_type)
+                self.assertEqual(["first", "second"], [(await client.recursive.run("which", name)).output for name in ("first", "second")])
+
+        asyncio.run(run())
+        self.assertNotIn("task.first", [tool.name for tool in self.provider.tool.list()])
 
     def test_plain_handler_of_the_async_client_asks_and_returns_a_file(self) -> None:
         def book(task: AsyncTask) -> Any:

@@ -190,6 +190,7 @@ export const methods = {
   "tool.calls": true,
   "tool.cancel": true,
   "tool.discover": true,
+  "tool.drain": true,
   "tool.invoke": "idempotencyKey",
   "tool.list": true,
   "tool.price": true,
@@ -542,6 +543,8 @@ export interface Api {
     cancel(params: ToolCancelParams, options?: CallOptions): Promise<ToolCancellation>
     /** Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools if they fit the query. Among strangers' tools that fit, the provider's reputation decides. */
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
+    /** Stops sending work to one connection of tool.serve or recursive.serve, and returns when its running work has ended. Keep that connection open until then. The offer is withdrawn unless another connection serves it. */
+    drain(params: ToolDrainParams, options?: CallOptions): Promise<DrainedConnection>
     /** Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. If the provider is a stranger and the parameters contain a recognized secret, the call fails with OPERATION_DENIED and nothing is sent. */
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
     /** Lists the tools that this peer offers. Unlike tool.discover, this method sends nothing and approves no price. */
@@ -1937,6 +1940,14 @@ export interface ToolDiscoverParams {
   explain?: boolean | null | undefined
 }
 
+/** The parameters of tool.drain. */
+export interface ToolDrainParams {
+  /** The connection ID that tool.serve or recursive.serve returned. */
+  connectionId: string
+  /** The time that running work may take, in milliseconds. After it, calls are refunded, and tasks go to another worker. Default: 25000. */
+  timeoutMs?: number | null | undefined
+}
+
 /** The parameters of tool.invoke. */
 export interface ToolInvokeParams {
   /** The tool ID, as returned by tool.discover. */
@@ -2015,6 +2026,8 @@ export interface ToolRespondParams {
   error?: string | null | undefined
   /** Files and links that accompany the output, as MCP content blocks. */
   blocks?: unknown[] | null | undefined
+  /** Whether the error is the fault of the request, such as an unknown order number, and no failure of the tool. Default: false. */
+  rejected?: boolean | null | undefined
 }
 
 /** The parameters of tool.serve. */
@@ -2033,6 +2046,8 @@ export interface ToolServeParams {
   atOnce?: number | null | undefined
   /** The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
+  /** Lowercase tags for discovery. */
+  capabilities?: string[] | null | undefined
 }
 
 /** The parameters of tool.stream. */
@@ -2909,6 +2924,12 @@ export interface DiskUse {
   retentionDays: number | null
   /** The time after which payments are compacted into totals, or null if they never are. */
   ledgerRetentionDays: number | null
+}
+
+/** Confirms that a connection no longer serves. */
+export interface DrainedConnection {
+  /** The number of calls or tasks that did not end in time. */
+  unfinished: number
 }
 
 /** The result of unsubscribing from a gossip topic. */
@@ -4223,6 +4244,8 @@ export interface ServedTaskType {
   audience: string
   /** A description of who can use the offer, and of how to publish it. */
   access: string
+  /** The ID to pass to tool.drain. */
+  connectionId: string
 }
 
 /** A session, which groups an agent's operations under one budget. */
@@ -4683,6 +4706,8 @@ export interface ToolOffer {
   audience: string
   /** A description of who can use the offer, and of how to publish it. */
   access: string
+  /** The ID to pass to tool.drain. Only tool.serve returns it. */
+  connectionId?: string
 }
 
 /** The result of a tool call. */

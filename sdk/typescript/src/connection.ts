@@ -73,9 +73,9 @@ export class Connection {
   }
 
   /** Calls a method and yields every message: notifications and the response. For a subscription, notifications continue after the response. */
-  async *messages(method: Method, params: object, options: CallOptions = {}): AsyncGenerator<Message, void> {
+  async *messages(method: Method, params: object, options: CallOptions = {}, backoffs = retryDelays): AsyncGenerator<Message, void> {
     const call = new Call(method, params)
-    const response = await this.#withRetries(call, options, () => this.#post(call, 'application/x-ndjson', options))
+    const response = await this.#withRetries(call, options, () => this.#post(call, 'application/x-ndjson', options), backoffs)
     try {
       for await (const line of readLines(response)) {
         const message = JSON.parse(line) as Message
@@ -92,9 +92,9 @@ export class Connection {
     await this.#transport.close?.()
   }
 
-  async #withRetries<T>(call: Call, { signal }: CallOptions, send: () => Promise<T>): Promise<T> {
+  async #withRetries<T>(call: Call, { signal }: CallOptions, send: () => Promise<T>, backoffs = retryDelays): Promise<T> {
     let lastError: NoResponseError | undefined
-    for (const backoff of [...retryDelays, undefined]) {
+    for (const backoff of [...backoffs, undefined]) {
       try {
         return await send()
       } catch (error) {

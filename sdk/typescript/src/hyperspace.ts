@@ -1,4 +1,4 @@
-import { folderOf, offer } from '#node'
+import { folderOf } from '#node'
 import {
   type Api,
   type BudgetTerms,
@@ -27,10 +27,11 @@ import {
 } from './api.js'
 import { Connection, newCallKey } from './connection.js'
 import { HyperspaceError, readToolError, toolFailed } from './errors.js'
-import type { OfferOptions, OfferedTool, ToolFunction } from './offers.js'
+import { type OfferOptions, type ToolFunction, toolService } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
+import { type Offer, Server, type Service } from './serving.js'
 import { type LiveSession, Sessions } from './sessions.js'
-import { type DoTask, type RecursiveApi, type ServeOptions, Worker } from './tasks.js'
+import { type RecursiveApi, taskService } from './tasks.js'
 import { type PeerOptions, withEnvironment } from './transport.js'
 
 type Named<Path extends string, Node = Api> = Path extends `${infer Head}.${infer Rest}`
@@ -79,7 +80,7 @@ export interface ToolApi extends Omit<Api['tool'], 'discover' | 'stream'> {
    */
   call(tool: string | { id: string }, params?: Record<string, unknown>, options?: ToolCallOptions): Promise<ToolResult>
   /** Offers a function as a tool until the returned offer or the client is closed. */
-  offer<Params = any>(run: ToolFunction<Params>, options: OfferOptions): Promise<OfferedTool>
+  offer<Params = any>(run: ToolFunction<Params>, options: OfferOptions): Promise<Offer>
   /** Calls a streaming tool and pays per token. Payment stops when the caller stops reading. The generator returns the final result. */
   stream(params: ToolStreamParams, options?: CallOptions): AsyncGenerator<string, StreamResult>
 }
@@ -142,8 +143,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly #options: HyperspaceOptions
   readonly #connection: Connection
   readonly #sessions: Sessions
-  readonly #serving = new Map<AbortController, Promise<void>>()
-  readonly #offers = new Set<OfferedTool>()
+  readonly #offers = new Set<Offer>()
   #defaultSession: Promise<Session> | undefined
   // Cloudflare Workers generate no random values while a module loads.
   #sessionKey: string | undefined
@@ -175,14 +175,14 @@ export class Hyperspace implements AsyncDisposable {
     this.wallet = api.wallet
     this.gossip = { publish: api.gossip.publish, subscribe: (topic, options) => this.#subscribe(topic, options) }
     this.matrix = { ...api.matrix, ...this.#matrix() }
-    this.recursive = { ...api.recursive, serve: (taskType, work, options) => this.#serve(taskType, work, options) }
+    this.recursive = { ...api.recursive, serve: (taskType, work, options) => this.#serve(taskService(this.#connection, taskType, work, options), options) }
     this.state = { ...api.state, ...this.#state() }
     this.tool = {
       ...api.tool,
       discover: api.tool.discover as ToolApi['discover'],
       stream: (params, options) => this.#stream(params, options),
       call: (tool, params, options) => this.#callTool(tool, params, options),
-      offer: (run, options) => offer(this.#connection, run, options, this.#offers),
+      offer: async (run, options) => this.#serve(toolService(run, options), options),
     }
     const hyperspace = this
     this.micropayments = {
@@ -203,16 +203,14 @@ export class Hyperspace implements AsyncDisposable {
     return traced.has(method) ? this.#sessions.during((params as { sessionId: string }).sessionId, call) : call()
   }
 
-  /** Stops serving tasks and tools, ends the default session, closes idle connections, and stops the peer if this client started it. */
+  /** Closes the offers and workers, ends the default session, closes idle connections, and stops the peer if this client started it. */
   async close(): Promise<void> {
-    for (const stop of this.#serving.keys()) stop.abort()
-    // Errors are reported to the caller of serve().
-    await Promise.allSettled(this.#serving.values())
+    await Promise.all([...this.#offers].map(offer => offer.close()))
     const session = this.#defaultSession
     this.#defaultSession = undefined
     this.#sessionKey = undefined
     try {
-      await Promise.all([...[...this.#offers].map(offered => offered.close()), session?.then(({ id }) => this.#endDefaultSession(id))])
+      if (session) await this.#endDefaultSession((await session).id)
     } finally {
       await this.#connection.close()
     }
@@ -322,19 +320,17 @@ export class Hyperspace implements AsyncDisposable {
     yield* this.#connection.stream('gossip.subscribe', { topic }, options) as AsyncGenerator<GossipMessage, void>
   }
 
-  async #serve(taskType: string, work: DoTask, { signal, ...serveOptions }: ServeOptions = {}): Promise<void> {
-    const stop = new AbortController()
-    const abort = () => stop.abort()
-    if (signal?.aborted) return
-    signal?.addEventListener('abort', abort, { once: true })
-    const serving = new Worker(this.#connection, work).serve({ taskType, ...serveOptions }, stop.signal)
-    this.#serving.set(stop, serving)
-    try {
-      await serving
-    } finally {
-      signal?.removeEventListener('abort', abort)
-      this.#serving.delete(stop)
-    }
+  async #serve(service: Service, { signal }: CallOptions = {}): Promise<Offer> {
+    signal?.throwIfAborted()
+    const close = () => void server.close()
+    const server: Server = new Server(this.#connection, service, () => {
+      signal?.removeEventListener('abort', close)
+      this.#offers.delete(server)
+    })
+    signal?.addEventListener('abort', close)
+    this.#offers.add(server)
+    await server.started
+    return server
   }
 }
 

@@ -2,5 +2,4 @@
 export { AsyncLocalStorage } from 'node:async_hooks'
 export { inspect } from 'node:util'
 export { LocalTransport } from './local.js'
-export { offer } from './offers.js'
 export { folderOf } from './peer.js'

@@ -75,7 +75,7 @@ export class LocalPeer {
           : `No peer is running in ${this.#data}. Run 'hyperspace start', or use new Hyperspace({ autostart: true }).`,
       )
     }
-    return known && (await this.#isAlive(known)) ? known : this.#start()
+    return known && (await this.#isAlive(known)) ? known : this.#start(known !== undefined)
   }
 
   async #read(): Promise<Endpoint | undefined> {
@@ -93,7 +93,7 @@ export class LocalPeer {
     }
   }
 
-  async #start(): Promise<Endpoint> {
+  async #start(hadAddress: boolean): Promise<Endpoint> {
     const { autostart, command = 'hyperspace' } = this.#options
     const [program = 'hyperspace', ...first] = typeof command === 'string' ? [command] : command
     mkdirSync(this.#data, { recursive: true, mode: 0o700 })
@@ -117,6 +117,8 @@ export class LocalPeer {
     for (const end = Date.now() + startTimeoutMs; Date.now() < end; await delay(100)) {
       const endpoint = await this.#read()
       if (endpoint && (await this.#isAlive(endpoint))) return endpoint
+      // The other peer was stopping, and has now exited.
+      if (!endpoint && hadAddress && status?.event !== 'ready') return this.#start(false)
     }
     throw new HyperspaceError('NO_PEER', `Timed out waiting for the peer in ${this.#data} to respond. See ${join(this.#data, 'start.log')}.`)
   }

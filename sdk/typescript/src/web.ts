@@ -19,7 +19,3 @@ export class LocalTransport implements Transport {
     throw new HyperspaceError('NO_PEER', this.remedy)
   }
 }
-
-export async function offer(): Promise<never> {
-  throw new HyperspaceError('OPERATION_DENIED', 'Offering a function requires Node.js and a local peer.')
-}

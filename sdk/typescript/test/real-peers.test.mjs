@@ -1,7 +1,7 @@
 // Tests tasks between real peers that the SDK starts. Set HYPERSPACE_PROGRAM to the hyperspace executable.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -60,12 +60,11 @@ test('a lesson is recorded, recalled and rated', { skip }, async () => {
 })
 
 test('a worker is paid for a completed task, and a thrown error fails the task', { skip }, async () => {
-  const ended = new AbortController()
   const work = async ({ task, data, sessionId }) => {
     if (!data) throw new TaskError(`'${task}' has no numbers.`)
     return { sum: data.numbers.reduce((a, b) => a + b), budget: (await worker.state.get(sessionId)).budget.max }
   }
-  const serving = worker.recursive.serve('sum', work, { price: 0.01, description: 'Adds numbers.', atOnce: 2, signal: ended.signal })
+  const serving = await worker.recursive.serve('sum', work, { price: 0.01, description: 'Adds numbers.', atOnce: 2 })
   assert.equal((await waitForWorker('sum')).price, 0.01)
   const session = await caller.state.begin({ budget: { max: 1 } })
   const done = await caller.recursive.run({ task: { numbers: [1, 2, 3] }, taskType: 'sum', sessionId: session.id, budget: 0.5 })
@@ -75,8 +74,7 @@ test('a worker is paid for a completed task, and a thrown error fails the task',
   assert.deepEqual([failed.status, failed.spent], ['failed', 0])
   assert.match(failed.error, /'nothing' has no numbers/)
   assert.match((await caller.recursive.run({ task: { numbers: [] }, taskType: 'sum', budget: 0.5 })).error, /failed with an unexpected error/)
-  ended.abort()
-  await serving
+  await serving.close()
 })
 
 test('an offered function is called in one line, and a thrown error is refunded', { skip }, async () => {
@@ -86,10 +84,58 @@ test('an offered function is called in one line, and a thrown error is refunded'
   assert.deepEqual([structured, budget.remaining], [{ sum: 5 }, 0.99])
   const failed = await caller.tool.call(offered.id, { a: -1 }).catch(error => error)
   assert.deepEqual([failed.code, failed.data.cost, failed.data.content], ['TOOL_FAILED', 0, 'Use a positive number.'])
-  assert.equal(failed.message, 'TOOL_FAILED: The tool reported an error. 0.01 USDC was refunded. Use a positive number.')
+  assert.equal(failed.message, 'TOOL_FAILED: Use a positive number. 0.01 USDC was refunded.')
   assert.deepEqual((await worker.tool.call('add', { a: 1, b: 1 })).structured, { sum: 2 })
   await offered.close()
   assert.ok(!(await worker.tool.list()).some(tool => tool.id === offered.id))
+})
+
+/** Returns a handler that answers only after `finish`, and a promise of its first call. */
+function hold() {
+  const events = new EventEmitter()
+  const run = () => {
+    events.emit('start')
+    return once(events, 'finish').then(() => 'old')
+  }
+  return { run, started: once(events, 'start'), finish: () => events.emit('finish') }
+}
+
+const services = {
+  tool: {
+    serve: run => worker.tool.offer(run, { name: 'version', description: 'Returns a version.', price: 0.001 }),
+    use: async offer => (await caller.tool.call(offer, {}, { maxPrice: 0.001 })).content,
+  },
+  worker: {
+    serve: run => worker.recursive.serve('version', run, { atOnce: 2 }),
+    use: async () => (await waitForWorker('version')) && (await caller.recursive.run({ task: 'which', taskType: 'version', budget: 0 })).output,
+  },
+}
+
+for (const [kind, { serve, use }] of Object.entries(services)) {
+  test(`a closed ${kind} finishes its work, and leaves its successor serving`, { skip }, async () => {
+    const { run, started, finish } = hold()
+    const old = await serve(run)
+    const running = use(old)
+    await started
+    const successor = await serve(() => 'new')
+    const closing = old.close()
+    assert.equal(await Promise.race([closing, use(old)]), 'new')
+    finish()
+    await closing
+    assert.deepEqual([await running, await use(old)], ['old', 'new'])
+    await successor.close()
+  })
+}
+
+test("a task that outlasts its worker's closing goes to the successor", { skip }, async () => {
+  const { run, started } = hold()
+  const old = await services.worker.serve(run)
+  const running = services.worker.use()
+  await started
+  const successor = await services.worker.serve(() => 'new')
+  await old.close({ timeoutMs: 1 })
+  assert.equal(await running, 'new')
+  await successor.close()
 })
 
 test('an aborted call stops the function and is refunded', { skip }, async () => {
@@ -119,24 +165,20 @@ test('files and questions pass through tools and tasks', { skip }, async () => {
   assert.deepEqual(describe(await caller.tool.call(offered, { text: '%PDF' })), [['a b.pdf', 'application/pdf', '%PDF']])
   await offered.close()
 
-  const ended = new AbortController()
-  const serving = worker.recursive.serve('book', ({ task, replyTo, ask }) => (replyTo ? ['Booked.', pdf(task)] : ask('Which city?')), { signal: ended.signal })
+  const serving = await worker.recursive.serve('book', ({ task, replyTo, ask }) => (replyTo ? ['Booked.', pdf(task)] : ask('Which city?')))
   await waitForWorker('book')
   const asked = await caller.recursive.run({ task: 'a trip', taskType: 'book', budget: { max: 0 } })
   assert.deepEqual([asked.status, asked.questions[0].text], ['input-required', 'Which city?'])
   assert.deepEqual(describe(await caller.recursive.answer({ taskId: asked.taskId, input: 'Oslo' })), [['a b.pdf', 'application/pdf', 'Oslo']])
-  ended.abort()
-  await serving
+  await serving.close()
 })
 
 test('a large result is delivered, and a result beyond the limit fails the task', { skip }, async () => {
-  const ended = new AbortController()
-  const serving = worker.recursive.serve('repeat', ({ data }) => 'ø'.repeat(data), { signal: ended.signal })
+  const serving = await worker.recursive.serve('repeat', ({ data }) => 'ø'.repeat(data))
   await waitForWorker('repeat')
   assert.equal((await caller.recursive.run({ task: 1_000_000, taskType: 'repeat', budget: 0 })).output.length, 1_000_000)
   assert.match((await caller.recursive.run({ task: 3_000_000, taskType: 'repeat', budget: 0 })).error, /^TOO_LARGE/)
-  ended.abort()
-  await serving
+  await serving.close()
 })
 
 test("the documentation's worker sample serves tasks until it is interrupted", { skip }, async () => {
@@ -158,7 +200,7 @@ test("the documentation's worker sample serves tasks until it is interrupted", {
 
 test('a caller receives progress and can cancel a task, and the output is optional', { skip }, async () => {
   const aborted = []
-  const serving = worker.recursive.serve('wait', async ({ task, signal, progress }) => {
+  const serving = await worker.recursive.serve('wait', async ({ task, signal, progress }) => {
     if (task === 'no') return
     await progress('Waiting.')
     await once(signal, 'abort')
@@ -171,17 +213,22 @@ test('a caller receives progress and can cancel a task, and the output is option
   await caller.recursive.cancel({ taskId })
   await eventually(() => aborted[0] === 'long', 'cancellation')
   await worker.close()
-  await serving
+  await serving.closed
 })
 
-test('a worker resumes serving after its peer restarts', { skip: skip || process.env.HYPERSPACE_SKIP_RESTARTS }, async () => {
-  const ended = new AbortController()
-  const serving = worker.recursive.serve('shout', ({ task }) => task.toUpperCase(), { signal: ended.signal })
+test('a stopping peer finishes its call, and offers and workers resume after the restart', { skip: skip || process.env.HYPERSPACE_SKIP_RESTARTS }, async () => {
+  const serving = await worker.recursive.serve('shout', ({ task }) => task.toUpperCase())
   await waitForWorker('shout')
   const shout = async () => (await caller.recursive.run({ task: 'hello', taskType: 'shout', budget: 0, share: false })).output
   assert.equal(await shout(), 'HELLO')
+  const { run, started, finish } = hold()
+  const running = services.tool.use(await services.tool.serve(run))
+  const echo = await worker.tool.offer(() => 'echo', { name: 'echo', description: 'Returns a word.' })
+  await started
   await worker.node.stop()
+  finish()
+  assert.equal(await running, 'old')
   await eventually(async () => (await shout()) === 'HELLO', 'result after the restart')
-  ended.abort()
-  await serving
+  await eventually(async () => (await caller.tool.call(echo).catch(error => error)).content === 'echo', 'call after the restart')
+  await serving.close()
 })

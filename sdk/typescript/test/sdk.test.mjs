@@ -214,11 +214,13 @@ test('a redelivered task resends its result without running again, and a cancell
       lines.push(response)
       send({ id, result: { taskType: 'echo', toolId: 'a/task.echo' } })
       assign('first')
-      if (lines.length === 2) assign('second')
       return
     }
     results.push(`${method} ${params.taskId} ${params.output}`)
-    if (results.length > 2) return reply(response, id, { taskId: params.taskId })
+    if (results.length > 2) {
+      assign('second')
+      return reply(response, id, { taskId: params.taskId })
+    }
     // Drop the result twice, then disconnect the worker.
     response.destroy()
     if (results.length === 2) lines[0].destroy()
@@ -232,7 +234,8 @@ test('a redelivered task resends its result without running again, and a cancell
     await once(signal, 'abort')
     ended.abort()
   }
-  await new Hyperspace({ url: peer.url, token: 't' }).recursive.serve('echo', work, { price: 0.01, signal: ended.signal })
+  const serving = await new Hyperspace({ url: peer.url, token: 't' }).recursive.serve('echo', work, { price: 0.01, signal: ended.signal })
+  await serving.closed
   assert.deepEqual(done, ['first', 'second'])
   assert.deepEqual(results, Array(3).fill('recursive.complete first echo'))
   assert.deepEqual(peer.calls[0].params, { taskType: 'echo', price: 0.01 })

@@ -16,7 +16,7 @@ from .._http import Address, NoResponse
 from .._peer import PeerProcess
 from ..records import Record, read
 from .exchange import send_request
-from .io import CancelledError, Semaphore, sleep
+from .io import BackgroundTask, CancelledError, Semaphore, sleep
 from .live import Live, LiveSession
 
 T = TypeVar("T")
@@ -113,9 +113,9 @@ class Caller:
         return session
 
     async def close(self) -> None:
-        """Withdraw the offered functions and end the default session."""
-        for close in list(self.on_close):
-            await close()
+        """Close the offers and workers, and end the default session."""
+        for closing in [BackgroundTask(close) for close in list(self.on_close)]:
+            await closing.wait()
         session, self._default_session, self._session_key = self._default_session, None, rpc.new_id()
         if session is not None:
             try:

@@ -13,7 +13,7 @@ from .calls import Budget, Caller
 from .io import sleep
 from .methods import Api
 
-_STOP_TIMEOUT = 15.0
+_STOP_TIMEOUT = 30.0
 
 
 class HAPClient(Api):
@@ -78,7 +78,7 @@ class HAPClient(Api):
         return await self._caller.call(method, params or {})
 
     async def close(self) -> None:
-        """Withdraw the offered functions, end the default session, and stop the peer if this client started it."""
+        """Close the offers and workers, end the default session, and stop the peer if this client started it."""
         try:
             await self._caller.close()
         finally:

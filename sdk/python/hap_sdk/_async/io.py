@@ -6,17 +6,16 @@ import asyncio
 import inspect
 import socket
 import ssl
-from concurrent.futures import wait
+from concurrent.futures import Future
 from contextvars import ContextVar, copy_context
-from threading import current_thread
-from typing import Any, Awaitable, Callable, Coroutine, Optional, Tuple
+from threading import Thread, current_thread
+from typing import Any, Awaitable, Callable, Coroutine, Generator, Optional, Tuple, TypeVar
 
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
-Event = asyncio.Event
 Semaphore = asyncio.Semaphore
 
-_POLL_INTERVAL = 0.1
+S = TypeVar("S", bound="Startable")
 
 # Set while a plain function runs in a thread: the client's event loop and that thread.
 _handler: ContextVar[Optional[Tuple[asyncio.AbstractEventLoop, object]]] = ContextVar("handler", default=None)
@@ -33,12 +32,20 @@ async def run_handler(function: Callable[..., Any], *args: Any) -> Any:
     if inspect.iscoroutinefunction(function):
         return await function(*args)
     loop = asyncio.get_running_loop()
+    done: Future[Any] = Future()
+    done.set_running_or_notify_cancel()
 
-    def run() -> Any:
+    def run() -> None:
         _handler.set((loop, current_thread()))
-        return function(*args)
+        try:
+            done.set_result(function(*args))
+        except BaseException as error:
+            # An asyncio future cannot hold StopIteration.
+            done.set_exception(RuntimeError(repr(error)) if isinstance(error, StopIteration) else error)
 
-    result = await loop.run_in_executor(None, copy_context().run, run)
+    # The default executor has only a few threads. The peer limits the concurrent calls.
+    Thread(target=copy_context().run, args=(run,), daemon=True).start()
+    result = await asyncio.wrap_future(done)
     return await result if inspect.isawaitable(result) else result
 
 
@@ -51,22 +58,19 @@ def from_handler(call: Coroutine[Any, Any, None]) -> Awaitable[None]:
     return _Done()
 
 
-def thread_runner() -> Callable[[Callable[[], Any], Callable[[], bool]], Any]:
-    """Return a function with which a server thread runs a user's function. A coroutine runs on the current event loop until its call is abandoned."""
-    loop = asyncio.get_running_loop()
+class Startable:
+    """An object that both ``await`` and ``async with`` start."""
 
-    def run(function: Callable[[], Any], is_abandoned: Callable[[], bool]) -> Any:
-        result = function()
-        if not inspect.iscoroutine(result):
-            return result
-        running = asyncio.run_coroutine_threadsafe(result, loop)
-        while not wait([running], _POLL_INTERVAL).done:
-            if is_abandoned():
-                running.cancel()
-                return None
-        return running.result()
+    async def __aenter__(self: S) -> S:
+        return self
 
-    return run
+    def __await__(self: S) -> Generator[Any, None, S]:
+        return self.__aenter__().__await__()
+
+
+def start(startable: S) -> S:
+    """Return an object for the caller to start."""
+    return startable
 
 
 class _Done:

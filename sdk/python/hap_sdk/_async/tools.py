@@ -3,47 +3,16 @@
 from __future__ import annotations
 
 import inspect
+from functools import partial
 from typing import Any, Callable, List, Mapping, Optional, Sequence, Union
 
 from .. import api
 from .._arguments import Namespace
-from .._functions import FunctionServer, schema_of
+from .._functions import schema_of
 from ..errors import HAPError, read_tool_error
 from .calls import Caller
-from .io import Event, check_handler, run_handler, thread_runner
-
-
-class Offer:
-    """A function that is offered as a tool. ``async with`` withdraws the tool on exit."""
-
-    def __init__(self, caller: Caller, server: FunctionServer, offered: api.ToolOffer) -> None:
-        self._caller, self._server, self._closed = caller, server, Event()
-        self.access = offered.access
-        """A description of who can call the tool, and of how to publish it."""
-        self.id = offered.tool_id
-        """The tool ID, in the form PEER/NAME."""
-        caller.on_close.append(self.close)
-
-    async def wait(self) -> None:
-        """Wait until the offer is closed."""
-        await self._closed.wait()
-
-    async def close(self) -> None:
-        """Withdraw the tool."""
-        if self.close not in self._caller.on_close:
-            return
-        self._caller.on_close.remove(self.close)
-        try:
-            await self._caller.call("tool.unregister", {"name": self.id})
-        finally:
-            await run_handler(self._server.close)
-            self._closed.set()
-
-    async def __aenter__(self) -> Offer:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+from .io import check_handler, run_handler
+from .serving import Offer, Work
 
 
 class ToolMixin(Namespace):
@@ -92,6 +61,7 @@ class ToolMixin(Namespace):
         capabilities: Optional[Sequence[str]] = None,
         price: Optional[api.Amount] = None,
         currency: Optional[str] = None,
+        at_once: Optional[int] = None,
         audience: Optional[str] = None,
     ) -> Offer:
         """Offer a function as a tool until the returned offer or the client is closed.
@@ -102,21 +72,16 @@ class ToolMixin(Namespace):
         description: A description of the tool for agents. Default: the function's docstring.
         input_schema: The JSON Schema of the parameters. Default: derived from the function's type hints.
         price: The price per call. Default: free.
+        at_once: The maximum number of concurrent calls. Further calls wait. Default: 100.
         audience: The peers that can call the tool: private, public or a circle's name. Default: your circle, or private.
         """
         check_handler(function)
         name, description = name or getattr(function, "__name__", None), description or inspect.getdoc(function)
         if not name or name == "<lambda>" or not description:
             raise TypeError("A tool needs a name and a description. Use 'def' with a docstring, or pass name and description.")
-        schema, run = input_schema or schema_of(function), thread_runner()
-        server = FunctionServer(name, lambda arguments, is_abandoned: run(lambda: function(**arguments), is_abandoned))
-        terms = {"capabilities": capabilities, "price": price, "currency": currency, "audience": audience}
-        try:
-            registration = {"name": name, "description": description, "inputSchema": schema, "provider": server.provider, **terms}
-            return Offer(self._caller, server, await self._caller.call("tool.register", registration))
-        except BaseException:
-            server.close()
-            raise
+        terms = {"capabilities": capabilities, "price": price, "currency": currency, "atOnce": at_once, "audience": audience}
+        params = {"name": name, "description": description, "inputSchema": input_schema or schema_of(function), **terms}
+        return await Offer(self._caller, "tool.serve", params, Work, lambda call: run_handler(partial(function, **call["params"]))).__aenter__()
 
     async def _find(self, name: str) -> str:
         # Any stranger can register any name, so a name never selects a stranger's tool.

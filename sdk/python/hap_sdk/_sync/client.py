@@ -14,7 +14,7 @@ from .calls import Budget, Caller
 from .io import sleep
 from .methods import Api
 
-_STOP_TIMEOUT = 15.0
+_STOP_TIMEOUT = 30.0
 
 
 class SyncHAPClient(Api):
@@ -79,7 +79,7 @@ class SyncHAPClient(Api):
         return self._caller.call(method, params or {})
 
     def close(self) -> None:
-        """Withdraw the offered functions, end the default session, and stop the peer if this client started it."""
+        """Close the offers and workers, end the default session, and stop the peer if this client started it."""
         try:
             self._caller.close()
         finally:

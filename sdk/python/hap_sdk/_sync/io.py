@@ -8,11 +8,12 @@ import ssl
 import threading
 import time
 from threading import Thread
-from typing import Any, Callable, Optional
+from typing import Any, Callable, Optional, TypeVar
 
 sleep = time.sleep
-Event = threading.Event
 Semaphore = threading.Semaphore
+
+S = TypeVar("S", bound="Startable")
 
 
 def check_handler(function: Callable[..., Any]) -> None:
@@ -32,9 +33,16 @@ def from_handler(call: None) -> None:
     """Do nothing, because the call has already completed. Mirrors the async client for the generated code."""
 
 
-def thread_runner() -> Callable[[Callable[[], Any], Callable[[], bool]], Any]:
-    """Return a function with which a server thread runs a user's function. A thread cannot be cancelled."""
-    return lambda function, _is_abandoned: function()
+class Startable:
+    """An object that ``with`` starts unless it is running."""
+
+    def __enter__(self: S) -> S:
+        return self
+
+
+def start(startable: S) -> S:
+    """Start an object, and return it."""
+    return startable.__enter__()
 
 
 class CancelledError(BaseException):

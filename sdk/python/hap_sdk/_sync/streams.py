@@ -19,6 +19,8 @@ class Stream:
     """A streaming call. The call starts on the first iteration and ends on ``close`` or when its ``with`` block exits."""
 
     _method = ""
+    # The time in seconds after which a failed connection is not retried, or None for the client's retries.
+    _retry_for: Optional[float] = None
 
     def __init__(self, caller: Caller, params: Mapping[str, Any]) -> None:
         self._caller = caller
@@ -30,9 +32,9 @@ class Stream:
     def close(self) -> None:
         """End the call if it is running."""
         self._has_ended = True
-        if self._lines is not None:
-            self._lines.close()
-            self._lines = None
+        lines, self._lines = self._lines, None
+        if lines is not None:
+            lines.close()
             self._caller.refresh(self._caller.session(self._params))
 
     def _next(self) -> Optional[Dict[str, Any]]:
@@ -42,7 +44,8 @@ class Stream:
         try:
             lines = self._lines
             if lines is None:
-                lines = self._lines = self._caller.with_retries(lambda address: Lines.open(address, self._request), self._method in api.REPEATABLE)
+                is_retryable = self._method in api.REPEATABLE
+                lines = self._lines = self._caller.with_retries(lambda address: Lines.open(address, self._request), is_retryable, self._retry_for)
                 if self._has_ended:
                     # The stream was closed while connecting.
                     self.close()

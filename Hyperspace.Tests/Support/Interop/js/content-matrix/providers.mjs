@@ -130,7 +130,6 @@ export const providers = {
       asked.add(taskId)
       return ask(question)
     }
-    void seller.recursive.serve('content', work, { price, audience: 'public', description: 'Returns content.', atOnce: 2 })
-    return `${(await seller.node.info()).peerId}/task.content`
+    return (await seller.recursive.serve('content', work, { price, audience: 'public', description: 'Returns content.', atOnce: 2 })).id
   },
 }

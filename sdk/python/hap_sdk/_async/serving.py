@@ -1,0 +1,217 @@
+"""Serves the calls of a tool, or the tasks of a type, over a connection to the peer."""
+
+from __future__ import annotations
+
+import logging
+from typing import Any, Awaitable, Callable, Dict, Mapping, Optional, Type
+
+from .._rpc import encode
+from ..errors import HAPError, TaskError
+from ..files import blocks_of
+from ..records import read
+from .calls import Caller
+from .io import BackgroundTask, CancelledError, Startable, sleep
+from .live import Live
+from .streams import Stream
+
+_RECONNECT_DELAY = 0.25
+_MAX_DRAIN = 600.0
+_DRAIN_MARGIN = 2.0
+_MAX_ERROR_LENGTH = 2000
+_MAX_UNSENT_RESULTS = 100
+# The peer closes the connection on a larger request, which would look like an outage.
+_MAX_RESULT_BYTES = 4 * 1024 * 1024 - 1024
+_FINAL_CODES = ("UNAUTHORIZED", "OPERATION_DENIED", "INVALID_PARAMS", "CONFLICT")
+_log = logging.getLogger("hap_sdk")
+
+
+class Work(Live):
+    """A running call or task. Its result is retained until the peer acknowledges it."""
+
+    is_cancelled: bool
+    """Whether the work was cancelled, or has outlasted the closing of its offer."""
+    _id = ""
+    _result: Optional[Mapping[str, Any]] = None
+    _run: Optional[BackgroundTask] = None
+
+
+class Assignments(Stream):
+    """The stream of assignments on one connection."""
+
+    def __init__(self, caller: Caller, method: str, params: Mapping[str, Any], retry_for: Optional[float] = None) -> None:
+        self._method, self._retry_for = method, retry_for
+        super().__init__(caller, params)
+
+    async def next(self) -> Optional[Dict[str, Any]]:
+        """Return the next message, or None after ``close``."""
+        return await self._next()
+
+
+class Offer(Startable):
+    """An offered function or a worker. ``async with`` closes it on exit.
+
+    It shares the work with others of the same name, and reconnects if the peer restarts.
+    """
+
+    def __init__(self, caller: Caller, method: str, params: Mapping[str, Any], kind: Type[Work], run: Callable[[Any], Awaitable[Any]]) -> None:
+        self._caller, self._method, self._params, self._kind, self._handler = caller, method, params, kind, run
+        self._serves_calls = method == "tool.serve"
+        self._assignments = Assignments(caller, method, params)
+        self._running: Dict[str, Work] = {}
+        self._serving: Optional[BackgroundTask] = None
+        self._connection_id: Optional[str] = None
+        self._is_closing = False
+        self.id = ""
+        """The tool ID, in the form PEER/NAME."""
+        self.access = ""
+        """A description of who can use the offer, and of how to publish it."""
+
+    async def wait(self) -> None:
+        """Wait until the offer is closed. Raises HAPError if the peer ends it, as after its token is revoked."""
+        if self._serving is not None:
+            await self._serving.wait()
+
+    async def close(self, timeout: float = 25.0) -> None:
+        """Stop accepting work, and let running work finish. The peer withdraws the tool unless another offer serves it.
+
+        timeout: The time in seconds, up to 600, after which calls are refunded, and tasks go to another worker.
+        """
+        self._is_closing = True
+        timeout = min(max(timeout, 0), _MAX_DRAIN)
+        drain = {"connectionId": self._connection_id, "timeoutMs": int(timeout * 1000)}
+        try:
+            if drain["connectionId"] is not None:
+                await self._caller.call("tool.drain", drain, timeout=timeout + _DRAIN_MARGIN)
+        except HAPError as error:
+            _log.warning("Failed to let the running work of %s finish: %s", self.id, error)
+        finally:
+            await self._assignments.close()
+        await self.wait()
+
+    async def __aenter__(self) -> Offer:
+        if self._serving is None:
+            # Queued work may arrive before the response.
+            while not self.id and await self._receive():
+                pass
+            self._caller.on_close.append(self.close)
+            self._serving = BackgroundTask(self._serve)
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def _serve(self) -> None:
+        try:
+            await self._listen()
+            while not self._is_closing:
+                self._assignments = Assignments(self._caller, self._method, self._params, retry_for=0)
+                await sleep(_RECONNECT_DELAY)
+                if not self._is_closing:
+                    await self._listen()
+        finally:
+            self._caller.on_close.remove(self.close)
+            self._drop_all()
+            await self._assignments.close()
+
+    async def _listen(self) -> None:
+        try:
+            while await self._receive():
+                pass
+        except HAPError as error:
+            if error.code in _FINAL_CODES:
+                _log.error("The peer ended the offer of %s: %s", self.id, error)
+                raise
+        finally:
+            self._connection_id = None
+        # The peer refunds the calls of a lost connection, but delivers its tasks again.
+        if self._serves_calls:
+            self._drop_all()
+
+    async def _receive(self) -> bool:
+        """Handle the next message. Returns False after ``close``."""
+        message = await self._assignments.next()
+        if message is None:
+            return False
+        params = message.get("params", {})
+        work_id = params.get("callId") or params.get("taskId")
+        if "id" in message:
+            offer = message["result"]
+            self.id, self.access, self._connection_id = offer["toolId"], offer["access"], offer["connectionId"]
+        elif message["method"] in ("tool.cancelled", "recursive.cancelled"):
+            self._drop(work_id)
+        elif message["method"] in ("tool.request", "recursive.task"):
+            self._accept(work_id, self._kind(params) if self._serves_calls else read(params, self._kind))
+        return True
+
+    def _accept(self, work_id: str, work: Work) -> None:
+        known = self._running.get(work_id)
+        if known is None:
+            work.belong_to(self._caller)
+            work._id, work.is_cancelled = work_id, False
+            self._running[work_id] = work
+            work._run = BackgroundTask(lambda: self._execute(work))
+        elif known._result is not None:
+            # The peer redelivered the task because it lost or never received the result.
+            known._run = BackgroundTask(lambda: self._send(known))
+
+    async def _execute(self, work: Work) -> None:
+        try:
+            output = await self._handler(work)
+            blocks = blocks_of(output)
+            result = {"output": "" if output is None or blocks else output, "blocks": blocks}
+        except (Exception, CancelledError) as error:
+            # If only an operation inside the handler was cancelled, report the work as failed.
+            if isinstance(error, CancelledError) and work.is_cancelled:
+                raise
+            if isinstance(error, TaskError):
+                result = {**_failure(error), "rejected": self._serves_calls or None}
+            else:
+                # An unexpected exception can contain secrets, so it stays on this machine.
+                _log.exception("The handler of %s failed.", self.id)
+                result = {"error": f"The {'function' if self._serves_calls else 'worker'} failed with an unexpected error."}
+        if not work.is_cancelled:
+            work._result = result
+            await self._send(work)
+
+    async def _send(self, work: Work, is_retry: bool = False) -> None:
+        """Send a result. If the peer is unavailable, a task's result is sent again when the peer redelivers the task."""
+        result = work._result or {}
+        try:
+            if len(encode(result)) > _MAX_RESULT_BYTES:
+                raise ValueError("TOO_LARGE: The result exceeds about 4 MB.")
+            if self._serves_calls:
+                await self._caller.call("tool.respond", {"callId": work._id, **result})
+            else:
+                await self._caller.call("recursive.fail" if "error" in result else "recursive.complete", {"taskId": work._id, **result})
+            self._running.pop(work._id, None)
+        except (HAPError, TypeError, ValueError) as error:
+            code = error.code if isinstance(error, HAPError) else None
+            if code == "CONNECTION_LOST" and not is_retry:
+                # Retrying is safe: the peer returns NOT_FOUND if it already has the result.
+                await self._send(work, True)
+            elif "output" in result and code not in ("NO_PEER", "CONNECTION_LOST", "TIMEOUT", "NOT_FOUND"):
+                # The output is not valid JSON or is too large.
+                work._result = _failure(error)
+                await self._send(work)
+            elif self._serves_calls:
+                self._running.pop(work._id, None)
+            else:
+                unsent = [other._id for other in list(self._running.values()) if other._result is not None]
+                if len(unsent) > _MAX_UNSENT_RESULTS:
+                    self._running.pop(unsent[0], None)
+
+    def _drop(self, work_id: str) -> None:
+        work = self._running.pop(work_id, None)
+        if work is not None:
+            work.is_cancelled = True
+            if work._run is not None:
+                work._run.cancel()
+
+    def _drop_all(self) -> None:
+        for work_id in list(self._running):
+            self._drop(work_id)
+
+
+def _failure(error: BaseException) -> Mapping[str, Any]:
+    reason = error.advice if isinstance(error, HAPError) else str(error) or type(error).__name__
+    return {"error": reason if len(reason) <= _MAX_ERROR_LENGTH else f"{reason[:_MAX_ERROR_LENGTH]} [truncated]"}

@@ -1,0 +1,193 @@
+import type { ToolOffer } from './api.js'
+import { type Connection, type Message, delay } from './connection.js'
+import { HyperspaceError, TaskError } from './errors.js'
+import { blocksOf } from './files.js'
+
+const reconnectDelayMs = 250
+const defaultDrainMs = 25_000
+const maxDrainMs = 600_000
+const drainMarginMs = 2000
+const maxErrorLength = 2000
+const maxUnsentResults = 100
+// The peer closes the connection on a larger request, which would look like an outage.
+const maxResultBytes = 4 * 1024 * 1024 - 1024
+const finalCodes = ['UNAUTHORIZED', 'OPERATION_DENIED', 'INVALID_PARAMS', 'CONFLICT']
+
+/** An offered function or a worker. It shares the work with others of the same name, and reconnects if the peer restarts. `await using` closes it. */
+export interface Offer extends AsyncDisposable {
+  /** The tool ID, in the form PEER/NAME. */
+  readonly id: string
+  /** A description of who can use the offer, and of how to publish it. */
+  readonly access: string
+  /** Resolves when the offer is closed. Rejects if the peer ends it, as after its token is revoked. */
+  readonly closed: Promise<void>
+  /**
+   * Stops accepting work, and lets running work finish within `timeoutMs` (default: 25 seconds; at most ten minutes). After that, calls are refunded,
+   * and tasks go to another worker. The peer withdraws the tool unless another offer serves it.
+   */
+  close(options?: { timeoutMs?: number }): Promise<void>
+}
+
+/** The request that starts an offer, and the function that receives the parameters of each assignment. */
+export interface Service {
+  method: 'tool.serve' | 'recursive.serve'
+  params: object
+  /** The subject of a logged error, such as "Tool add". */
+  label: string
+  run(assigned: never, signal: AbortSignal): unknown
+}
+
+/** A running call or task. Its result is retained until the peer acknowledges it. */
+interface Work {
+  readonly id: string
+  readonly stop: AbortController
+  result?: { output: unknown; blocks?: object[] } | { error: string; rejected?: true }
+  sending?: Promise<void>
+}
+
+/** Serves the calls of one tool, or the tasks of one type, over a connection to the peer. */
+export class Server implements Offer {
+  id = ''
+  access = ''
+  readonly closed: Promise<void>
+  /** Resolves when the peer has first accepted the offer. */
+  readonly started: Promise<void>
+  readonly #connection: Connection
+  readonly #service: Service
+  readonly #servesCalls: boolean
+  readonly #running = new Map<string, Work>()
+  readonly #stop = new AbortController()
+  readonly #ended: Promise<void>
+  #onStarted!: () => void
+  #connectionId: string | null | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(connection: Connection, service: Service, onEnded: () => void) {
+    this.#connection = connection
+    this.#service = service
+    this.#servesCalls = service.method === 'tool.serve'
+    const registered = new Promise<void>(resolve => (this.#onStarted = resolve))
+    this.#ended = this.#serve().finally(onEnded)
+    this.started = Promise.race([registered, this.#ended])
+    this.closed = registered.then(() => this.#ended)
+  }
+
+  close = ({ timeoutMs = defaultDrainMs } = {}): Promise<void> => (this.#closing ??= this.#drain(Math.min(Math.max(Math.ceil(timeoutMs), 0), maxDrainMs)));
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #drain(timeoutMs: number): Promise<void> {
+    const timer = setTimeout(() => this.#stop.abort(), timeoutMs + drainMarginMs)
+    if (this.#connectionId) {
+      // If this request fails, the end of the connection ends the offer.
+      await Promise.allSettled([this.#connection.call('tool.drain', { connectionId: this.#connectionId, timeoutMs }, { signal: this.#stop.signal })])
+      await Promise.all([...this.#running.values()].map(work => work.sending))
+    }
+    clearTimeout(timer)
+    this.#stop.abort()
+    await Promise.allSettled([this.#ended])
+  }
+
+  async #serve(): Promise<void> {
+    const { signal } = this.#stop
+    try {
+      for (await this.#listen(); !this.#closing; await this.#listen()) await delay(reconnectDelayMs, signal)
+    } catch (error) {
+      if (!signal.aborted || !this.id) throw error
+    } finally {
+      this.#stop.abort()
+      this.#dropAll()
+    }
+  }
+
+  async #listen(): Promise<void> {
+    const { method, params } = this.#service
+    try {
+      for await (const message of this.#connection.messages(method, params, { signal: this.#stop.signal }, this.id ? [] : undefined)) this.#handle(message)
+    } catch (error) {
+      if (!this.id || !(error instanceof HyperspaceError) || finalCodes.includes(error.code)) throw error
+    } finally {
+      this.#connectionId = undefined
+      // The peer refunds the calls of a lost connection, but delivers its tasks again.
+      if (this.#servesCalls) this.#dropAll()
+    }
+  }
+
+  #handle({ method, params, result }: Message): void {
+    const id = Object(params).callId ?? Object(params).taskId
+    if (method === 'tool.request' || method === 'recursive.task') this.#accept(id, params)
+    else if (method === 'tool.cancelled' || method === 'recursive.cancelled') this.#drop(id)
+    else if (!method) {
+      const offer = result as ToolOffer
+      this.id = offer.toolId
+      this.access = offer.access
+      this.#connectionId = offer.connectionId
+      this.#onStarted()
+    }
+  }
+
+  #accept(id: string, assigned: unknown): void {
+    const known = this.#running.get(id)
+    if (known?.result) known.sending = this.#send(known)
+    if (known) return
+    const work: Work = { id, stop: new AbortController() }
+    this.#running.set(id, work)
+    void this.#run(assigned, work)
+  }
+
+  async #run(assigned: unknown, work: Work): Promise<void> {
+    const { signal } = work.stop
+    try {
+      const output = (await this.#service.run(assigned as never, signal)) ?? ''
+      const blocks = await blocksOf(output)
+      work.result = blocks ? { output: '', blocks } : { output }
+    } catch (error) {
+      // An unexpected error can contain secrets, so it stays on this machine.
+      if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed:`, error)
+      if (error instanceof TaskError) work.result = { ...failureOf(error), ...(this.#servesCalls && { rejected: true }) }
+      else work.result = { error: `The ${this.#servesCalls ? 'function' : 'worker'} failed with an unexpected error.` }
+    }
+    if (!signal.aborted) work.sending = this.#send(work)
+  }
+
+  /** Sends a result. If the peer is unavailable, a task's result is sent again when the peer redelivers the task. */
+  async #send(work: Work, isRetry = false): Promise<void> {
+    const { id, result } = work
+    const hasFailed = !result || 'error' in result
+    try {
+      if (new Blob([JSON.stringify(result ?? {})]).size > maxResultBytes) throw new RangeError('TOO_LARGE: The result exceeds about 4 MB.')
+      if (this.#servesCalls) await this.#connection.call('tool.respond', { callId: id, ...result }, { signal: work.stop.signal })
+      else await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId: id, ...result }, { signal: work.stop.signal })
+      this.#running.delete(id)
+    } catch (error) {
+      if (work.stop.signal.aborted) return
+      const code = error instanceof HyperspaceError ? error.code : ''
+      // Retrying is safe: the peer returns NOT_FOUND if it already has the result.
+      if (code === 'CONNECTION_LOST' && !isRetry) return this.#send(work, true)
+      if (!hasFailed && !['NO_PEER', 'CONNECTION_LOST', 'TIMEOUT', 'NOT_FOUND'].includes(code)) {
+        // The output is not valid JSON or is too large.
+        work.result = failureOf(error)
+        return this.#send(work)
+      }
+      if (this.#servesCalls) this.#running.delete(id)
+      const unsent = [...this.#running.values()].filter(other => other.result)
+      if (unsent.length > maxUnsentResults) this.#running.delete(unsent[0]!.id)
+    }
+  }
+
+  #drop(id: string): void {
+    this.#running.get(id)?.stop.abort()
+    this.#running.delete(id)
+  }
+
+  #dropAll(): void {
+    for (const id of this.#running.keys()) this.#drop(id)
+  }
+}
+
+function failureOf(error: unknown): { error: string } {
+  const reason = error instanceof HyperspaceError ? error.advice : error instanceof Error ? error.message || error.name : String(error)
+  return { error: (reason.length > maxErrorLength ? `${reason.slice(0, maxErrorLength)} [truncated]` : reason) || 'The work failed without an error message.' }
+}
