@@ -12,6 +12,7 @@ using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Payments;
 using Hyperspace.Benchmarks.Profiles;
 using Hyperspace.Benchmarks.Scale;
+using Hyperspace.Benchmarks.Services;
 using Hyperspace.Benchmarks.Soak;
 using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Workloads;
@@ -113,6 +114,8 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     LearnCommand.Create(json),
     LessonsCommand.Create(json),
     SoakCommand.Create(json),
+    ServiceCommands.CreateSessions(json),
+    ServiceCommands.CreateDeployments(json),
     WorkloadCommand.Create(json),
     ClusterCommand.Create(json, minutes),
     ScaleCommand.Create(json),
