@@ -70,8 +70,10 @@ internal sealed partial class WorkersActor
         Timers.Cancel(ended);
         var unfinished = GetWork(ended.Worker).ToList();
         unfinished.ForEach(work => ended.Worker.Agent.Tell(new TaskCanceled(work.Id)));
-        OnAgentDisconnected(ended.Worker.Agent);
-        WithdrawTaskType(ended.Worker.TaskType);
+
+        // From here on, the worker leaves like a serving one.
+        _state = _state.AddWorker(ended.Worker);
+        OnAgentDisconnected(ended.Worker.Agent).ForEach(WithdrawTaskType);
         waiters.ForEach(waiter => waiter.Tell(new WorkerDrained(unfinished.Count)));
     }
 

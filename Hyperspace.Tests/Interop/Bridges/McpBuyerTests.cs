@@ -189,6 +189,23 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         Assert.Contains("\"done\"", await lines.ReadToEndAsync(), StringComparison.Ordinal);
     }
 
+    [ThoroughTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Replaced_server_finishes_its_running_call(bool isStateless)
+    {
+        await using var bridge = new McpBridge { IsStateless = isStateless };
+        var spec = fixture.Partner.Everything();
+        var tool = Assert.Single(await bridge.RegisterAsync(spec, "trigger-long-running-operation"));
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var running = bridge.SellAsync(tool, "ann", """{"duration":3,"steps":30}""", _ => started.TrySetResult());
+        await started.Task.WaitAsync(HangGuard.Timeout);
+
+        bridge.Servers.Add(spec with { Env = new Dictionary<string, string> { ["RELEASE"] = "second" } });
+        Assert.Null((await running).Error);
+        Assert.Null((await bridge.SellAsync(tool, "ann", """{"duration":0,"steps":1}""")).Error);
+    }
+
     [ThoroughFact]
     public async Task Public_tool_does_not_run_on_a_replacement_server_that_is_not_public()
     {

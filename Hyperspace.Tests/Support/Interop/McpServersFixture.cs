@@ -171,14 +171,14 @@ internal sealed class McpBridge : IAsyncDisposable
         _runner.PrepareAsync(new ToolDefinition("t", "", [], "{}", Amount.MicroUsdc(0)), new McpToolConfiguration(spec.Key, "t", "").ToString(), null, default);
 
     /// <summary>Calls a tool for a stranger, or for the owner if the buyer is null, after the check that precedes a payment.</summary>
-    public async Task<ToolRunResult> SellAsync(string name, string? buyer)
+    public async Task<ToolRunResult> SellAsync(string name, string? buyer, string parameters = "{}", Action<ToolProgress>? onProgress = null)
     {
         using var deadline = new CancellationTokenSource(HangGuard.Timeout);
         var (definition, configuration) = (State.Tools[name].Definition, State.Tools[name].Provider.Configuration);
-        var call = buyer is null ? null : new PricedCall(new CallKey(buyer, "request"), ToolPrice.From(definition));
+        var call = buyer is null ? null : new PricedCall(new CallKey(buyer, "request"), ToolPrice.From(definition)) { OnProgress = onProgress };
         return await _runner.PrepareAsync(definition, configuration, buyer, deadline.Token) is { } refusal
             ? ToolRunResult.Failure(refusal.Code, $"Unpaid: {refusal.Message}")
-            : await _runner.RunAsync(definition, configuration, "{}", call, deadline.Token);
+            : await _runner.RunAsync(definition, configuration, parameters, call, deadline.Token);
     }
 
     public async Task<int?> ProcessOf(McpServerSpec spec) =>
