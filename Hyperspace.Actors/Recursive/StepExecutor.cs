@@ -243,7 +243,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var subtaskId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt);
         var remaining = ToTimeout(state.GetRemainingTime(services.Time.GetUtcNow()));
         var timeout = step.Step.Timeout is { } limit && limit < remaining ? limit : remaining;
-        var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), GetCostLimit(state, step), timeout)
+        Amount? budget = step.Step.Budget is null ? null : GetCostLimit(state, step);
+        var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), budget, timeout)
         {
             HasDeadline = state.Begun.Request.HasDeadline || step.Step.Timeout is not null,
             IsShared = state.Begun.Request.IsShared,
@@ -334,23 +335,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     private static TimeSpan ToTimeout(TimeSpan remaining) => remaining > TimeSpan.FromMilliseconds(1) ? remaining : TimeSpan.FromMilliseconds(1);
 
-    /// <summary>
-    /// Returns the maximum amount that a step may spend. A step without its own budget can normally use the task's whole remaining budget, because the session
-    /// checks the worker's price before paying. A step that runs a nested plan has no known price, so it gets only a share. To compute that share, 10% of the
-    /// remaining budget is held back for later steps, and the rest is split equally among the unfinished steps.
-    /// </summary>
+    /// <summary>Returns the maximum amount that a step may spend. The session checks each price before paying.</summary>
     private static Amount GetCostLimit(TaskState state, StepState step)
     {
-        var remaining = state.Begun.Budget - state.Cost;
-        if (step.Step.Budget is { } stepBudget)
-        {
-            return stepBudget < remaining ? stepBudget : remaining;
-        }
-
-        var unfinishedSteps = (ulong)state.Steps.Count(s => s.Step.Kind != StepKind.Approval && s.Status is not (WorkStatus.Completed or WorkStatus.Failed));
-        return step.Step.Kind == StepKind.Plan && unfinishedSteps > 1
-            ? new Amount(remaining.MicroUnits / 10 * 9 / unfinishedSteps, remaining.Currency)
-            : remaining;
+        var remaining = state.Cost < state.Begun.Budget ? state.Begun.Budget - state.Cost : Amount.Zero(state.Cost.Currency);
+        return step.Step.Budget is { } stepBudget && stepBudget < remaining ? stepBudget : remaining;
     }
 
     // Tools take objects, so text is the message for a worker. Only a worker with a task type is known to accept the other parameters.

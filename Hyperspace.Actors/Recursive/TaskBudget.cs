@@ -12,9 +12,9 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
-/// Manages a task's budget, which involves two sessions. The paying session is the one that requested the task, and the whole budget is first reserved there.
-/// The task then makes its payments in a separate session of its own. Once the cost of every step is known, the total is charged to the paying session. Every
-/// method is safe to retry after a crash.
+/// Manages a task's budget, which involves two sessions. The paying session requested the task, and holds one reservation for it: either the explicit budget,
+/// or the amount that the task has drawn so far. The task makes its payments in a session of its own. Once the cost of every step is known, the total is
+/// charged to the paying session. Every method is safe to retry after a crash.
 /// </summary>
 internal sealed class TaskBudget(TaskServices services)
 {
@@ -33,7 +33,9 @@ internal sealed class TaskBudget(TaskServices services)
             return request with { Budget = request.Budget ?? Amount.Zero(Currency.Usdc) };
         }
 
-        var reply = await services.AskSessionAsync<SessionView>(new SessionCommands.Get(payer) { Scope = ProjectScope.Unrestricted }).ConfigureAwait(false);
+        var reply = await services
+            .AskSessionAsync<SessionView>(new SessionCommands.Get(payer, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted })
+            .ConfigureAwait(false);
         if (reply.IsRefused)
         {
             return reply.Refusal;
@@ -43,7 +45,9 @@ internal sealed class TaskBudget(TaskServices services)
         var lineage = ReferenceEquals(request.Lineage, TaskLineage.None) ? WorkerInput.ParseLineage(session.Context) : request.Lineage;
         return request with
         {
-            Budget = request.Budget ?? session.Budget.Remaining,
+            // Other reservations may be released while the task runs.
+            Budget = request.Budget ?? session.Budget.Remaining + session.Budget.Reserved,
+            DrawsOnSession = request.Budget is null,
             Lineage = lineage,
             IsShared = request.IsShared && !lineage.IsPrivate,
             TokenId = request.TokenId ?? session.TokenId,
@@ -53,7 +57,13 @@ internal sealed class TaskBudget(TaskServices services)
     /// <summary>Creates the command that reserves a task's budget in the session that pays for the task. Returns null if there is no such session.</summary>
     public static SessionCommands.Reserve? CreateReserveCommand(TaskEvents.Begun begun) =>
         begun.Request.SessionId is { } payer
-            ? new SessionCommands.Reserve(payer, begun.Id.Value, begun.Budget, GetOperationName(begun.Request), TaskCommands.ChannelPrefix + begun.Id)
+            ? new SessionCommands.Reserve(
+                payer,
+                begun.Id.Value,
+                GetInitialReservation(begun),
+                GetOperationName(begun.Request),
+                TaskCommands.ChannelPrefix + begun.Id
+            )
             {
                 Scope = ProjectScope.Unrestricted,
             }
@@ -68,6 +78,7 @@ internal sealed class TaskBudget(TaskServices services)
         {
             Scope = new ProjectScope(begun.Request.Owner).ForTenant(begun.Request.Tenant),
             TokenId = begun.Request.TokenId,
+            Parent = begun.Request.DrawsOnSession ? begun.Request.SessionId : null,
         };
 
     /// <summary>
@@ -108,7 +119,8 @@ internal sealed class TaskBudget(TaskServices services)
         var step = CreateStep(state, spent);
         if (CreateCommitCommand(begun, spent, step) is { } commit)
         {
-            var command = commit with { MayBeRefunded = settlement.MayBeRefunded };
+            // A worker's outside costs can exceed the amount that the task could draw.
+            var command = commit with { MayBeRefunded = settlement.MayBeRefunded, IsBilled = begun.Request.DrawsOnSession };
             await PollUntilAsync(command, reply => IsFinalCommitReply(reply, spent), _ => onDelayed(spent), stopping).ConfigureAwait(false);
         }
 
@@ -218,6 +230,8 @@ internal sealed class TaskBudget(TaskServices services)
             wait = wait * 2 < MaxPollInterval ? wait * 2 : MaxPollInterval;
         }
     }
+
+    private static Amount GetInitialReservation(TaskEvents.Begun begun) => begun.Request.DrawsOnSession ? Amount.Zero(begun.Budget.Currency) : begun.Budget;
 
     private static string GetOperationName(TaskRequest request) => $"{StepKinds.Task}:{request.TaskType ?? "any"}";
 }

@@ -124,6 +124,8 @@ internal sealed partial class SessionActor
     {
         if (_pendingRecalls.Count > 0 && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
             _pendingRecalls.ForEach(waiting => sessions.Tell(waiting.Recall, waiting.ReplyTo));
+        while (_unfunded.TryDequeue(out var unfunded))
+            _registry.Get<ActorKeys.Sessions>().Tell(unfunded.Command, unfunded.Caller);
         Context.Stop(Self);
     }
 

@@ -68,6 +68,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _lastUsedAt = Uptime;
             CheckIdleAfter(IdleTimeout);
             ResolveOpenReservations();
+            _funding = _state is null ? SessionFunding.Initial : SessionFunding.Unknown;
         });
 
         Command<ExpireSession>(expire =>
@@ -77,10 +78,15 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 new Refusal(ErrorCodes.SessionNotFound, $"Session '{id}' was deleted after its retention period. Begin a new session.")
             )
         );
-        Command<ISessionMessage>(OnCommand);
+        Command<ISessionMessage>(ExecuteWhenFunded);
+        Command<DrawCompleted>(OnDrawCompleted);
         Command<PollPayment>(OnPollPayment);
         Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(_state!.Begun.Id, missed.Key), ActorRefs.Nobody));
-        Command<PaymentStatus>(OnPaymentStatus);
+        Command<PaymentStatus>(payment =>
+        {
+            OnPaymentStatus(payment);
+            DrawIfNeeded();
+        });
         Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
         Command<IdleCheck>(_ => OnIdleCheck());
         Command<PollGateway>(_ => PollRecoveredCalls());
@@ -112,6 +118,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         _commits.Fail(WriteFailedReply);
         _pendingRecalls.ForEach(waiting => waiting.ReplyTo.Tell(WriteFailedReply));
         _pendingRecalls.Clear();
+        while (_unfunded.TryDequeue(out var unfunded))
+            unfunded.Caller.Tell(WriteFailedReply);
     }
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
@@ -122,28 +130,24 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         StopAfterJournalFailure();
     }
 
-    private void Reply(object reply) => _commits.Reply(Sender, reply);
+    private void Reply(object reply) => _commits.Reply(Caller, reply);
+
+    private Refusal? CheckScope(ISessionMessage command) =>
+        command switch
+        {
+            ScopedCommand scoped when _state?.IsHiddenFrom(scoped.Scope) == true => SessionState.NotFound(command.SessionId),
+            ScopedCommand scoped when _state?.IsUsableIn(scoped.Scope) == false => ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"),
+            _ => null,
+        };
 
     private void OnCommand(ISessionMessage command)
     {
         _lastUsedAt = Uptime;
-        if (command is ScopedCommand { Scope: var scope } && _state?.IsHiddenFrom(scope) == true)
-        {
-            Reply(SessionState.NotFound(command.SessionId));
-            return;
-        }
-
-        if (command is ScopedCommand scoped && _state?.IsUsableIn(scoped.Scope) == false)
-        {
-            Reply(ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"));
-            return;
-        }
-
         var now = _time.GetUtcNow();
         switch (command)
         {
             case SessionCommands.Check check when _state is not null:
-                Reply(_state.Check(check, _options.Guard, now));
+                Reply(_funding.Limit(_state, check)!.Check(check, _options.Guard, now));
                 break;
             case SessionCommands.LookUpIdempotencyKey recall when _state is not null:
                 Timers.Cancel(new RetryMissed(recall.IdempotencyKey));
@@ -180,7 +184,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void Execute(ISessionMessage command, DateTimeOffset now)
     {
-        var decision = SessionState.Decide(_state, command, _options.Guard, now);
+        var decision = SessionState.Decide(_funding.Limit(_state, command), command, _options.Guard, now);
         if (decision.Refusal is { } refusal)
         {
             Reply(refusal);
@@ -204,7 +208,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return;
         }
 
-        _registry.Get<ActorKeys.PayerChannels>().Forward(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId));
+        _registry
+            .Get<ActorKeys.PayerChannels>()
+            .Tell(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId), Caller);
         if (_state.DecideRefundClaim(abandon.IdempotencyKey) is { } claimed)
         {
             Append(claimed);
@@ -316,7 +322,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _pendingRecalls.RemoveAt(0);
         }
 
-        _pendingRecalls.Add((Sender, recall));
+        _pendingRecalls.Add((Caller, recall));
     }
 
     private void ReplyToPendingRecalls() =>
@@ -328,7 +334,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             return reply is not null;
         });
 
-    private static object CreateReply(SessionState state, ISessionMessage command) =>
+    private object CreateReply(SessionState state, ISessionMessage command) =>
         command switch
         {
             SessionCommands.Reserve reserve => new Reserved(reserve.SessionId, reserve.ReservationId, reserve.Amount, state.Remaining)
@@ -336,7 +342,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 TokenId = state.Open[reserve.ReservationId].TokenId,
                 ServesEndUsers = state.ServesEndUsers,
             },
-            SessionCommands.ReportUsage usage => state.GetAllowance(usage.MeterId),
+            SessionCommands.ReportUsage usage => _funding.GetAllowance(state, usage.MeterId),
+            SessionCommands.Draw draw => new Drawn(state.Open[draw.ReservationId].Amount, state.Open[draw.ReservationId].Revision),
             SessionCommands.Begin => state.View(withTrace: true),
             SessionCommands.Get get => state.View(withTrace: false) with
             {

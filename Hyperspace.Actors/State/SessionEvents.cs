@@ -22,6 +22,9 @@ internal static class SessionEvents
 
         /// <inheritdoc cref="ProjectScope.Tenant"/>
         public string? Tenant { get; init; }
+
+        /// <inheritdoc cref="SessionCommands.Begin.Parent"/>
+        public SessionId? Parent { get; init; }
     }
 
     /// <summary>A meter of outside usage reached new totals.</summary>
@@ -36,7 +39,13 @@ internal static class SessionEvents
 
         /// <inheritdoc cref="Reserved.TokenId"/>
         public string? TokenId { get; init; }
+
+        /// <summary>The number of times that the reservation was resized.</summary>
+        public int Revision { get; init; }
     }
+
+    /// <summary>The reservation of a task that draws on this session's budget has a new amount.</summary>
+    public sealed record Resized(string ReservationId, Amount Amount) : ISessionEvent;
 
     /// <summary>An operation's cost, <c>Step.Cost</c>, was charged to the session. The rest of the amount reserved for the operation was released.</summary>
     public sealed record Committed(string ReservationId, TraceStep Step) : ISessionEvent

@@ -21,6 +21,7 @@ internal static class SessionJournal
         new JournalFormat(Mapper)
             .Map<SessionEvents.Begun, SessionBegunV1>("session-begun:1")
             .Map<SessionEvents.AmountReserved, AmountReservedV1>("session-reserved:1")
+            .Map<SessionEvents.Resized, ReservationResizedV1>("session-resized:1")
             .Map<SessionEvents.Committed, ReservationCommittedV1>("session-committed:1")
             .Map<SessionEvents.Refunded, ReservationRefundedV1>("session-refunded:1")
             .Map<SessionEvents.RefundClaimed, RefundClaimedV1>("session-refund-claimed:1")

@@ -7,6 +7,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.State;
@@ -68,6 +69,9 @@ internal sealed partial record SessionState
     /// <summary>The counters that are used to rate-limit the session's operations and to detect loops.</summary>
     public SessionRateLimitState Guard { get; init; } = SessionRateLimitState.Empty;
 
+    /// <summary>The lower budget that applies to one decision, because the parent session grants no more. It is never persisted.</summary>
+    public Amount? Cap { get; init; }
+
     /// <summary>The part of the budget that is neither spent nor reserved.</summary>
     public Amount Remaining => GetBudgetAfter(Spent + Reserved);
 
@@ -94,6 +98,7 @@ internal sealed partial record SessionState
             (_, SessionCommands.Begin begin) => state.DecideRepeatedBegin(begin),
             (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.NormalizeCurrency(reserve.Amount) }, policy, now),
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.NormalizeCurrency(commit.Cost) }),
+            (_, SessionCommands.Draw draw) => SessionFunding.Decide(state, draw),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
             (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
             (_, SessionCommands.ReportUsage usage) => state.DecideUsage(usage with { Cost = state.NormalizeCurrency(usage.Cost) }, now),
@@ -121,6 +126,7 @@ internal sealed partial record SessionState
                     : state.IdempotentOperations,
                 Guard = state.Guard.RecordStart(reserved.At),
             },
+            (_, SessionEvents.Resized resized) => SessionFunding.Apply(state, resized),
             (_, SessionEvents.Committed committed) => state.Commit(committed),
             (_, SessionEvents.UsageReported usage) => state.AddUsage(usage),
             (_, SessionEvents.RefundClaimed claimed) => state.AwaitRefund(state.IdempotentOperations[claimed.IdempotencyKey]),
@@ -244,6 +250,7 @@ internal sealed partial record SessionState
                 MaxTokens = begin.MaxTokens,
                 TokenId = begin.TokenId,
                 Tenant = begin.Scope.Tenant,
+                Parent = begin.Parent,
             }
         );
     }
@@ -262,7 +269,7 @@ internal sealed partial record SessionState
     {
         if (Open.TryGetValue(reserve.ReservationId, out var open))
         {
-            return (open.Amount, open.Operation, open.ChannelKey) == (reserve.Amount, reserve.Operation, reserve.ChannelKey)
+            return IsRepeat(reserve, open)
                 ? SessionDecision.NoChange
                 : new Refusal(
                     ErrorCodes.Conflict,
@@ -277,7 +284,7 @@ internal sealed partial record SessionState
                 ErrorCodes.Conflict,
                 $"Idempotency key '{key}' is already in use in this session. Look up the result of the earlier operation, or use a new key."
             );
-        if (ValidateOperation(reserve.Operation, reserve.Amount, reserve.InputHash, policy, now) is { } refusal)
+        if (ValidateOperation(reserve.Operation, reserve.Amount, GetLoopKey(reserve), policy, now) is { } refusal)
             return refusal;
         if (
             IsInvalidName(reserve.ReservationId)
@@ -310,6 +317,13 @@ internal sealed partial record SessionState
 
     private bool IsKeyTaken(string key, SessionCommands.Reserve reserve) =>
         IdempotentOperations.TryGetValue(key, out var used) ? !ReplacesLostFreeCall(reserve, used) : RetiredKeys.Contains(key);
+
+    private static bool IsRepeat(SessionCommands.Reserve reserve, SessionEvents.AmountReserved open) =>
+        (open.Operation, open.ChannelKey) == (reserve.Operation, reserve.ChannelKey) && (open.Amount == reserve.Amount || open.Revision > 0);
+
+    // A plan's identical steps are no loop, because each has its own limit of attempts.
+    private string? GetLoopKey(SessionCommands.Reserve reserve) =>
+        TaskCommands.FindOwner(Begun.Id) is not null && ToolCommands.IsCallersKey(reserve.IdempotencyKey) ? null : reserve.InputHash;
 
     private static bool ReplacesLostFreeCall(SessionCommands.Reserve reserve, IdempotentOperation earlier) =>
         earlier is { Step: not null, Answer: null, Reserved.ChannelKey: null } && earlier.Reserved.ReservationId == reserve.Replaces;
@@ -407,7 +421,11 @@ internal sealed partial record SessionState
             : null;
     }
 
-    private Amount GetBudgetAfter(Amount used) => used < Begun.Max ? Begun.Max - used : Amount.Zero(Begun.Max.Currency);
+    private Amount GetBudgetAfter(Amount used)
+    {
+        var max = Cap is { } cap && cap < Begun.Max ? cap : Begun.Max;
+        return used < max ? max - used : Amount.Zero(max.Currency);
+    }
 
     private SessionEvents.UsageReported GetMeter(string id) => Meters.GetValueOrDefault(id) ?? new(id, Amount.Zero(Begun.Max.Currency), 0);
 

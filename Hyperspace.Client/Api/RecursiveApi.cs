@@ -15,7 +15,9 @@ namespace Hyperspace.Client.Api;
 /// </param>
 /// <param name="Plan">The plan that divides the task into steps.</param>
 /// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>
-/// <param name="Budget">The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends.</param>
+/// <param name="Budget">
+/// The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the session's budget when it starts.
+/// </param>
 /// <param name="TimeoutMs">
 /// The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted, the task runs while it advances, and a
 /// step times out after ten minutes without progress.
@@ -66,8 +68,9 @@ public sealed record RecursivePlan([MaxLength(1_048_576)] JsonElement Task, [Max
 /// <param name="TaskId">The task ID.</param>
 /// <param name="Wait">Whether to wait until the task ends or has an open question.</param>
 /// <param name="WithInput">Whether to include the task's input in the result.</param>
+/// <param name="ProgressOnly">Whether to return a summary in "progress" instead of the steps, the failures and the output.</param>
 [Method("recursive.get", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false, bool WithInput = false) : IRequest<TaskResult>;
+public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = false, bool WithInput = false, bool ProgressOnly = false) : IRequest<TaskResult>;
 
 /// <summary>
 /// Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied
@@ -93,6 +96,7 @@ public sealed record RecursiveAnswer(
 /// <param name="SessionId">The ID of the session to charge. Defaults to the session of the earlier task.</param>
 /// <param name="Budget">
 /// The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget, capped by the session's remaining budget.
+/// A task that drew on its session's budget does so again.
 /// </param>
 /// <param name="TimeoutMs">The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.</param>
 /// <param name="Wait">Whether to wait until the new task ends or has an open question.</param>
@@ -240,6 +244,7 @@ public sealed record TaskStep(
 /// <param name="Failures">The steps that failed, including those of nested plans. recursive.resume repeats them.</param>
 /// <param name="Input">The task's input. Present only if recursive.get was called with withInput.</param>
 /// <param name="Redacted">A message for the author that lists the redactions in the recorded run. Absent if there are none.</param>
+/// <param name="Progress">A summary of the steps. Present only if recursive.get was called with progressOnly.</param>
 public sealed record TaskResult(
     string TaskId,
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
@@ -258,8 +263,17 @@ public sealed record TaskResult(
     string? ResumedFrom,
     IReadOnlyList<FailedStep> Failures,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] StepCounts? Progress = null
 );
+
+/// <summary>A summary of a task's steps. A nested plan that has started counts as its own steps.</summary>
+/// <param name="Total">The number of steps known so far.</param>
+/// <param name="Completed">The number of completed steps.</param>
+/// <param name="Failed">The number of failed steps.</param>
+/// <param name="Running">The number of steps that workers are running.</param>
+/// <param name="Message">The reason why a step is waiting, or else a worker's progress message, if any.</param>
+public sealed record StepCounts(int Total, int Completed, int Failed, int Running, string? Message);
 
 /// <summary>A step that failed and has no attempts left.</summary>
 /// <param name="StepId">The step's ID. For a nested plan, the IDs of the outer and inner steps, separated by dots.</param>

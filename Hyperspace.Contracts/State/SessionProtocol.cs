@@ -32,7 +32,18 @@ public static class SessionCommands
 
         /// <summary>The ID of the scoped token whose limit applies to payments that name no other token, such as those of a task's steps and workers.</summary>
         public string? TokenId { get; init; }
+
+        /// <summary>The session on whose budget a task's session draws before each operation, or null if the whole budget is its own.</summary>
+        public SessionId? Parent { get; init; }
     }
+
+    /// <summary>Resizes the reservation of a task that draws on this session's budget. Safe to repeat or delay. Replies with <see cref="Drawn"/>.</summary>
+    /// <param name="SessionId">The ID of the paying session.</param>
+    /// <param name="ReservationId">The task's open reservation.</param>
+    /// <param name="Revision">The last revision that the task's session received. If it is outdated, the reservation does not shrink.</param>
+    /// <param name="Used">The amount that the task has spent or reserved, in micro-units.</param>
+    /// <param name="Demands">The amounts that the task's next operations need, in micro-units. Each is granted in full or not at all.</param>
+    public sealed record Draw(SessionId SessionId, string ReservationId, int Revision, ulong Used, IReadOnlyList<ulong> Demands) : ISessionMessage;
 
     /// <summary>
     /// Counts usage that was paid outside this peer, even if it exceeds the budget. The session keeps the highest totals of each meter, so a repeated or late
@@ -175,6 +186,9 @@ public sealed record Reserved(SessionId SessionId, string ReservationId, Amount 
     /// <summary>The ID of the scoped token that must also allow the amount before anything is signed, or null.</summary>
     public string? TokenId { get; init; }
 }
+
+/// <summary>The amount that a session holds for a task, and the number of times that the reservation was resized.</summary>
+public sealed record Drawn(Amount Amount, int Revision);
 
 /// <summary>The totals at which a meter exhausts its session's budget, given everything else that the session has spent.</summary>
 /// <param name="MaxCost">The limit of the meter's total cost.</param>

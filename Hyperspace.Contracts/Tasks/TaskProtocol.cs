@@ -48,7 +48,7 @@ public enum WorkStatus
 /// <param name="TaskType">The task type that a worker must serve, or null to use the worker with the best-matching description.</param>
 /// <param name="Plan">The plan as JSON text, or null for a single-step task.</param>
 /// <param name="SessionId">The session to charge, or null if the task has a standalone budget.</param>
-/// <param name="Budget">The maximum total cost including subtasks, or null to use the session's remaining budget.</param>
+/// <param name="Budget">The maximum total cost including subtasks, or null to draw on the session's budget as steps start.</param>
 /// <param name="Timeout">The timeout for the whole task. A task without a deadline has <see cref="MaxTimeout"/>.</param>
 public sealed record TaskRequest(string Input, string? TaskType, string? Plan, SessionId? SessionId, Amount? Budget, TimeSpan Timeout)
 {
@@ -57,6 +57,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 
     /// <summary>Whether the caller chose <see cref="Timeout"/>. Otherwise a step times out when it makes no progress for ten minutes.</summary>
     public bool HasDeadline { get; init; } = true;
+
+    /// <summary>Whether <see cref="Budget"/> is only an upper bound that is not reserved. The peer sets this for a request without a budget.</summary>
+    public bool DrawsOnSession { get; init; }
 
     /// <summary>Arbitrary JSON to store and return with the task.</summary>
     public string? Context { get; init; }

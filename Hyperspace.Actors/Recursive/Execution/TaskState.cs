@@ -98,8 +98,8 @@ internal sealed record StepState(
 }
 
 /// <summary>
-/// The immutable state of a task: its steps, their dependencies and the task's outcome. Each task spends money only through its own session. The task's budget
-/// is reserved from the session that requested the task. A task and all its subtasks together can therefore never spend or reserve more than the root task's
+/// The immutable state of a task: its steps, their dependencies and the task's outcome. Each task spends money only through its own session. The money
+/// is first reserved in the session that requested the task. A task and all its subtasks can therefore never spend or reserve more than the root task's
 /// budget.
 /// </summary>
 internal sealed record TaskState

@@ -225,8 +225,10 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             task = await WaitAsync(task, client, cancellationToken);
         }
 
-        var result = ToApi(await RunningTaskCost.UpdateAsync(actors, task, cancellationToken));
-        return result with { Input = request.WithInput ? ParseJson(task.Request.Input) : null };
+        task = await RunningTaskCost.UpdateAsync(actors, task, cancellationToken);
+        var progress = request.ProgressOnly ? await TaskStepCounter.CountAsync(actors, task, cancellationToken) : null;
+        var result = ToApi(request.ProgressOnly ? task with { Steps = [], Failures = [], Output = null, Text = null, Blocks = [] } : task);
+        return result with { Progress = progress, Input = request.WithInput ? ParseJson(task.Request.Input) : null };
     }
 
     private async Task<Dto.TaskResult> AnswerAsync(Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken cancellationToken)
@@ -282,7 +284,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         var taskRequest = earlier.Request with
         {
             SessionId = sessionId,
-            Budget = budget,
+            Budget = request.Budget is null && earlier.Request.DrawsOnSession ? null : budget,
             Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : earlier.Request.Timeout,
             HasDeadline = request.TimeoutMs is not null || earlier.Request.HasDeadline,
             Context = null,

@@ -16,8 +16,10 @@ internal static class TaskCommand
 {
     private const int InputRequiredExitCode = 3;
     private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
+    private const int MaxNamedFailures = 10;
 
     private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
 
     private static readonly JsonSerializerOptions Indented = new(ApiJson.Options) { WriteIndented = true };
 
@@ -31,7 +33,7 @@ internal static class TaskCommand
                 .Argument(r => r.Task, parse: Values.JsonOrText)
                 .Option(r => r.TaskType, "--type")
                 .Option(r => r.Plan, help: "A JSON file with the steps of a plan.", parse: Values.JsonFile)
-                .Option(r => r.Budget, help: "The maximum cost, in USDC (default: the remaining budget of --session, or else 0).")
+                .Option(r => r.Budget, help: "The maximum cost, in USDC (default: draw on the budget of --session, or else 0).")
                 .Option(r => r.TimeoutMs, "--timeout", "The deadline for the whole task, in seconds (default: none while it advances).", ToMilliseconds)
                 .With(r => r.SessionId, r => r.Audience, r => r.Reward)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
@@ -53,7 +55,7 @@ internal static class TaskCommand
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").With(r => r.Limit).Runs(ListAsync),
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks.").Runs(
-                (cli, r) => cli.ShowAsync(r, task => PrintTask(cli.Parsed, task, saveFiles: () => { }))
+                async (cli, r) => await ShowAsync(cli, await cli.CallAsync(r), saveFiles: () => { })
             ),
             new ApiCommand<RecursiveRate>("rate", "Judge a task's result, so that later tasks go to the best worker.")
                 .With(r => r.StepId)
@@ -69,7 +71,7 @@ internal static class TaskCommand
                 $"The task keeps running, and can spend up to {task.Budget} USDC. To stop it, run 'hyperspace task cancel {ShortIds.ForTask(task.TaskId)}'.";
             if (waits)
             {
-                task = await WaitForCompletionAsync(cli.Api, task.TaskId, cli.Token);
+                task = await WaitWithProgressAsync(cli, task);
             }
 
             cli.ExitCode = task.Status switch
@@ -78,7 +80,7 @@ internal static class TaskCommand
                 "input-required" => InputRequiredExitCode,
                 _ => 0,
             };
-            await cli.PrintAsync(task, _ => PrintTask(cli.Parsed, task, () => ResultFiles.SaveBlocks(task.Blocks, cli.Get(folder))));
+            await ShowAsync(cli, task, () => ResultFiles.SaveBlocks(task.Blocks, cli.Get(folder)));
         }
     }
 
@@ -92,10 +94,29 @@ internal static class TaskCommand
         throw CommandException.Usage($"Specify 1 to {MaxTimeoutSeconds} seconds.");
     }
 
+    private static async Task<TaskResult> WaitWithProgressAsync(CommandContext cli, TaskResult task)
+    {
+        var result = WaitForCompletionAsync(cli.Api, task.TaskId, cli.Token);
+        if (task.Status != "working" || (cli.IsJson && Terminal.IsErrorRedirected))
+        {
+            return await result;
+        }
+
+        Print.Notices($"Task {ShortIds.ForTask(task.TaskId)} is running.");
+        using var line = new TaskProgressLine(Terminal.Error, !Terminal.IsErrorRedirected);
+        var started = RealTime.Clock.GetTimestamp();
+        while (await Task.WhenAny(result, Task.Delay(ProgressInterval, RealTime.Clock)) != result)
+        {
+            var current = await cli.Api.CallAsync(new RecursiveGet(task.TaskId, ProgressOnly: true), cli.Token);
+            line.Show(current.Progress!, current.Spent, RealTime.Clock.GetElapsedTime(started), Print.GetWidth(Terminal.Error));
+        }
+
+        return await result;
+    }
+
     /// <summary>Long-polls until a task finishes or asks a question, because a task can outlast the timeout of a single API call.</summary>
     private static async Task<TaskResult> WaitForCompletionAsync(ApiClient client, string taskId, CancellationToken cancellationToken)
     {
-        using var waiting = ProgressIndicator.Start("Waiting for the task");
         while (true)
         {
             using var pollTimeout = new TimedCancellation(LongPollTimeout, RealTime.Clock, cancellationToken);
@@ -110,18 +131,17 @@ internal static class TaskCommand
         }
     }
 
-    private static void PrintTask(ParseResult parsed, TaskResult task, Action saveFiles)
+    private static async Task ShowAsync(CommandContext cli, TaskResult task, Action saveFiles)
     {
-        if (task.Steps.Count > 1)
+        var rows = cli.IsJson ? [] : await TaskStepTable.ReadAsync(cli, task);
+        await cli.PrintAsync(task, _ => PrintTask(cli.Parsed, task, rows, saveFiles));
+    }
+
+    private static void PrintTask(ParseResult parsed, TaskResult task, List<TaskStepTable.Row> rows, Action saveFiles)
+    {
+        if (task.Steps is not [{ TaskId: null }])
         {
-            new Table<TaskStepResult>()
-                .Label("STEP", step => step.Id)
-                .Label("STATUS", step => step.Status)
-                .Label("WORKER", step => PeerNames.Replace(step.Worker ?? step.Work))
-                .Number("TRIES", step => step.Attempts)
-                .Number("COST", step => step.Cost)
-                .Label("ERROR", step => CliErrorTranslator.Translate(parsed, step.Error ?? ""))
-                .Print(task.Steps);
+            TaskStepTable.Print(rows);
             Terminal.Out.WriteLine();
         }
 
@@ -144,7 +164,8 @@ internal static class TaskCommand
     private static void PrintSummary(ParseResult parsed, TaskResult task)
     {
         var error = task.Error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, task.Error)}";
-        Print.Notices($"{ShortIds.ForTask(task.TaskId)}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{error}");
+        var progress = task.Steps is [{ Progress: { } text }] ? $", {Print.EscapeLine(text)}" : "";
+        Print.Notices($"{ShortIds.ForTask(task.TaskId)}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{progress}{error}");
         if (task.Status == "failed")
         {
             Print.Notices(GetAdvice(task, error));
@@ -159,7 +180,13 @@ internal static class TaskCommand
 
     private static IEnumerable<string> GetAdvice(TaskResult task, string error)
     {
-        foreach (var step in task.Steps.Where(step => step is { Status: "failed", Attempts: > 1 }))
+        if (task.Failures.Count > 1)
+        {
+            var more = task.Failures.Count > MaxNamedFailures ? $" and {task.Failures.Count - MaxNamedFailures} more, which --json lists" : "";
+            yield return $"Failed steps: {string.Join(", ", task.Failures.Take(MaxNamedFailures).Select(failure => failure.StepId))}{more}.";
+        }
+
+        foreach (var step in task.Steps.Where(step => step is { Status: "failed", Attempts: > 1 }).Take(1))
         {
             yield return $"Step '{step.Id}' failed after {step.Attempts} attempts. To turn off retries, set \"tries\": 1 in a plan's step.";
         }
@@ -190,7 +217,7 @@ internal static class TaskCommand
         {
             foreach (var task in tasks)
             {
-                inputs[task.TaskId] = await FindInputAsync(cli, task.TaskId);
+                inputs[task.TaskId] = (await TaskStepTable.FindAsync(cli, new RecursiveGet(task.TaskId, WithInput: true)))?.Input;
             }
         }
 
@@ -202,18 +229,5 @@ internal static class TaskCommand
             .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)
             .Optional("TYPE", task => task.TaskType);
         await cli.PrintAsync(tasks, table.Print);
-    }
-
-    private static async Task<JsonElement?> FindInputAsync(CommandContext cli, string taskId)
-    {
-        try
-        {
-            return (await cli.Api.CallAsync(new RecursiveGet(taskId, WithInput: true), cli.Token)).Input;
-        }
-        catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
-        {
-            // A task is listed just before it begins, and can expire at any time.
-            return null;
-        }
     }
 }

@@ -152,7 +152,7 @@ internal static class Print
     /// <summary>Shortens text to an excerpt.</summary>
     internal static string Shorten(string text) => text.Length <= MaxExcerptLength ? text : $"{Truncation.GetPrefix(text, MaxExcerptLength - 1)}…";
 
-    private static int GetWidth(TextWriter writer)
+    internal static int GetWidth(TextWriter writer)
     {
         var isRedirected = writer == Terminal.Error ? Terminal.IsErrorRedirected : Terminal.IsOutputRedirected;
         if (isRedirected)

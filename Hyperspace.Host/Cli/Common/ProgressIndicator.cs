@@ -6,7 +6,7 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Shows a progress message with the elapsed time once an operation has taken two seconds. Disposing the indicator erases the line.</summary>
 internal sealed class ProgressIndicator : IDisposable
 {
-    private const string EraseLine = "\r\u001b[K";
+    public const string EraseLine = "\r\u001b[K";
     private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(1);
     private readonly Lock _gate = new();

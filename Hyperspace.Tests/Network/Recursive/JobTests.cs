@@ -78,6 +78,113 @@ public sealed class JobTests : VirtualTimeTest
         Assert.Equal(2, item.Tasks.Count);
     }
 
+    [Theory]
+    [InlineData(0.08, 8)]
+    [InlineData(0.055, 5)]
+    public async Task Parallel_tasks_draw_on_one_session_until_it_is_exhausted(decimal max, int completed)
+    {
+        await using var item = await ServeAsync("item", _ => "done");
+        var sessionId = await BeginAsync(max);
+        var tasks = await Task.WhenAll(
+            Enumerable
+                .Range(0, 8)
+                .Select(task =>
+                    CallAsync(
+                        "recursive.run",
+                        new
+                        {
+                            task,
+                            taskType = "item",
+                            sessionId,
+                        }
+                    )
+                )
+        );
+        Assert.Equal((completed, completed), (tasks.Count(task => (string?)task["status"] == "completed"), item.Tasks.Count));
+        Assert.Equal((completed * 0.01m, 0m), await GetBudgetAsync(sessionId));
+    }
+
+    [Fact]
+    public async Task Nested_plan_holds_only_its_unrefunded_payments_and_spends_the_whole_budget_after_a_restart()
+    {
+        await using var item = await ServeAsync("item", task => (int)task["data"]! == 0 ? throw new InvalidDataException("Bad.") : "done");
+        var inner = CreatePlan(4);
+        inner["steps"]![3]!["after"] = new JsonArray("ok");
+        inner["steps"]!.AsArray().Add(JsonNode.Parse("""{"id":"ok","approval":"Continue?"}"""));
+        var sessionId = await BeginAsync(0.03m);
+        var asking = await CallAsync(
+            "recursive.run",
+            new
+            {
+                task = "x",
+                sessionId,
+                plan = new { steps = new[] { new { id = "map", plan = inner } } },
+            }
+        );
+        var taskId = (string?)asking["taskId"];
+        await Network.PollAsync(
+            async () => (await CallAsync("recursive.get", new { taskId, progressOnly = true }))["progress"]!,
+            progress => ((int)progress["completed"]!, (int)progress["failed"]!, (int)progress["total"]!) == (2, 1, 5)
+        );
+        await Network.PollAsync(() => GetBudgetAsync(sessionId), budget => budget == (0m, 0.02m));
+
+        await Caller.RestartAsync();
+        var task = await CallAsync("recursive.answer", new { taskId, input = true });
+        Assert.Equal("map.i0", (string?)Assert.Single(task["failures"]!.AsArray())!["stepId"]);
+        Assert.Equal((0.03m, 0m), await GetBudgetAsync(sessionId));
+    }
+
+    [Fact]
+    public async Task Identical_steps_that_fail_are_not_mistaken_for_a_loop()
+    {
+        await using var item = await ServeAsync("item", _ => throw new InvalidDataException("Bad."));
+        var tool = (string?)
+            (
+                await CallAsync(
+                    "recursive.run",
+                    new
+                    {
+                        task = "x",
+                        plan = CreatePlan(1),
+                        budget = 1,
+                    }
+                )
+            )["steps"]![0]!["worker"];
+        var steps = Enumerable
+            .Range(0, 9)
+            .Select(i => new
+            {
+                id = $"s{i}",
+                tool,
+                after = i == 8 ? ["ok"] : Array.Empty<string>(),
+                tries = 1,
+            });
+        var plan = new { steps = steps.Append<object>(new { id = "ok", approval = "Continue?" }) };
+        var taskId = (string?)
+            (
+                await CallAsync(
+                    "recursive.run",
+                    new
+                    {
+                        task = new { message = "same" },
+                        plan,
+                        budget = 1,
+                    }
+                )
+            )["taskId"];
+        await Network.PollAsync(() => CallAsync("recursive.get", new { taskId }), task => task["failures"]!.AsArray().Count == 8);
+        await CallAsync("recursive.answer", new { taskId, input = true });
+        Assert.Equal(10, item.Tasks.Count);
+    }
+
+    private async Task<string> BeginAsync(decimal max) => (string)(await CallAsync("state.begin", new { budget = new { max } }))["id"]!;
+
+    private async Task<(decimal Spent, decimal Reserved)> GetBudgetAsync(string sessionId)
+    {
+        var budget = (await CallAsync("state.get", new { sessionId }))["budget"]!;
+        return ((decimal)budget["spent"]!, (decimal)budget["reserved"]!);
+    }
+
     private static JsonObject CreatePlan(int items) =>
         new()
         {

@@ -41,6 +41,8 @@ public class TaskBudgetTests
         public bool IsOpen { get; set; }
 
         public bool IsSettled { get; set; }
+
+        public SessionFunding Funding { get; set; } = SessionFunding.Initial;
     }
 
     private sealed class Tree(int seed)
@@ -48,6 +50,7 @@ public class TaskBudgetTests
         private readonly Random _random = new(seed);
         private readonly List<Node> _tasks = [];
         private readonly List<(SessionId Session, string Id, Amount Amount)> _calls = [];
+        private readonly List<SessionCommands.Draw> _delayed = [];
         private readonly Amount _max = Amount.MicroUsdc((ulong)new Random(seed).Next(0, 1000));
         private ImmutableDictionary<SessionId, SessionState> _sessions = ImmutableDictionary<SessionId, SessionState>.Empty;
         private Amount _paid = Amount.MicroUsdc(0);
@@ -80,12 +83,12 @@ public class TaskBudgetTests
 
         private void Act(SessionId root, int i)
         {
-            switch (_random.Next(5))
+            switch (_random.Next(8))
             {
                 case 0 when _tasks.Count < MaxTasks:
                     var payer = _tasks.Where(t => t.IsOpen).Select(t => t.Session).Append(root).ElementAt(_random.Next(_tasks.Count(t => t.IsOpen) + 1));
-                    var request = new TaskRequest("1", null, null, payer, null, TimeSpan.FromHours(1));
-                    Fund(new Node(new TaskEvents.Begun(new TaskId($"t{_tasks.Count}"), request, RandomAmount(payer), Start)));
+                    var request = new TaskRequest("1", null, null, payer, null, TimeSpan.FromHours(1)) { DrawsOnSession = _random.Next(3) > 0 };
+                    Fund(new Node(new TaskEvents.Begun(new TaskId($"task_{_tasks.Count}"), request, RandomAmount(payer), Start)));
                     break;
                 case 1 or 2 when _tasks.Exists(t => t.IsOpen):
                     var worker = _tasks.Where(t => t.IsOpen).ElementAt(_random.Next(_tasks.Count(t => t.IsOpen)));
@@ -101,6 +104,15 @@ public class TaskBudgetTests
                     break;
                 case 4 when _tasks.Count > 0:
                     Settle(_tasks[_random.Next(_tasks.Count)]);
+                    break;
+                case 5 when _tasks.Count > 0:
+                    _tasks[_random.Next(_tasks.Count)].Funding = SessionFunding.Unknown;
+                    break;
+                case 6 when _tasks.Find(t => t.Funding.IsOutdated(_sessions[t.Session])) is { } outdated:
+                    Draw(outdated, []);
+                    break;
+                case 7 when _delayed.Count > 0:
+                    SendOnce(_delayed[_random.Next(_delayed.Count)]);
                     break;
             }
         }
@@ -153,10 +165,28 @@ public class TaskBudgetTests
             return isAccepted;
         }
 
+        /// <summary>Draws on a task's parent. The request or its reply may be lost, and the request may arrive again at any later time.</summary>
+        private void Draw(Node task, ISessionMessage[] commands)
+        {
+            (task.Funding, var draw) = task.Funding.Request(_sessions[task.Session], commands);
+            _delayed.Add(draw);
+            if (_random.Next(8) > 0 && SendOnce(draw) && _random.Next(8) > 0)
+            {
+                var held = _sessions[draw.SessionId].Open[draw.ReservationId];
+                task.Funding = task.Funding.OnDrawn(new Drawn(held.Amount, held.Revision));
+            }
+        }
+
         private bool SendOnce(ISessionMessage command)
         {
             var state = _sessions.GetValueOrDefault(command.SessionId);
-            var decision = SessionState.Decide(state, command, Policy, Start);
+            var task = _tasks.Find(t => t.Session == command.SessionId);
+            if (task?.Funding.Covers(state, command) == false)
+            {
+                Draw(task, [command]);
+            }
+
+            var decision = SessionState.Decide(task?.Funding.Limit(state, command) ?? state, command, Policy, Start);
             if (decision.Event is { } evt)
             {
                 _sessions = _sessions.SetItem(command.SessionId, SessionState.Apply(state, evt));

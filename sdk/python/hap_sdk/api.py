@@ -2566,6 +2566,21 @@ class StatementLine(Record):
     """The hash of the transaction that moved the money, or null if there is none or its hash is unknown."""
 
 
+class StepCounts(Record):
+    """A summary of a task's steps. A nested plan that has started counts as its own steps."""
+
+    total: int
+    """The number of steps known so far."""
+    completed: int
+    """The number of completed steps."""
+    failed: int
+    """The number of failed steps."""
+    running: int
+    """The number of steps that workers are running."""
+    message: Optional[str]
+    """The reason why a step is waiting, or else a worker's progress message, if any."""
+
+
 class StoppingPeer(Record):
     """Confirms that the peer is shutting down."""
 
@@ -2699,6 +2714,8 @@ class TaskResult(Record):
     """The task's input. Present only if recursive.get was called with with_input."""
     redacted: Optional[str]
     """A message for the author that lists the redactions in the recorded run. Absent if there are none."""
+    progress: Optional[StepCounts]
+    """A summary of the steps. Present only if recursive.get was called with progress_only."""
 
 
 class TaskStepResult(Record):
@@ -3136,7 +3153,7 @@ SkillPage._records = {"skills": SkillInfo}
 StoredMemory._records = {"preview": NotePreview}
 StreamResult._records = {"receipt": Receipt}
 TaskProgress._records = {"task": TaskResult}
-TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion, "failures": FailedStep}
+TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion, "failures": FailedStep, "progress": StepCounts}
 TaskStepResult._records = {"history": TaskAttempt}
 Tool._records = {"annotations": DeclaredAnnotations}
 ToolResult._records = {"receipt": Receipt, "step": TraceStep, "budget": Budget}

@@ -1538,6 +1538,8 @@ export interface RecursiveGetParams {
   wait?: boolean | null | undefined
   /** Whether to include the task's input in the result. Default: false. */
   withInput?: boolean | null | undefined
+  /** Whether to return a summary in "progress" instead of the steps, the failures and the output. Default: false. */
+  progressOnly?: boolean | null | undefined
 }
 
 /** The parameters of recursive.list. */
@@ -1584,7 +1586,7 @@ export interface RecursiveResumeParams {
   taskId: string
   /** The ID of the session to charge. Defaults to the session of the earlier task. */
   sessionId?: string | null | undefined
-  /** The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget, capped by the session's remaining budget. */
+  /** The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget, capped by the session's remaining budget. A task that drew on its session's budget does so again. */
   budget?: number | string | BudgetTerms | null | undefined
   /** The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task. */
   timeoutMs?: number | null | undefined
@@ -1602,7 +1604,7 @@ export interface RecursiveRunParams {
   plan?: TaskPlan | null | undefined
   /** The ID of the session to charge. If omitted, the task is limited only by its own budget parameter. */
   sessionId?: string | null | undefined
-  /** The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends. */
+  /** The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the session's budget when it starts. */
   budget?: number | string | BudgetTerms | null | undefined
   /** The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted, the task runs while it advances, and a step times out after ten minutes without progress. */
   timeoutMs?: number | null | undefined
@@ -4470,6 +4472,20 @@ export interface StatementLine {
   transactionHash: string | null
 }
 
+/** A summary of a task's steps. A nested plan that has started counts as its own steps. */
+export interface StepCounts {
+  /** The number of steps known so far. */
+  total: number
+  /** The number of completed steps. */
+  completed: number
+  /** The number of failed steps. */
+  failed: number
+  /** The number of steps that workers are running. */
+  running: number
+  /** The reason why a step is waiting, or else a worker's progress message, if any. */
+  message: string | null
+}
+
 /** Confirms that the peer is shutting down. */
 export interface StoppingPeer {
   /** The ID of the peer. */
@@ -4592,6 +4608,8 @@ export interface TaskResult {
   input?: unknown
   /** A message for the author that lists the redactions in the recorded run. Absent if there are none. */
   redacted?: string
+  /** A summary of the steps. Present only if recursive.get was called with progressOnly. */
+  progress?: StepCounts
 }
 
 /** The status and result of one step of a task. */

@@ -1641,14 +1641,22 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id, "error": error}
         return self._caller.call("recursive.fail", params, api.NotedTask)
 
-    def get(self, task_id: str, *, wait: Optional[bool] = None, with_input: Optional[bool] = None) -> api.TaskResult:
+    def get(
+        self,
+        task_id: str,
+        *,
+        wait: Optional[bool] = None,
+        with_input: Optional[bool] = None,
+        progress_only: Optional[bool] = None,
+    ) -> api.TaskResult:
         """Returns the current state of a task.
 
         task_id: The task ID.
         wait: Whether to wait until the task ends or has an open question. Default: False.
         with_input: Whether to include the task's input in the result. Default: False.
+        progress_only: Whether to return a summary in "progress" instead of the steps, the failures and the output. Default: False.
         """
-        params = {"taskId": task_id, "wait": wait, "withInput": with_input}
+        params = {"taskId": task_id, "wait": wait, "withInput": with_input, "progressOnly": progress_only}
         return self._caller.call("recursive.get", params, api.TaskResult)
 
     def list(
@@ -1714,7 +1722,7 @@ class RecursiveMethods(ServeMixin, Methods):
         task_id: The ID of the failed or canceled task.
         session_id: The ID of the session to charge. Defaults to the session of the earlier task.
         budget: The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget, capped by the
-            session's remaining budget.
+            session's remaining budget. A task that drew on its session's budget does so again.
         timeout_ms: The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.
         wait: Whether to wait until the new task ends or has an open question. Default: True.
         """
@@ -1746,8 +1754,8 @@ class RecursiveMethods(ServeMixin, Methods):
             best-matching description is used.
         plan: The plan that divides the task into steps.
         session_id: The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.
-        budget: The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task
-            ends.
+        budget: The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the
+            session's budget when it starts.
         timeout_ms: The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted,
             the task runs while it advances, and a step times out after ten minutes without progress.
         wait: Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll
