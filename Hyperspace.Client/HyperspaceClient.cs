@@ -44,7 +44,7 @@ public sealed record HyperspaceClientOptions
     /// <summary>The budget of the default session, which <see cref="HyperspaceClient.CallToolAsync"/> charges. The default is 1 USDC.</summary>
     public BudgetTerms Budget { get; init; } = 1m;
 
-    /// <summary>The timeout for an API call. The default is 11 minutes, because a tool call can take up to 10 minutes.</summary>
+    /// <summary>The timeout for an API call, unless it waits for a task. The default is 11 minutes, because a tool call can take 10.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(11);
 
     /// <summary>
@@ -68,11 +68,15 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan DnsRefreshInterval = TimeSpan.FromMinutes(2);
 
+    // A proxy closes a quiet connection after a longer time than this.
+    private static readonly TimeSpan MinIdleTimeout = TimeSpan.FromSeconds(20);
+
     private readonly string _id = Guid.NewGuid().ToString("N");
     private readonly HyperspaceClientOptions _options;
     private readonly string _dataDirectory;
     private readonly PeerLocation? _configured;
     private readonly HttpClient _http;
+    private readonly HttpClient _taskHttp;
     private readonly CallLimiter _limiter = new();
     private readonly ConcurrentDictionary<FunctionOffer, bool> _offers = new();
     private readonly string _sessionKey = Guid.CreateVersion7().ToString("N");
@@ -85,11 +89,17 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         _options = options ?? new HyperspaceClientOptions();
         _dataDirectory = Path.GetFullPath(_options.DataDirectory ?? PeerLocation.DefaultDataDirectory);
         _configured = PeerLocation.FromOptions(_options);
+        _http = CreateHttpClient(_options.Timeout);
+        _taskHttp = CreateHttpClient(Timeout.InfiniteTimeSpan);
 
         // A remote peer's certificate replaces the listener's proof, which cannot pass a proxy.
-        _http = IsRemote
-            ? new(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = DnsRefreshInterval }) { Timeout = _options.Timeout }
-            : LocalConnection.CreateHttpClient(_configured is null ? _dataDirectory : null, _options.Timeout);
+        HttpClient CreateHttpClient(TimeSpan timeout)
+        {
+            var directory = _configured is null ? _dataDirectory : null;
+            return IsRemote
+                ? new(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = DnsRefreshInterval }) { Timeout = timeout }
+                : LocalConnection.CreateHttpClient(directory, timeout);
+        }
     }
 
     private bool IsRemote => _configured?.Url.Scheme == Uri.UriSchemeHttps;
@@ -101,7 +111,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         var call = new PreparedCall(request is ToolInvoke { Folder: null } invoke && !IsRemote ? invoke with { Folder = _options.Folder } : request);
         try
         {
-            using var response = await PostAsync(call, isStream: false, cancellationToken).ConfigureAwait(false);
+            using var response = await PostAsync(call, isStream: false, WaitsForTask(request), cancellationToken).ConfigureAwait(false);
             var reply = await response.Content.ReadFromJsonAsync<JsonObject>(cancellationToken).ConfigureAwait(false);
             return PreparedCall.GetResult(reply!).Deserialize<TResult>(ApiJson.Options)!;
         }
@@ -115,7 +125,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <summary>Calls a method that keeps its connection open, and passes on its response and notifications until the connection ends.</summary>
     internal async Task ListenAsync(IRequest request, Action<JsonNode> onMessage, CancellationToken cancellationToken)
     {
-        using var response = await PostAsync(new PreparedCall(request), isStream: true, cancellationToken).ConfigureAwait(false);
+        using var response = await PostAsync(new PreparedCall(request), isStream: true, waitsForTask: false, cancellationToken).ConfigureAwait(false);
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false));
         while (await lines.ReadLineAsync(cancellationToken).ConfigureAwait(false) is { } line)
         {
@@ -123,14 +133,15 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         }
     }
 
-    private async Task<HttpResponseMessage> PostAsync(PreparedCall call, bool isStream, CancellationToken cancellationToken)
+    private async Task<HttpResponseMessage> PostAsync(PreparedCall call, bool isStream, bool waitsForTask, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
         {
             var peer = await FindPeerAsync(cancellationToken).ConfigureAwait(false);
             try
             {
-                return await SendAsync(peer, call, isStream, cancellationToken).ConfigureAwait(false);
+                var sending = waitsForTask ? WaitForTaskAsync(peer, call, cancellationToken) : SendAsync(_http, peer, call, isStream, cancellationToken);
+                return await sending.ConfigureAwait(false);
             }
             catch (HttpRequestException e) when (attempt < MaxAttempts && (call.IsRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
             {
@@ -218,7 +229,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <summary>Disposes the client's offers, ends the default session, if a call began it, and disposes the client.</summary>
     public async ValueTask DisposeAsync()
     {
-        using (_http)
+        using (this)
         {
             await DisposeOffersAsync().ConfigureAwait(false);
             if (Interlocked.Exchange(ref _sessionId, null) is { } session)
@@ -239,6 +250,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     public void Dispose()
     {
         _http.Dispose();
+        _taskHttp.Dispose();
         _ = DisposeOffersAsync();
     }
 
@@ -270,7 +282,29 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             ?? throw new HyperspaceException($"No trusted peer offers a tool named '{name}'. Pass a tool ID from tool.discover.", "TOOL_NOT_FOUND");
     }
 
-    private async Task<HttpResponseMessage> SendAsync(PeerLocation peer, PreparedCall call, bool isStream, CancellationToken cancellationToken)
+    private static bool WaitsForTask(IRequest request) =>
+        request is RecursiveRun { Wait: true } or RecursiveGet { Wait: true } or RecursiveAnswer { Wait: true } or RecursiveResume { Wait: true };
+
+#pragma warning disable RS0030 // The client waits for another process.
+    private async Task<HttpResponseMessage> WaitForTaskAsync(PeerLocation peer, PreparedCall call, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var sentAt = Stopwatch.GetTimestamp();
+            try
+            {
+                return await SendAsync(_taskHttp, peer, call, isStream: false, cancellationToken).ConfigureAwait(false);
+            }
+            catch (HttpRequestException e)
+                when (call.IsRepeatable && e.HttpRequestError != HttpRequestError.ConnectionError && Stopwatch.GetElapsedTime(sentAt) >= MinIdleTimeout)
+            {
+                // A task can outlast any number of connections.
+            }
+        }
+    }
+#pragma warning restore RS0030
+
+    private async Task<HttpResponseMessage> SendAsync(HttpClient http, PeerLocation peer, PreparedCall call, bool isStream, CancellationToken cancellationToken)
     {
         using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
@@ -284,7 +318,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         message.Content = new ByteArrayContent(call.Json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
         message.Headers.Accept.ParseAdd(isStream ? "application/x-ndjson" : "application/json");
         var completion = isStream ? HttpCompletionOption.ResponseHeadersRead : HttpCompletionOption.ResponseContentRead;
-        var response = await _http.SendAsync(message, completion, cancellationToken).ConfigureAwait(false);
+        var response = await http.SendAsync(message, completion, cancellationToken).ConfigureAwait(false);
         using var failed = response.IsSuccessStatusCode ? null : response;
         if (IsRemote && response.Headers.WwwAuthenticate.Count > 0)
         {

@@ -107,6 +107,13 @@ class Calls(WithAsyncClient):
         self.assertEqual("CONNECTION_LOST", failed.code)
         self.assertEqual(1, keys.count(failed.idempotency_key))
 
+    def test_task_outlasts_the_timeout_and_the_retries_of_its_client(self) -> None:
+        self.peer.responses["recursive.run"] = in_sequence(lost, lost, result({"status": "completed"}))
+        self.client = self.new_client(timeout=1e-9, retries=1)
+        with mock.patch("hap_sdk._async.calls._MIN_IDLE_TIMEOUT", 0), mock.patch("hap_sdk._sync.calls._MIN_IDLE_TIMEOUT", 0):
+            self.assertEqual("completed", self.wait_for(self.client.recursive.run("x")).status)
+        self.assertEqual(1, len({params["idempotencyKey"] for params in self.peer.params("recursive.run")}))
+
     def test_client_waits_for_a_starting_peer(self) -> None:
         self.peer.responses["micropayments.channel.open"] = in_sequence(status(503), status(503), result(CHANNEL))
         self.assertEqual("0x1", self.wait_for(self.client.micropayments.channel.open("p", 5)).channel_id)

@@ -1,5 +1,5 @@
 import { LocalTransport } from '#node'
-import { type CallOptions, type Method, errorCodes, methods } from './api.js'
+import { type CallOptions, type Method, type RecursiveRunParams, errorCodes, methods } from './api.js'
 import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
@@ -11,6 +11,9 @@ const cancelTimeoutMs = 5000
 // These stay below the peer's limits of concurrent requests.
 const maxCallsPerTool = 512
 const maxRemoteCalls = 96
+const maxRemoteTasks = 64
+// A proxy, or fetch itself, closes a quiet connection after a longer time than this.
+const minIdleTimeoutMs = 20_000
 
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
@@ -30,6 +33,7 @@ export interface Message {
 export class Connection {
   readonly #transport: Transport
   readonly #limiter: Limiter
+  readonly #remoteTasks = new Limiter(maxRemoteTasks)
 
   constructor(options: PeerOptions) {
     this.#transport = options.url && /^https:/i.test(options.url) ? new HttpsTransport(options.url, options.token) : new LocalTransport(options)
@@ -40,9 +44,16 @@ export class Connection {
   async call(method: Method, params: object = {}, options: CallOptions = {}): Promise<unknown> {
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
+    if (method === 'recursive.run') return this.#runTask(params, options, send)
     if (method !== 'tool.invoke') return send()
     // Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
     return this.#limiter.run(this.#transport instanceof HttpsTransport ? '' : (params as { toolId: string }).toolId, options.signal, send)
+  }
+
+  #runTask({ taskType, sessionId, wait }: Partial<RecursiveRunParams>, { signal }: CallOptions, send: () => Promise<unknown>): Promise<unknown> {
+    // A subtask must not wait behind the task whose handler awaits it.
+    if (!(this.#transport instanceof HttpsTransport)) return this.#limiter.run(`${taskType} ${sessionId} ${wait}`, signal, send)
+    return /^ses_(task|work)_/.test(sessionId ?? '') ? send() : this.#remoteTasks.run('', signal, send)
   }
 
   async #send(call: Call, params: object, options: CallOptions): Promise<unknown> {
@@ -94,7 +105,8 @@ export class Connection {
 
   async #withRetries<T>(call: Call, { signal }: CallOptions, send: () => Promise<T>, backoffs = retryDelays): Promise<T> {
     let lastError: NoResponseError | undefined
-    for (const backoff of [...backoffs, undefined]) {
+    for (let failures = 0; ; failures++) {
+      const sentAt = Date.now()
       try {
         return await send()
       } catch (error) {
@@ -104,11 +116,13 @@ export class Connection {
         if (!(error instanceof NoResponseError) && !isRestarting) throw error
         if (error instanceof NoResponseError) lastError = error
         this.#transport.forget?.()
+        // A task can outlast any number of connections.
+        if (call.method.startsWith('recursive.') && lastError!.sent && Date.now() - sentAt >= minIdleTimeoutMs) failures = 0
+        const backoff = backoffs[failures]
         if (backoff === undefined || (lastError!.sent && !call.isRetryable)) throw call.connectionError(lastError, this.#transport.remedy)
         await delay(backoff, signal)
       }
     }
-    throw call.connectionError(lastError, this.#transport.remedy)
   }
 
   async #post(call: Call, accept: string, { signal }: CallOptions): Promise<Reply> {

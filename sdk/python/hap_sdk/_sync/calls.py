@@ -28,6 +28,12 @@ _CANCEL_TIMEOUT = 5.0
 # These stay below the peer's limits of concurrent requests.
 _MAX_CALLS_PER_TOOL = 512
 _MAX_REMOTE_CALLS = 96
+_MAX_REMOTE_TASKS = 64
+# The peer ends a task after seven days of work and one day of open questions.
+_TASK_TIMEOUT = 9 * 24 * 3600.0
+# A proxy closes a quiet connection after a longer time than this.
+_MIN_IDLE_TIMEOUT = 20.0
+_WAITS_BY_DEFAULT = {"recursive.run": True, "recursive.answer": True, "recursive.resume": True, "recursive.get": False}
 _lines_lock = threading.Lock()
 _log = logging.getLogger("hap_sdk")
 
@@ -83,6 +89,14 @@ class Caller:
                 self.refresh(session)
 
     def _send_in_turn(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
+        if method in _WAITS_BY_DEFAULT and params.get("wait", _WAITS_BY_DEFAULT[method]):
+            timeout = timeout or _TASK_TIMEOUT
+        # A subtask must not wait behind the task whose handler awaits it.
+        session = str(params.get("sessionId"))
+        if method == "recursive.run" and not (self.is_remote and session.startswith(("ses_task_", "ses_work_"))):
+            name = f"task {params.get('taskType')} {session} {params.get('wait')}"
+            with self._line("remote tasks", _MAX_REMOTE_TASKS) if self.is_remote else self._line(name, _MAX_CALLS_PER_TOOL):
+                return self._send(method, params, timeout)
         if method != "tool.invoke":
             return self._send(method, params, timeout)
         # Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
@@ -150,6 +164,7 @@ class Caller:
         backoffs, deadline = iter(self._backoffs), time.monotonic() + _START_TIMEOUT
         started = time.monotonic()
         while True:
+            sent_at = time.monotonic()
             try:
                 result = send(self._find())
                 self._was_reached = True
@@ -157,6 +172,9 @@ class Caller:
                     self._program.mark_ready()
                 return result
             except NoResponse as error:
+                # A task can outlast any number of connections.
+                if timeout == _TASK_TIMEOUT and error.was_sent and time.monotonic() - sent_at >= _MIN_IDLE_TIMEOUT:
+                    backoffs, deadline = iter(self._backoffs), time.monotonic() + _START_TIMEOUT
                 backoff = self._next_backoff(error, is_retryable, backoffs, deadline)
                 if not backoff or (timeout is not None and time.monotonic() - started > timeout):
                     raise

@@ -47,7 +47,7 @@ class SyncHAPClient(Api):
         command: The command that starts the peer, with any leading arguments.
         retries: The maximum number of retries after a lost response. Only calls that change nothing or have an idempotency key are
             retried.
-        timeout: The response timeout in seconds. A tool call can take up to ten minutes.
+        timeout: The response timeout in seconds. A tool call can take up to ten minutes. Waiting for a task has no timeout.
         folder: The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is
             the home directory or one of its ancestors, or url is set.
         budget: The budget of the default session, which ``tool.call`` charges.
