@@ -17,6 +17,7 @@ internal static class TaskCommand
     private const int InputRequiredExitCode = 3;
     private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
     private const int MaxNamedFailures = 10;
+    private const int MaxOutputLines = 12;
 
     private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
@@ -145,7 +146,7 @@ internal static class TaskCommand
             Terminal.Out.WriteLine();
         }
 
-        PrintValues(task.Text, task.Output);
+        PrintOutput(task, isLargePlan: rows.Exists(row => row.IsSummary));
         saveFiles();
 
         // Links and embedded text are not saved as files. The output of many workers already includes them.
@@ -159,6 +160,22 @@ internal static class TaskCommand
         }
 
         PrintSummary(parsed, task);
+    }
+
+    // One entry for each of many steps would scroll the steps out of the terminal. The output of a single final step is the answer, so it is never cut.
+    private static void PrintOutput(TaskResult task, bool isLargePlan)
+    {
+        var isByStep =
+            task.Output is { ValueKind: JsonValueKind.Object } output && (task.Status != "completed" || output.FindMember(task.Steps[^1].Id) is not null);
+        var lines = isLargePlan && isByStep && !Terminal.IsOutputRedirected ? JsonSerializer.Serialize(task.Output, Indented).Split(Indented.NewLine) : [];
+        if (lines.Length <= MaxOutputLines)
+        {
+            PrintValues(task.Text, task.Output);
+            return;
+        }
+
+        PrintValues(lines.Take(MaxOutputLines));
+        Print.Notices($"{lines.Length - MaxOutputLines} more lines. For all of them, run: hyperspace task get {ShortIds.ForTask(task.TaskId)} --json");
     }
 
     private static void PrintSummary(ParseResult parsed, TaskResult task)

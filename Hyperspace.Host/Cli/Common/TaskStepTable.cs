@@ -34,7 +34,7 @@ internal static class TaskStepTable
         {
             var work = rest.Select(step => step.Work).Distinct().ToList() is [var only] ? PeerNames.Replace(only) : "";
             var note = rest.Select(step => step.Progress).FirstOrDefault(progress => progress is not null) ?? "";
-            rows.Add(new($"{prefix}* ({rest.Count()})", rest.Key, work, rest.Sum(step => step.Attempts), rest.Sum(step => step.Cost), note));
+            rows.Add(new($"{prefix}* ({rest.Count()})", rest.Key, work, rest.Sum(step => step.Attempts), rest.Sum(step => step.Cost), note, IsSummary: true));
         }
 
         return rows;
@@ -67,5 +67,5 @@ internal static class TaskStepTable
     private static string GetStatus(TaskResult task, TaskStepResult step) => task.EndedAt is not null && step.Status == "waiting" ? "not run" : step.Status;
 
     /// <summary>One step, or the unlisted steps of a plan that have the same status.</summary>
-    internal sealed record Row(string Step, string Status, string Worker, int Tries, decimal Cost, string Note);
+    internal sealed record Row(string Step, string Status, string Worker, int Tries, decimal Cost, string Note, bool IsSummary = false);
 }

@@ -234,7 +234,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
 
         var resumed = await Cli.RunAsync(null, "task", "resume", taskId, "--data", peers.Caller.DataDirectory);
         Assert.Equal((3, "x\nShip it?\n"), (resumed.ExitCode, resumed.Output));
-        var hint = resumed.Errors.Split('\n')[0].Replace("yes|no", "yes", StringComparison.Ordinal).Split("hyperspace ")[1];
+        var hint = resumed.Errors.Replace("yes|no", "yes", StringComparison.Ordinal).Split("hyperspace ")[1].Split('\n')[0];
         var answered = await Cli.RunAsync(null, [.. hint.Split(' '), "--data", peers.Caller.DataDirectory]);
         Assert.Equal((0, "x\n"), (answered.ExitCode, answered.Output));
     }
