@@ -21,9 +21,7 @@ internal static class TaskStepTable
             var nested = step.TaskId is { } id ? await FindAsync(cli, new RecursiveGet(id)) : null;
             var error = nested is { Failures.Count: > 0 } ? null : step.Error;
             var note = step.Progress ?? CliErrorTranslator.Translate(cli.Parsed, error ?? "");
-            rows.Add(
-                new(prefix + step.Id, GetStatus(task, step), PeerNames.Replace(step.Worker ?? step.Work), step.Attempts, nested?.Spent ?? step.Cost, note)
-            );
+            rows.Add(new(prefix + step.Id, GetStatus(task, step), step.Worker ?? step.Work, step.Attempts, nested?.Spent ?? step.Cost, note));
             if (nested is not null)
             {
                 rows.AddRange(await ReadAsync(cli, nested, $"{prefix}{step.Id}.", maxRows / listed.Count(other => other.TaskId is not null)));
@@ -32,7 +30,7 @@ internal static class TaskStepTable
 
         foreach (var rest in task.Steps.Except(listed).GroupBy(step => GetStatus(task, step)))
         {
-            var work = rest.Select(step => step.Work).Distinct().ToList() is [var only] ? PeerNames.Replace(only) : "";
+            var work = rest.Select(step => step.Work).Distinct().ToList() is [var only] ? only : "";
             var note = rest.Select(step => step.Progress).FirstOrDefault(progress => progress is not null) ?? "";
             rows.Add(new($"{prefix}* ({rest.Count()})", rest.Key, work, rest.Sum(step => step.Attempts), rest.Sum(step => step.Cost), note, IsSummary: true));
         }
@@ -45,7 +43,7 @@ internal static class TaskStepTable
         new Table<Row>()
             .Label("STEP", row => row.Step)
             .Label("STATUS", row => row.Status)
-            .Label("WORKER", row => row.Worker)
+            .Label("WORKER", row => PeerNames.Replace(row.Worker))
             .Number("TRIES", row => row.Tries)
             .Number("COST", row => row.Cost)
             .Text("NOTE", row => row.Note)
