@@ -18,6 +18,10 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
 
     private const int MaxTextLength = 40;
 
+    // A double has about 16 digits. The margin covers a sum of thousands of terms, or a difference of larger amounts.
+    private const decimal RelativeFloatError = 1e-12m;
+    private const decimal MaxFloatError = 1e-8m;
+
     /// <summary>Creates a USDC amount from micro-units.</summary>
     public static Amount MicroUsdc(ulong microUnits) => new(microUnits, Currency.Usdc);
 
@@ -35,11 +39,14 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
     /// or more than 6 decimal places.
     /// </summary>
     public static bool TryParse(string? text, Currency currency, out Amount amount, out string error) =>
-        TryParse(text, currency, allowExponent: false, out amount, out error);
+        TryParse(text, currency, isJsonNumber: false, out amount, out error);
 
-    /// <summary>Parses the raw text of a JSON number. Exponents such as <c>1e-05</c> are allowed, because JSON writers may produce them.</summary>
+    /// <summary>
+    /// Parses the raw text of a JSON number, which may have an exponent. A number that differs from a positive amount only by floating-point error, such as
+    /// <c>0.30000000000000004</c>, is that amount.
+    /// </summary>
     public static bool TryParseJsonNumber(string? rawText, Currency currency, out Amount amount, out string error) =>
-        TryParse(rawText, currency, allowExponent: true, out amount, out error);
+        TryParse(rawText, currency, isJsonNumber: true, out amount, out error);
 
     /// <summary>Adds two amounts.</summary>
     /// <exception cref="InvalidOperationException">The currencies differ.</exception>
@@ -81,7 +88,7 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
     /// <summary>Formats the value with its currency code, such as <c>0.003 USDC</c>.</summary>
     public override string ToString() => $"{ToDecimalString()} {Currency}";
 
-    private static bool TryParse(string? text, Currency currency, bool allowExponent, out Amount amount, out string error)
+    private static bool TryParse(string? text, Currency currency, bool isJsonNumber, out Amount amount, out string error)
     {
         amount = Zero(currency);
         error = "";
@@ -97,7 +104,7 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
             return false;
         }
 
-        var style = NumberStyles.AllowDecimalPoint | (allowExponent ? NumberStyles.AllowExponent : NumberStyles.None);
+        var style = NumberStyles.AllowDecimalPoint | (isJsonNumber ? NumberStyles.AllowExponent : NumberStyles.None);
         var leadingZero = text.Length > 1 && text[0] == '0' && char.IsAsciiDigit(text[1]);
         var danglingPoint = text[0] == '.' || text[^1] == '.';
         if (leadingZero || danglingPoint || !decimal.TryParse(text, style, CultureInfo.InvariantCulture, out var value))
@@ -113,20 +120,23 @@ public readonly record struct Amount(ulong MicroUnits, Currency Currency) : ICom
             return false;
         }
 
+        var nearest = decimal.Round(value, 6);
+        var isNear = isJsonNumber && nearest > 0 && Math.Abs(value - nearest) <= Math.Min((1 + value) * RelativeFloatError, MaxFloatError);
+
         // decimal.TryParse rounds after 28 digits, so also check the text. Any value that it rounds has more than 6 decimal places.
-        if (HasMoreThanSixDecimals(text, allowExponent) || value * Scale != decimal.Truncate(value * Scale))
+        if (!isNear && HasMoreThanSixDecimals(text, isJsonNumber))
         {
             error = $"The amount {text} has more than 6 decimal places. Round it to a multiple of 0.000001.";
             return false;
         }
 
-        amount = new Amount((ulong)(value * Scale), currency);
+        amount = new Amount((ulong)(nearest * Scale), currency);
         return true;
     }
 
-    private static bool HasMoreThanSixDecimals(string text, bool allowExponent)
+    private static bool HasMoreThanSixDecimals(string text, bool isJsonNumber)
     {
-        var exponentAt = allowExponent ? text.IndexOfAny(['e', 'E']) : -1;
+        var exponentAt = isJsonNumber ? text.IndexOfAny(['e', 'E']) : -1;
         var mantissa = exponentAt < 0 ? text : text[..exponentAt];
         if (!mantissa.Any(c => c is >= '1' and <= '9'))
         {

@@ -19,7 +19,7 @@ internal static class ApiPage
 
             - **Authentication.** Send `Authorization: Bearer TOKEN`. See [Local access](access.md) for tokens and their scopes.
             - **Parameters.** Pass parameters by name. An unknown parameter is rejected, and the error suggests the closest match.
-            - **Amounts.** An amount is a JSON number or a decimal string with at most 6 decimal places.
+            - **Amounts.** An amount is a JSON number or a decimal string with at most 6 decimal places. A number may have floating-point error.
             - **Streaming over HTTP.** Send a POST with `Accept: application/x-ndjson` to read a stream without a WebSocket. The response has one JSON
               message per line: notifications as they occur, then the result.
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using FsCheck.Xunit;
 using Hyperspace.Contracts.Money;
 
@@ -44,6 +45,7 @@ public class AmountTests
     [InlineData("0.0000001")]
     [InlineData("1.00000000000000000000000000000000001")]
     [InlineData("340282366920938463463374607431768211456")]
+    [InlineData("0.30000000000000004")]
     [InlineData("9007199255")]
     [InlineData("10000000000000000000000000")]
     [InlineData("٥")]
@@ -58,9 +60,24 @@ public class AmountTests
     [InlineData("1e99999999999")]
     [InlineData("1e-99999999999")]
     [InlineData("1e400")]
-    [InlineData("0.30000000000000004")]
+    [InlineData("0.3000001")]
+    [InlineData("0.0000015")]
+    [InlineData("1e-15")]
+    [InlineData("9000000000.0000004")]
     public void Json_number_that_does_not_fit_in_micro_units_is_rejected(string raw) =>
         Assert.False(Amount.TryParseJsonNumber(raw, Currency.Usdc, out _, out _));
+
+    [Property]
+    public void Floating_point_product_sum_and_difference_are_read_as_the_exact_amount(byte tokens, ushort priceMicro)
+    {
+        var (count, micro) = (tokens + 1, priceMicro + 1);
+        var price = micro / 1e6;
+        foreach (var number in (double[])[count * price, Enumerable.Repeat(price, count).Sum(), 100 - (100 - (count * price))])
+        {
+            Assert.True(Amount.TryParseJsonNumber(JsonSerializer.Serialize(number), Currency.Usdc, out var amount, out var error), error);
+            Assert.Equal((ulong)(count * micro), amount.MicroUnits);
+        }
+    }
 
     [Property]
     public bool Amount_round_trips_through_its_decimal_string(uint high, uint low)
