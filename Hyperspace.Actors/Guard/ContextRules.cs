@@ -58,7 +58,7 @@ internal static partial class ContextRules
     {
         var written = match.Groups["name"].Value;
         var name = WordBoundary.Replace(match.Groups["qualifier"].Value + written, "_").ToLowerInvariant();
-        if (SecretName.Match(name) is not { Success: true } kind || HarmlessName.IsMatch(name))
+        if (SecretName.Match(name) is not { Success: true } kind || HarmlessName.IsMatch(name) || IsLink(match, value))
         {
             return false;
         }
@@ -86,6 +86,12 @@ internal static partial class ContextRules
             ? isVariable && IsRandom(value.Head, MinKeyLength)
             : IsToken(name, value, isAssignedVariable: isVariable && isSetting);
     }
+
+    // A Markdown link, as in "[secret-number]: guessing.html" or "[the secret game](ch02.html)".
+    private static bool IsLink(Match match, NamedValue value) =>
+        match.Groups["assign"].Success
+            ? match.Value.TrimEnd().EndsWith("]:", StringComparison.Ordinal) && LinkTarget.IsMatch(value.Head)
+            : !match.Groups["verb"].Success && LabelEnd.IsMatch(value.Head);
 
     private static bool IsSecretInProse(string text, Match kind, NamedValue value, bool hasVerb)
     {
@@ -236,7 +242,7 @@ internal static partial class ContextRules
     [GeneratedRegex(
         """
             ^( \$[{(] | \$env: | \#?\{[{\w] | < | \[redacted | %\( | [\s),] | (~|\.\.?|/[a-z]+|/Users)/ | [A-Za-z]:(\\|$) | [a-z]+:// | arn: | (env|file): | id=
-             | (?i:your[-_ ]) )
+             | `` | (?i:your[-_ ]) )
             | ^( \$([A-Z_][A-Z0-9_]*|[A-Za-z_]+|[0-9]) | %\w+% | %(s|[0-9A-F]{2}) | \W+ | [xX]{3,} | [\w-]{0,12}(\.\.\.?|…|\*{3,}|[-_]x{3,})
                | \[[A-Za-z_ -]+\]? | [A-Z]+(_[A-Z]+)+
                | [0-9]{1,3} | [0-9.]+(:[0-9]+)+ | 0x[0-9a-fA-F]{40} | [\w./-]+\.(pem|key|json|txt|ya?ml|env|p12) | SECRET
@@ -249,7 +255,7 @@ internal static partial class ContextRules
     // An option, a call, a member access, or a variable that is named after the secret.
     [GeneratedRegex(
         """
-            ^( -- | [({] | !(Ref|Sub|vault|secret)$ | [A-Za-z_.:]+([(\[][A-Za-z_.()\]]*|<.*)$ | [A-Za-z_]+(\??\.[A-Za-z_]\w*){2,}!?$
+            ^( -- | [({] | !(Ref|Sub|vault|secret)$ | [A-Za-z_.:]+([(\[][A-Za-z_.()\]]*(\)\[[0-9])?|<.*)$ | [A-Za-z_]+(\??\.[A-Za-z_]\w*){2,}!?$
              | [a-z_]\w*(\??\.|::)[A-Za-z_]+$ | required\| | [A-Za-z_.]*(_(password|secret|token|key)|[a-z.](Password|Secret|Token|Key|Str(ing)?))$ )
             """,
         Options
@@ -262,11 +268,18 @@ internal static partial class ContextRules
     [GeneratedRegex("^[a-z]+[0-9]{0,2}([-_/.]([a-z]+[0-9]{0,2}|[0-9]+))+$", Options)]
     private static partial Regex ResourceName { get; }
 
+    [GeneratedRegex(@"^[A-Za-z][a-z-]*\][(\[:]", Options)]
+    private static partial Regex LabelEnd { get; }
+
+    // A document, an anchor, or a path of words.
+    [GeneratedRegex(@"^( [\w./-]+\.(html?|mdx?|rst|pdf)(\#|$) | ([a-z-]*[/\#])+([a-z]+[0-9]{0,2}([-_/\#]|$))+$ )", Options)]
+    private static partial Regex LinkTarget { get; }
+
     // The words that follow "password" or an option in a sentence about it.
     [GeneratedRegex(
         """
             (?i)^( ([a-z0-9]+-)?[a-z]{2,}(ed|ing|ly|[ai]ble|ive|ory|ary|ional|less|tion|ment) | [0-9]+[-+][a-z]*
-              | (sha|md|base|argon|pbkdf|utf|oauth|[hr]s|aes|e[ir][cp]|rfc)-?[0-9]+[a-z]{0,2} | scram-sha-[0-9]+ | [bs]crypt
+              | (sha|md|base|argon|pbkdf|utf|oauth|[hr]s|aes|e[ir][cp]|rfc)-?[0-9]+[a-z]{0,2} | scram-sha-[0-9]+ | (cram|digest)-md5 | [bs]crypt
               | (?<word>an?|and|are|as|at|but|by|can|does|for|from|has|if|in|instead|into|is|it|may|must|not|of|or|should|so|than|that|the|then|to
               | was|when|which|will|with(out)?|because|before|after|via|here|there|only|also|still|always|never|alone|followed|using|failed
               | (flag|option|parameter|argument|prompt|ask|need|require|expect|take|leak|print|warn|expose|show|put|fail|work|mean|read|end|hang

@@ -16,7 +16,9 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     /// <summary>Parses the value that starts at <paramref name="at"/>. Returns null if the value is empty or is a nested structure.</summary>
     public static NamedValue? ParseAt(string text, int at)
     {
-        var begin = at;
+        // The prefix of a bytes or raw literal, as in b'key', is not the value.
+        var opening = text.AsSpan(at) is ['b' or 'r', '"' or '\'' or '\\', ..] ? at + 1 : at;
+        var begin = opening;
         while (begin < text.Length && text[begin] == '\\')
         {
             begin++;
@@ -24,7 +26,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
 
         var quoted = begin < text.Length && text[begin] is '"' or '\'' or '`';
         var value = quoted
-            ? new NamedValue(Start: begin + 1, Quote: text[begin], Escapes: begin - at, Head: "")
+            ? new NamedValue(Start: begin + 1, Quote: text[begin], Escapes: begin - opening, Head: "")
             : new NamedValue(Start: at, Quote: null, Escapes: 0, Head: "");
         var end = value.FindEnd(text, Math.Min(text.Length, value.Start + MaxHeadLength));
         return end == value.Start ? null : value with { Head = text[value.Start..end] };
