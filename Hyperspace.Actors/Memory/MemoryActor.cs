@@ -43,6 +43,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     private readonly NoteView _notes;
     private readonly NoteWriter _writer;
     private readonly Queue<string> _embeddedResults = [];
+    private readonly Dictionary<(UInt128 Text, MemoryScope Scope), Queue<(MemoryCommands.Store Store, IActorRef ReplyTo)>> _storing = [];
     private readonly ReplicaRepairScheduler _repairs;
     private readonly ReplicaRepair _repair;
     private readonly RingPublisher _publisher;
@@ -115,13 +116,14 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void Ready()
     {
-        Receive<MemoryCommands.Store>(OnStore);
+        Receive<MemoryCommands.Store>(store => OnStore(store, Sender));
+        Receive<StoreEnded>(OnStoreEnded);
         Receive<MemoryCommands.Preview>(OnPreview);
         Receive<RecordChanges>(OnChanges);
         Receive<MemoryCommands.Forget>(forget =>
         {
             var decision = Decide(forget);
-            PersistAndReply(decision, _ => new MemoriesForgotten(decision.Forgotten.Count));
+            PersistAndReply(decision, _ => new MemoriesForgotten(decision.Forgotten.Count), Sender);
         });
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
         RegisterRestoreHandlers();
@@ -142,24 +144,55 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         Sender.Tell(new MemoryPreview(shared?.Text ?? preview.Note.Content, shared?.Tags.ToList() ?? preview.Note.Tags ?? []));
     }
 
-    private void OnStore(MemoryCommands.Store store)
+    private void OnStore(MemoryCommands.Store store, IActorRef replyTo)
     {
         if (_reader.FindImported(store) is { } imported)
         {
-            Sender.Tell(new MemoryStored(imported.Id, 1, 0) { DuplicateAudience = imported.Audience });
+            replyTo.Tell(new MemoryStored(imported.Id, 1, 0) { DuplicateAudience = imported.Audience });
             return;
         }
 
         var decision = Decide(store);
-        PersistAndReply(decision, result => new MemoryStored(
-            ((ItemRecord)decision.Records[0]).NoteId,
-            1 + result.ReplicaCount,
-            result.PublicReplicaCount,
-            result.Refusal?.Message
-        )
+        if (decision.Records is not [ItemRecord item, ..])
         {
-            Redacted = decision.Redacted,
-        });
+            PersistAndReply(decision, _ => decision.Refusal!, replyTo);
+            return;
+        }
+
+        // The view shows a note only after its write, so concurrent copies take turns.
+        var note = _notes.Describe(item);
+        var key = (note.TextHash, note.Scope);
+        if (_storing.TryGetValue(key, out var waiting))
+        {
+            waiting.Enqueue((store, replyTo));
+            return;
+        }
+
+        var upsert = _writer.Deduplicate(decision, note, store);
+        var id = upsert.Existing is { } existing ? NoteId.Format(existing.Route, existing.Scope, existing.Id) : item.NoteId;
+        _storing[key] = [];
+        PersistAndReply(upsert, ToReply, replyTo, new StoreEnded(key));
+
+        MemoryStored ToReply(RecordReplicator.ReplicationResult result) =>
+            new(id, 1 + result.ReplicaCount, result.PublicReplicaCount, result.Refusal?.Message)
+            {
+                Redacted = upsert.Redacted,
+                DuplicateAudience = upsert.Records.Count == 0 ? note.Audience : null,
+            };
+    }
+
+    private void OnStoreEnded(StoreEnded ended)
+    {
+        _storing.Remove(ended.Key, out var waiting);
+        while (waiting?.TryDequeue(out var next) == true)
+        {
+            OnStore(next.Store, next.ReplyTo);
+            if (_storing.ContainsKey(ended.Key))
+            {
+                _storing[ended.Key] = waiting;
+                return;
+            }
+        }
     }
 
     private MemoryDecision Decide(MemoryCommands.Store store) =>
@@ -197,10 +230,18 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     }
 
     /// <summary>Stores a command's records, sends them to their replicas, and then replies.</summary>
-    private void PersistAndReply(MemoryDecision decision, Func<RecordReplicator.ReplicationResult, object> reply)
+    private void PersistAndReply(MemoryDecision decision, Func<RecordReplicator.ReplicationResult, object> reply, IActorRef replyTo, StoreEnded? ended = null)
     {
         _hasUnpublishedChanges |= decision.Records.Any(record => record.Route == RecordRoute.Ring);
-        PersistAsync(decision).PipeTo(Sender, Self, result => result.IsRefused ? result.Refusal : reply(result.Value), ToRefusal);
+
+        // A refused command writes nothing, but still waits: an earlier attempt may have deleted the note locally but not yet in PostgreSQL.
+        var writing = WriteAsync(decision.Records, decision.Forgotten);
+        if (ended is not null)
+        {
+            writing.PipeTo(Self, success: _ => ended, failure: _ => ended);
+        }
+
+        PersistAsync(decision, writing).PipeTo(replyTo, Self, result => result.IsRefused ? result.Refusal : reply(result.Value), ToRefusal);
     }
 
     /// <summary>Stores records, erases the forgotten notes, and waits until the view shows both changes.</summary>
@@ -225,10 +266,9 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         return published;
     }
 
-    private async Task<Reply<RecordReplicator.ReplicationResult>> PersistAsync(MemoryDecision decision)
+    private async Task<Reply<RecordReplicator.ReplicationResult>> PersistAsync(MemoryDecision decision, Task<Reply<Publication>> writing)
     {
-        // A refused command writes nothing, but still waits: an earlier attempt may have deleted the note locally but not yet in PostgreSQL.
-        var published = await WriteAsync(decision.Records, decision.Forgotten).ConfigureAwait(false);
+        var published = await writing.ConfigureAwait(false);
         if ((published.Refusal ?? decision.Refusal) is { } refusal)
         {
             return refusal;
@@ -401,7 +441,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             .OrderByDescending(note => note.Value)
             .Where(note => _notes.Find(NoteId.GetEnvelopeId(note.Key)) is { } known && (query.IncludesMembers || _notes.IsMine(known)))
             .Select(note => _reader.ReadMatching(note.Key, query.Filter));
-        List<MemoryNote> notes = [.. found.UnionBy(nearest.OfType<MemoryNote>().Take(query.Limit), note => note.Id)];
+        List<MemoryNote> notes = [.. NoteReader.WithoutCopies(found.Concat(NoteReader.WithoutCopies(nearest.OfType<MemoryNote>()).Take(query.Limit)))];
         var ordered = NoteSimilarity.Rerank(notes, notes.ConvertAll(note => cosines.TryGetValue(note.Id, out var cosine) ? cosine : (double?)null));
         ReplyWithNotes(query, ordered);
     }
@@ -678,6 +718,8 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     private sealed record Loaded(bool IsComplete);
 
     private sealed record PurgeDue;
+
+    private sealed record StoreEnded((UInt128 Text, MemoryScope Scope) Key);
 
     /// <summary>A note search that is in progress.</summary>
     /// <param name="Query">The original query text.</param>

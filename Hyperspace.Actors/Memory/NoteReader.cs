@@ -12,6 +12,10 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
 {
     private const int ScoreDecimals = 4;
 
+    /// <summary>Returns the first of each author's notes with the same text and audience.</summary>
+    public static IEnumerable<MemoryNote> WithoutCopies(IEnumerable<MemoryNote> notes) =>
+        notes.DistinctBy(note => (note.Author, note.Audience, note.Content, note.Origin, note.HeldFor));
+
     /// <summary>Reads a note of this peer or its circles by envelope ID. Returns null if there is no such note.</summary>
     public MemoryNote? ReadLocal(string id)
     {
@@ -73,13 +77,13 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
                 note = ReadShared(record, candidate.ReplacedBy);
             }
 
-            if (note is not null && notes.Count < limit)
+            if (note is not null)
             {
                 notes.Add(note with { Score = Math.Round(score, ScoreDecimals) });
             }
         }
 
-        return [.. notes.OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
+        return [.. WithoutCopies(notes).Take(limit).OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
     }
 
     public MemoryNote? FindImported(MemoryCommands.Store store)

@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using Google.Protobuf;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Network.Access;
@@ -20,10 +23,14 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     /// <summary>The envelope types of the view.</summary>
     public static readonly string[] Types = [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace, EnvelopeTypes.MemoryCursors];
 
+    // Indexes a replacement record by the newer note too.
+    private const string ReplacementPrefix = "by:";
+
     // Public notes have their own index, because their replicas also count them in a network search.
     private readonly MemoryIndex _published = new();
     private readonly MemoryIndex _unpublished = new();
     private readonly Dictionary<string, NoteInfo> _notes = [];
+    private readonly Dictionary<UInt128, List<NoteInfo>> _oldestFirstByText = [];
     private readonly Dictionary<string, (int Vnode, RecordInfo Info)> _placed = [];
     private readonly Dictionary<string, MemoryRecord> _amendments = [];
     private readonly Dictionary<string, List<MemoryRecord>> _amendmentsByTarget = [];
@@ -51,6 +58,30 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
 
     /// <summary>Returns a note by its envelope ID, or null.</summary>
     public NoteInfo? Find(string? id) => _notes.GetValueOrDefault(id ?? "") is { } note && !IsForgotten(note) ? note : null;
+
+    /// <summary>Returns the metadata of a note, which need not be in the view.</summary>
+    public NoteInfo Describe(ItemRecord item) => Describe(item, Read(item));
+
+    /// <summary>Returns the notes with the same text, owner and audience as a note, newest first.</summary>
+    public IEnumerable<NoteInfo> GetCopies(NoteInfo note)
+    {
+        var all = _oldestFirstByText.GetValueOrDefault(note.TextHash) ?? [];
+        for (var i = all.Count - 1; i >= 0; i--)
+        {
+            if (all[i].Audience == note.Audience && all[i].TenantId == note.TenantId && IsAuthor(note.Scope.Author, all[i]) && !IsForgotten(all[i]))
+            {
+                yield return all[i];
+            }
+        }
+    }
+
+    /// <summary>Returns the user's notes that a note currently replaces.</summary>
+    public IEnumerable<NoteInfo> GetReplacedBy(NoteInfo note)
+    {
+        var id = NoteId.Format(note.Route, note.Scope, note.Id);
+        var marked = GetAmendments(ReplacementPrefix + id, note).OfType<ReplacementRecord>().Select(mark => Find(mark.ReplacedId));
+        return marked.OfType<NoteInfo>().Where(old => IsMine(old) && GetReplacementId(old) == id);
+    }
 
     /// <summary>Returns a note's position in the list, even if it was removed since the previous page. Returns null if the ID is unknown.</summary>
     public (ulong WallMs, ulong Seq, string Id)? FindCursor(string? id)
@@ -109,11 +140,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
             .Where(note => before is null || GetOrder(note).CompareTo(before.Value) < 0)
             .OrderByDescending(GetOrder);
 
-    /// <summary>Searches the public notes and the other notes separately.</summary>
+    /// <summary>Searches the public notes and the other notes separately. Of several copies of a text, only the newest match is returned.</summary>
     public (RecallResult Private, RecallResult Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit, bool includesMembers)
     {
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
-        bool IsMatch(NoteInfo note) => note.Matches(filter, nowMs) && (includesMembers || IsMine(note)) && !IsForgotten(note);
+        bool IsSelected(NoteInfo note) => note.Matches(filter, nowMs) && (includesMembers || IsMine(note)) && !IsForgotten(note);
+        bool IsMatch(NoteInfo note) => IsSelected(note) && (_oldestFirstByText[note.TextHash].Count == 1 || GetCopies(note).First(IsSelected).Id == note.Id);
         return (_unpublished.Search(terms, IsMatch, limit), _published.Search(terms, IsMatch, limit));
     }
 
@@ -149,11 +181,30 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
 
     private static (ulong WallMs, ulong Seq, string Id) GetOrder(NoteInfo note) => (note.WallMs, note.Seq, note.Id);
 
+    private static NoteInfo Describe(ItemRecord item, MemoryContent? content)
+    {
+        if (content is null)
+        {
+            return NoteInfo.From(item, null);
+        }
+
+        // Outside text is never a copy of approved text, so neither takes the other's place.
+        var text = new MemoryContent
+        {
+            Text = content.Text,
+            Origin = content.Origin >= TextOrigin.Web ? content.Origin : default,
+            HeldFor = content.HasHeldFor ? $"for {content.HeldFor}" : "",
+            Replaces = content.Replaces,
+        };
+        return NoteInfo.From(item, content) with { TextHash = BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(text.ToByteArray())) };
+    }
+
     private static IEnumerable<string> GetTargets(MemoryRecord amendment)
     {
         if (amendment is not ForgetRecord forget)
         {
-            return [((ReplacementRecord)amendment).ReplacedId];
+            var mark = (ReplacementRecord)amendment;
+            return [mark.ReplacedId, ReplacementPrefix + mark.ReplacementId];
         }
 
         if (forget.ThroughSeq > 0)
@@ -226,13 +277,16 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     private void AddNote(ItemRecord item)
     {
         var content = Read(item);
-        var note = NoteInfo.From(item, content);
+        var note = Describe(item, content);
         _notes[item.Id] = note;
         if (content is null)
         {
             return;
         }
 
+        ref var copies = ref CollectionsMarshal.GetValueRefOrAddDefault(_oldestFirstByText, note.TextHash, out _);
+        copies ??= new(1);
+        copies.Insert(copies.FindLastIndex(copy => GetOrder(copy).CompareTo(GetOrder(note)) < 0) + 1, note);
         GetIndex(note).Add(note, SearchTokenizer.CountWords(content.Text));
         var audience = note.Route == RecordRoute.Ring ? Audience.Public : Audience.Private;
         vectors?.Put(VectorKind.Note, item.NoteId, NoteSimilarity.SplitIntoChunks(content.Text), audience);
@@ -244,6 +298,13 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         _cursors.Remove(id);
         if (_notes.Remove(id, out var note))
         {
+            var copies = _oldestFirstByText.GetValueOrDefault(note.TextHash);
+            copies?.RemoveAll(copy => copy.Id == id);
+            if (copies is [])
+            {
+                _oldestFirstByText.Remove(note.TextHash);
+            }
+
             GetIndex(note).Remove(id);
             vectors?.Remove(VectorKind.Note, NoteId.Format(note.Route, note.Scope, id));
         }

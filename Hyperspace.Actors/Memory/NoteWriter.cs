@@ -20,6 +20,9 @@ internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refus
     /// <summary>The notes that the command forgets.</summary>
     public IReadOnlyList<NoteInfo> Forgotten { get; init; } = [];
 
+    /// <summary>The stored note that makes a new note unnecessary, or null.</summary>
+    public NoteInfo? Existing { get; init; }
+
     /// <summary>Creates a decision that rejects a command.</summary>
     public static MemoryDecision Refused(string code, string message) => new([], new Refusal(code, message));
 }
@@ -124,16 +127,47 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         var time = command.At is { } at ? new HybridTime((ulong)at.ToUnixTimeMilliseconds(), 0) : clock.Next();
         var expiresMs = (ulong)(command.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
         var note = SignNote(keys, encryption, content, audience, seq, expiresMs, time);
-        return FindMine(command.Replaces, command.Scope) is { } old ? [note, MarkReplaced(old, note)] : [note];
+        return FindMine(command.Replaces, command.Scope) is { } old ? [note, MarkReplaced(old, note.NoteId)] : [note];
     }
 
-    private MemoryRecord MarkReplaced(NoteInfo old, ItemRecord note)
+    /// <summary>
+    /// Turns the decision to store a note into an upsert. A copy in the same session and project is kept if nothing changes, and is otherwise deleted.
+    /// </summary>
+    public MemoryDecision Deduplicate(MemoryDecision decision, NoteInfo note, MemoryCommands.Store command)
+    {
+        var copies = notes
+            .GetCopies(note)
+            .Where(copy => copy.Session == note.Session && copy.Project == note.Project && (command.At is null || copy.WallMs == note.WallMs))
+            .ToList();
+        var target = notes.Find(decision.Records.OfType<ReplacementRecord>().FirstOrDefault()?.ReplacedId);
+        List<NoteInfo> replaced = target is null || copies.Contains(target) ? [] : [target];
+        if (copies.Find(copy => IsUnchanged(copy, note, target)) is { } existing)
+        {
+            var id = NoteId.Format(existing.Route, existing.Scope, existing.Id);
+            return decision with { Records = [.. replaced.Except(notes.GetReplacedBy(existing)).Select(old => MarkReplaced(old, id))], Existing = existing };
+        }
+
+        var item = (ItemRecord)decision.Records[0];
+        var outdated = copies.FindAll(copy => copy.IsChangeableIn(command.Scope));
+        var marks = replaced.Union(outdated.SelectMany(notes.GetReplacedBy)).Select(old => MarkReplaced(old, item.NoteId));
+        return decision with { Records = [item, .. marks, .. Forget(outdated, isWholeScope: false)], Forgotten = outdated };
+    }
+
+    // A repeated import must not undo a correction. A replaced text becomes current again only by replacing another note, or once its replacement is deleted.
+    private bool IsUnchanged(NoteInfo copy, NoteInfo note, NoteInfo? target)
+    {
+        var isRepeat = target is null || notes.GetReplacedBy(copy).Contains(target);
+        var isRestored = notes.GetReplacementId(copy) is { } newer && (!isRepeat || notes.Find(NoteId.GetEnvelopeId(newer)) is null);
+        return !isRestored && copy.ExpiresMs == note.ExpiresMs && copy.Tags.ToHashSet().SetEquals(note.Tags);
+    }
+
+    private MemoryRecord MarkReplaced(NoteInfo old, string noteId)
     {
         var mark = new MemoryReplace
         {
             Scope = ToBytes(old.Scope.Key),
             Id = ToBytes(old.Id),
-            By = note.NoteId,
+            By = noteId,
             Published = old.Route == RecordRoute.Ring,
         };
         return Amend(old, EnvelopeTypes.MemoryReplace, mark);

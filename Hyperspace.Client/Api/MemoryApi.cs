@@ -6,7 +6,8 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>
 /// Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns after two other peers have
-/// written the note to disk. If fewer than two other peers are available, waits only for the available ones.
+/// written the note to disk. If fewer than two other peers are available, waits only for the available ones. Storing the same content again, for the same
+/// audience, session and project, returns the existing note. If the tags or the expiry differ, a note with a new ID takes its place.
 /// </summary>
 /// <param name="Content">The content of the note. A value that is not a string is stored as JSON text.</param>
 /// <param name="SessionId">The ID of the session to associate with the note.</param>

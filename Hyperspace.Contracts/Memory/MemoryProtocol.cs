@@ -129,7 +129,7 @@ public sealed record MemoryStored(string Id, int ReplicaCount, int PublicReplica
     public string? Redacted { get; init; }
 
     /// <summary>
-    /// The audience of the existing note if the imported note is a duplicate, and otherwise null. For a duplicate, nothing is stored and other replicas are
+    /// The audience of the existing note if the note is a duplicate, and otherwise null. For a duplicate, nothing is stored and other replicas are
     /// not counted.
     /// </summary>
     public Audience? DuplicateAudience { get; init; }

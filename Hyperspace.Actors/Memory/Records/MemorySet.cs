@@ -348,6 +348,9 @@ internal sealed record NoteInfo
     /// <summary>The hashes of the note's tags.</summary>
     public IReadOnlyList<ulong> Tags { get; init; } = [];
 
+    /// <summary>The hash of the note's text and approval state. Only <see cref="NoteView"/> sets it.</summary>
+    public UInt128 TextHash { get; init; }
+
     /// <summary>Creates the metadata for a note.</summary>
     /// <param name="record">The note's record.</param>
     /// <param name="content">The note's content, or null if the note is encrypted for another peer.</param>

@@ -84,7 +84,11 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
             note.Project
         );
         var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(copy);
-        await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(new MemoryCommands.Forget(note.Id));
-        return stored.ReplicaCount == 1;
+        if (stored.Id != note.Id)
+        {
+            await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(new MemoryCommands.Forget(note.Id));
+        }
+
+        return stored is { ReplicaCount: 1, DuplicateAudience: null };
     }
 }

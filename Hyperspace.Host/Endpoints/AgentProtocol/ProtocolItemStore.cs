@@ -171,16 +171,17 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
         };
         string[] tags = [.. Enumerable.Range(0, space.Count + 1).Select(depth => GetTag(space.Take(depth)))];
         var note = new MemoryCommands.Store(session, item.ToJsonString(JsonText.Plain), Tags: tags, ExpiresAt: time.GetUtcNow() + ttl);
+        MemoryStored? stored = null;
         try
         {
-            await AskAsync<MemoryStored>(note, CancellationToken.None);
+            stored = await AskAsync<MemoryStored>(note, CancellationToken.None);
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.InvalidParams && note.ExpiresAt <= time.GetUtcNow())
         {
             // The item expired before it was written. It still replaces the old value.
         }
 
-        foreach (var replaced in old)
+        foreach (var replaced in old.Where(earlier => earlier.Id != stored?.Id))
         {
             try
             {
