@@ -30,7 +30,7 @@ public sealed record WalletTransfers([MaxLength(128)] string? Id = null) : IRequ
 /// <summary>
 /// Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own ledger. No payment is made.
 /// </summary>
-/// <param name="Peer">The creditor's peer ID. If omitted, all circle members and trusted peers are included.</param>
+/// <param name="Peer">The creditor's peer ID. If omitted, all creditors are included.</param>
 [Method("ledger.debts", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record LedgerDebts([MaxLength(240)] string? Peer = null) : IRequest<IReadOnlyList<Debt>>;
 

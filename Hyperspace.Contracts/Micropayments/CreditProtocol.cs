@@ -12,6 +12,9 @@ public static class CreditCommands
     /// <param name="Counterparty">The peer ID of the counterparty.</param>
     public sealed record Get(string Counterparty);
 
+    /// <summary>Lists the peers that this peer may owe. Replies with <see cref="Counterparties"/>.</summary>
+    public sealed record ListCreditors;
+
     /// <summary>
     /// Gets a payer's credit limit and available credit in one currency. These figures may be disclosed to the payer. Replies with
     /// <see cref="AvailableCredit"/>.
@@ -47,6 +50,9 @@ public static class CreditCommands
         OnChainPayment? OnChain = null
     );
 }
+
+/// <summary>The IDs of some counterparties, in ordinal order.</summary>
+public sealed record Counterparties(IReadOnlyList<string> PeerIds);
 
 /// <summary>The token transfer that paid a debt. Addresses and hashes are <c>0x</c> followed by hex digits.</summary>
 /// <param name="ChainId">The EIP-155 chain ID.</param>

@@ -23,7 +23,7 @@ public static class TokenTransferCommands
     public sealed record List(string? Id = null);
 
     /// <summary>
-    /// Gets this peer's net debts to one peer, or to all circle members and trusted peers, and asks each creditor how it can be paid. Also retries unfinished
+    /// Gets this peer's net debts to one peer, or to all peers, and asks each creditor how it can be paid. Also retries unfinished
     /// transfers immediately. Replies with <see cref="DebtList"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record GetDebts(string? Creditor = null);

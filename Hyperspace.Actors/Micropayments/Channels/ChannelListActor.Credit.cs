@@ -22,6 +22,7 @@ internal sealed partial class ChannelListActor
             CommitAndReply(_state.Decide(owed.Admit, GetDefaultLimit(payer), owed.Micro, _quotas.IsStranger(payer)), owed.Admit.ChannelId.Value);
         });
         Command<CreditCommands.Get>(get => ReplyWithCredits(get.Counterparty));
+        Command<CreditCommands.ListCreditors>(_ => Sender.Tell(new Counterparties([.. _state.GetPossibleCreditors()])));
         Command<CreditCommands.GetAvailable>(get => GetAvailableCreditAsync(_state, get).PipeTo(Sender, Self, failure: ToTimeoutRefusal));
         Command<CreditCommands.SetLimit>(set => Commit(_state.Decide(set), () => ReplyWithCredits(set.Counterparty)));
         Command<CreditCommands.RecordPayment>(record =>
@@ -33,7 +34,16 @@ internal sealed partial class ChannelListActor
             }
             else
             {
-                Commit(moved, () => ReplyWithCredits(record.Counterparty));
+                Commit(moved, () =>
+                {
+                    // The allowance limits the day's new debt, so a payment makes room again.
+                    if (moved is { IsReceived: true } && _quotas.IsStranger(moved.Counterparty))
+                    {
+                        _quotas.StrangerCredit.Refund(moved.Amount.MicroUnits);
+                    }
+
+                    ReplyWithCredits(record.Counterparty);
+                });
             }
         });
     }

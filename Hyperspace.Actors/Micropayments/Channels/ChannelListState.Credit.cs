@@ -36,6 +36,10 @@ internal sealed partial record ChannelListState
             (Int128)Credit.GetValueOrDefault((payer, currency)).CreditMicro - owedMicro - Settled.GetValueOrDefault((payer, currency))
         );
 
+    /// <summary>Returns the peers that this peer has paid over a channel, or that have paid it outside channels.</summary>
+    public IEnumerable<string> GetPossibleCreditors() =>
+        PayerKeys.Select(key => key.PayeePeerId).Union(Settled.Where(paid => paid.Value > 0).Select(paid => paid.Key.Peer)).Order(StringComparer.Ordinal);
+
     /// <summary>Returns the open channels from a payer to this peer.</summary>
     public IEnumerable<ChannelId> GetOpenChannels(string payer) =>
         Payees.Where(known => known.Value.IsOpen && known.Value.Payer == payer).Select(known => known.Key);

@@ -676,7 +676,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             $"Insufficient credit: the request costs {pay.Price}, the open channel has {ToAmount(remaining)} remaining, and "
                 + $"{ToAmount(credit.RoomMicro)} of the payee's {ToAmount(credit.LimitMicro)} credit limit is available. "
                 + (replaced > 0 ? $"Close the replaced channels to release {ToAmount(replaced)} of unused credit. Alternatively, pay" : "Pay")
-                + " the outstanding debt and have the payee record it (ledger received), request a higher limit (ledger limit), or use another provider."
+                + " the outstanding debt (ledger settle), request a higher limit (ledger limit), or use another provider."
         );
     }
 

@@ -253,7 +253,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
                 ErrorCodes.StrangerQuotaExceeded,
                 $"The provider gives all strangers together {Amount.MicroUsdc(limit)} of credit a day (--stranger-credit), and the remainder does not cover "
                     + $"{Amount.MicroUsdc(units)}. This amount was not charged. The allowance {resets}. "
-                    + "Run 'hyperspace wallet fund' to pay from a deposit, ask the provider to trust this peer, or use another provider."
+                    + "Run 'hyperspace ledger settle' to pay this peer's debt, or 'hyperspace wallet fund' to pay from a deposit, or use another provider."
             ),
             QuotaKind.StrangerJournal => new Refusal(
                 ErrorCodes.StrangerQuotaExceeded,

@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Chain;
-using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
@@ -15,20 +14,23 @@ namespace Hyperspace.Actors.Micropayments.Wallet;
 /// <summary>
 /// The debtor's side of debt payments. A creditor's wallet address is trusted because it arrives over a connection that authenticates the creditor.
 /// </summary>
-internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, CreditAccounts accounts, IRpc rpc)
+internal sealed class DebtPayer(IChains chains, CreditAccounts accounts, IRpc rpc)
 {
     // A quoted address is persisted, and could carry unknown fields of any size.
     private const int MaxAddressBytes = 512;
+    private const int MaxConcurrentQuotes = 128;
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Returns the net debts to one peer, or to all circle members and trusted peers.</summary>
+    /// <summary>Returns the net debts to one peer, or to all peers.</summary>
     public async Task<DebtList> ListAsync(string? creditor, TokenTransferState state, CancellationToken cancellationToken)
     {
-        var peers = creditor is null
-            ? directory.Circles.SelectMany(circle => circle.Members).Union(directory.TrustedPeers).Where(directory.IsTrusted)
-            : [creditor];
-        var debts = await Task.WhenAll(peers.Order(StringComparer.Ordinal).Select(GetAsync));
-        return new DebtList([.. debts.SelectMany(debt => debt)]);
+        List<DebtView> debts = [];
+        foreach (var peers in (creditor is null ? await accounts.ListCreditorsAsync() : [creditor]).Chunk(MaxConcurrentQuotes))
+        {
+            debts.AddRange((await Task.WhenAll(peers.Select(GetAsync))).SelectMany(debt => debt));
+        }
+
+        return new DebtList(debts);
 
         async Task<IEnumerable<DebtView>> GetAsync(string peer)
         {
@@ -135,7 +137,7 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
         if (matches.FirstOrDefault() is not { } address)
         {
             var missing = $"The creditor has no address on {usable[0].Name}. Ask its owner to run 'hyperspace wallet payout ADDRESS'.";
-            return (Unpayable(creditor, owed, missing), null);
+            return (Unpayable(creditor, owed, payable.IsZero ? "The creditor's ledger shows no debt." : missing), null);
         }
 
         return (new DebtView(creditor, owed, payable, address.ChainId, Hex.Checksummed(address.Address.Span), null), address);
@@ -159,7 +161,7 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
         {
             var problem = (e as RpcException)?.Status switch
             {
-                RpcStatus.PermissionDenied => "The creditor accepts debt payments only from peers that it trusts. Ask its owner to run 'hyperspace trust'.",
+                RpcStatus.PermissionDenied => "The creditor does not serve this peer. Ask its owner to run 'hyperspace trust'.",
                 RpcStatus.Unavailable or RpcStatus.DeadlineExceeded => "The creditor is offline or unavailable. Both peers must be running.",
                 var status => $"The creditor returned no valid response ({status?.ToString() ?? "malformed"}).",
             };

@@ -25,6 +25,7 @@ internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity iden
 {
     private readonly Lock _gate = new();
     private readonly KeyedRateLimiter<string> _notices = new(WalletLimits.MaxNoticesPerMinute, ChannelLimits.MaxChannels);
+    private readonly KeyedRateLimiter<string> _strangerNotices = new(WalletLimits.MaxStrangerNoticesPerMinute, 1);
 
     /// <summary>Registers the handlers.</summary>
     public void Register(IRpc rpc)
@@ -35,12 +36,14 @@ internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity iden
 
     private async Task<IMessage> QuoteAsync(DebtQuery query, string debtor)
     {
-        if (!directory.IsTrusted(debtor))
+        var quote = new DebtQuote { OwedMicro = (await accounts.GetOwedByAsync(debtor)).Find(owed => owed.Currency.Code == query.Currency).MicroUnits };
+
+        // A signed address admits notices, which cost requests to the chain's node.
+        if (quote.OwedMicro == 0 && !directory.IsTrusted(debtor))
         {
-            throw new RpcException(RpcStatus.PermissionDenied, "Only circle members and trusted peers can pay debts.");
+            return quote;
         }
 
-        var quote = new DebtQuote { OwedMicro = (await accounts.GetOwedByAsync(debtor)).Find(owed => owed.Currency.Code == query.Currency).MicroUnits };
         foreach (var chain in chains.All.Where(chain => chain.Token.Currency == query.Currency))
         {
             var address = new DebtAddress
@@ -104,12 +107,10 @@ internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity iden
     {
         lock (_gate)
         {
-            if (!_notices.TryTake(debtor, time.GetUtcNow()))
+            var now = time.GetUtcNow();
+            if (!_notices.TryTake(debtor, now) || (!directory.IsTrusted(debtor) && !_strangerNotices.TryTake("", now)))
             {
-                throw new RpcException(
-                    RpcStatus.ResourceExhausted,
-                    $"Too many notices (maximum {WalletLimits.MaxNoticesPerMinute} a minute). Try again later."
-                );
+                throw new RpcException(RpcStatus.ResourceExhausted, "Too many payment notices. Try again in a minute.");
             }
         }
     }

@@ -29,7 +29,7 @@ internal static class WalletExtensions
                 var accounts = new CreditAccounts(registry);
                 new DebtRpc(chains, nodes, identity, directory, accounts, time).Register(rpc);
                 var sender = new TokenSender(chains, nodes, identity, new ChainSubmitter(registry), time);
-                var debts = new DebtPayer(chains, directory, accounts, rpc);
+                var debts = new DebtPayer(chains, accounts, rpc);
                 return Supervision.RestartAfterStop(system, ActorProps.Create(() => new TokenTransferActor(sender, debts)), "wallet", JournalRefusals.Payments);
             });
 }

@@ -12,6 +12,9 @@ internal static class WalletLimits
     /// <summary>Maximum number of payment notices that are verified for one debtor in a minute. Each notice costs requests to the chain's node.</summary>
     public const int MaxNoticesPerMinute = 20;
 
+    /// <summary>Maximum number of payment notices that are verified for all strangers together in a minute. A debtor repeats a refused notice.</summary>
+    public const int MaxStrangerNoticesPerMinute = 120;
+
     /// <summary>Time after which a transfer that has not reached the chain fails.</summary>
     public static readonly TimeSpan TransferLifetime = TimeSpan.FromMinutes(10);
 

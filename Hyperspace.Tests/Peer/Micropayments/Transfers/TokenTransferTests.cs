@@ -166,6 +166,29 @@ public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(
     }
 
     [SkippableFact]
+    public async Task Stranger_confirms_and_pays_only_what_it_signed_for_and_regains_its_credit()
+    {
+        await StartAsync(areStrangers: true);
+        Assert.Empty(DebtQuote.Parser.ParseFrom(await CallAsync(RpcMethods.DebtQuote, new DebtQuery { Currency = "USDC" })).Addresses);
+        var channel = await _debtor.OpenChannelAsync(_creditor, 5);
+        await _debtor.PayAsync(channel, 0.679m);
+        Assert.Equal(ErrorCodes.StrangerQuotaExceeded, await _debtor.PayAsync(channel, 0.9m).ErrorCodeAsync());
+
+        // The creditor inflates the debt with a payment that it never made.
+        await _creditor.CallAsync("ledger.paid", new { peer = _debtor.Id, amount = 2 });
+        var unconfirmed = await Cli.RunAsync(null, "ledger", "settle", "--data", _debtor.DataDirectory);
+        Assert.Contains("You owe 0.679 USDC", unconfirmed.Output + unconfirmed.Errors, StringComparison.Ordinal);
+        Assert.Equal(0, await _chain.TokensOfAsync(_payout));
+        var settle = await Cli.RunAsync(null, "ledger", "settle", "--yes", "--data", _debtor.DataDirectory);
+
+        Assert.True(settle.ExitCode == 0, settle.Errors);
+        Assert.Equal(679_000, await _chain.TokensOfAsync(_payout));
+        await _debtor.AssertSettledAsync(_creditor);
+        await _debtor.PayAsync(channel, 0.9m);
+        await _creditor.AuditAsync();
+    }
+
+    [SkippableFact]
     public async Task Creditor_counts_only_a_confirmed_transfer_for_the_debt_and_only_once()
     {
         await StartAsync(hasGas: true);
@@ -332,13 +355,18 @@ public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(
         return (await ledger.Ask<LedgerStatement>(new LedgerCommands.GetStatement(account, null, 0, 100), HangGuard.Timeout)).Lines;
     }
 
-    /// <summary>Starts a debtor and a creditor with a payout address, which trust each other.</summary>
-    private async Task StartAsync(bool hasGas = false, bool hasFacilitator = true)
+    /// <summary>Starts a debtor and a creditor with a payout address.</summary>
+    private async Task StartAsync(bool hasGas = false, bool hasFacilitator = true, bool areStrangers = false)
     {
         _chain = await fixture.ChainAsync();
         await fixture.FacilitatorAsync();
         _facilitator = hasFacilitator ? new((await Network.StartSiteAsync(site => site.Run(ForwardAsync))).Urls.First()) : null;
-        (_debtor, _creditor, _) = await Network.StartTradeAsync(payer: o => o with { Chains = [_chain.Options with { FacilitatorUrl = _facilitator }] });
+        (_debtor, _creditor, _) = await Network.StartTradeAsync(areStrangers: areStrangers, payer: o =>
+            o with
+            {
+                Chains = [_chain.Options with { FacilitatorUrl = _facilitator }],
+            }
+        );
         await _chain.MintAsync(_debtor.GetWallet().Address, 100_000_000);
         await _chain.CallRpcAsync("anvil_setBalance", Hex.Encode(_debtor.GetWallet().Address.Span), hasGas ? "0xde0b6b3a7640000" : "0x0");
         ChangePayout();
