@@ -12,7 +12,7 @@ public enum QuotaKind
     /// <summary>The total number of free calls that strangers make to this peer.</summary>
     StrangerCalls,
 
-    /// <summary>The estimated total number of bytes that strangers' credit channels add to the payments journal.</summary>
+    /// <summary>The estimated total number of bytes that strangers' credit channels add to the payments journal without paying.</summary>
     StrangerJournal,
 
     /// <summary>The estimated total gas of the escrow transactions that this peer relays for strangers.</summary>

@@ -30,8 +30,8 @@ internal static class ChannelLimits
     public const ulong MinStrangerDebtMicro = 10_000_000;
 
     /// <summary>
-    /// The daily limit on the estimated journal bytes written for all strangers' credit channels. The limit is multiplied by the daily credit allowance in
-    /// whole USDC, if that allowance exceeds 1 USDC.
+    /// The daily limit on the journal bytes of all strangers' events that pay nothing: openings, top-ups, refunds and voided requests. Payments do not count.
+    /// The limit is multiplied by the daily credit allowance in whole USDC, if that allowance exceeds 1 USDC.
     /// </summary>
     public const ulong StrangerJournalBytes = 2_000_000;
 

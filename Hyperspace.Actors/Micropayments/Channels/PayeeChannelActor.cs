@@ -40,8 +40,8 @@ internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Te
 
 /// <summary>
 /// Manages the vouchers of one incoming payment channel, and leaves its deposit to <see cref="PayeeDeposit"/>. The actor persists the decisions of
-/// <see cref="PayeeChannelState"/> before replying. Trust is checked for each payment. A stranger's event that must never be refused, such as a refund or a
-/// close, counts toward the daily quotas in advance, with the event that makes it possible.
+/// <see cref="PayeeChannelState"/> before replying. Trust is checked for each payment. A stranger's payments are limited by credit alone. Only
+/// events that pay nothing count toward the quota of journal bytes.
 /// </summary>
 internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 {
@@ -50,6 +50,9 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
     /// <summary>The approximate size of a journal row and its index entries, without the text that the payer chooses.</summary>
     public const ulong RowBytes = 400;
 
+    // A refunded request has written its voucher, its metering and its refund.
+    private const int RowsPerRefund = 3;
+
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PayeeContext _payee;
     private readonly PayeeDeposit _deposit;
@@ -57,6 +60,9 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
     // Shared by the payments that find the escrow state too old.
     private Flow<Refusal?>? _staleRead;
     private ulong _reportedLostMicro;
+
+    // A stream's voucher spends nothing until its tokens are metered. It adds at least a micro-unit, so each metered micro-unit pays for one.
+    private ulong _earnedPrepayments;
 
     public PayeeChannelActor(ChannelId channelId, PayeeContext payee, IReadOnlyActorRegistry registry)
         : base(
@@ -193,7 +199,7 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
                 // A stranger could otherwise receive results without using the allowance.
                 if (UsesStrangerCredit && !refunded.WasServed)
                 {
-                    _payee.Quotas.StrangerCredit.Refund(refunded.AmountMicro);
+                    _payee.Quotas.RefundCreditAsync(refunded.AmountMicro, EstimateBytes(RowsPerRefund, refunded.RequestId)).LogFailure(Log, "count a refund");
                 }
 
                 break;
@@ -283,33 +289,32 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
     /// <summary>Counts a stranger's payment. Returns null on success, or the quota whose lease must be extended first.</summary>
     private (DailyQuota Quota, ulong Units)? TakeQuotas(object? evt, ulong nextMicro)
     {
-        // A request also writes its delivery or refund. A stream also writes the end of its metering.
-        var (micro, bytes) = evt switch
+        var micro = evt switch
         {
-            PayeeChannelEvents.VoucherTaken e => (e.PriceMicro, EstimateBytes(e.RequestId.Length == 0 ? 1UL : 2UL, e.RequestId, e.Memo)),
-            PayeeChannelEvents.Metered e => (e.AmountMicro, EstimateBytes(e.AmountMicro == e.TotalMicro ? 3UL : 1UL, e.StreamId)),
-            _ => (0UL, 0UL),
+            PayeeChannelEvents.VoucherTaken e => e.PriceMicro,
+            PayeeChannelEvents.Metered e => e.AmountMicro,
+            _ => 0UL,
         };
         var credit = _payee.Quotas.StrangerCredit;
-        var journal = _payee.Quotas.StrangerJournal;
-        if (!credit.Covers(micro + nextMicro))
+        if (!credit.Covers(micro + nextMicro) || !credit.TryTake(micro))
         {
             return (credit, micro + nextMicro);
         }
 
-        if (!journal.TryTake(bytes))
+        if (evt is not PayeeChannelEvents.VoucherTaken { PriceMicro: 0 } prepayment)
         {
-            return (journal, bytes);
-        }
-
-        if (credit.TryTake(micro))
-        {
+            _earnedPrepayments += evt is PayeeChannelEvents.Metered ? micro : 0;
             return null;
         }
 
-        // Another channel took the credit after the first check.
-        journal.Refund(bytes);
-        return (credit, micro);
+        if (_earnedPrepayments > 0)
+        {
+            _earnedPrepayments--;
+            return null;
+        }
+
+        var bytes = EstimateBytes(1, prepayment.RequestId, prepayment.Memo);
+        return _payee.Quotas.StrangerJournal.TryTake(bytes) ? null : (_payee.Quotas.StrangerJournal, bytes);
     }
 
     private async Flow<object> ResolveAsync(PayeeChannelCommands.Resolve resolve)

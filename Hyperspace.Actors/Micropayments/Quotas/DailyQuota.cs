@@ -257,7 +257,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
             ),
             QuotaKind.StrangerJournal => new Refusal(
                 ErrorCodes.StrangerQuotaExceeded,
-                $"The provider has reached its daily limit of {limit} bytes of payment records for untrusted peers, such as this one. "
+                $"The provider has reached its daily limit of {limit} bytes for strangers' requests that pay nothing, such as opening a channel. "
                     + "This request was not charged. "
                     + $"The quota {resets}. Run 'hyperspace wallet fund' to pay from a deposit, ask the provider to trust this peer, or use another provider."
             ),

@@ -11,6 +11,8 @@ namespace Hyperspace.Actors.Micropayments.Quotas;
 /// <summary>The daily quotas of a peer. Each process of the peer has one instance.</summary>
 internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory, IReadOnlyActorRegistry registry, TimeProvider time) : IDisposable
 {
+    private volatile int _journalFullDay = -1;
+
     /// <summary>The limit on everything that this peer pays. All currencies count at face value.</summary>
     public DailyQuota Spending { get; } = new(QuotaKind.Spending, options.DailyLimitMicro, registry, time);
 
@@ -21,8 +23,7 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
     public DailyQuota StrangerCalls { get; } = new(QuotaKind.StrangerCalls, options.StrangerCalls, registry, time);
 
     /// <summary>
-    /// The limit on payments journal growth that all strangers share. The limit scales with the strangers' credit allowance, which counts as at least 1
-    /// USDC.
+    /// The limit that all strangers share on journal events that pay nothing. It scales with their credit allowance, which counts as at least 1 USDC.
     /// </summary>
     public DailyQuota StrangerJournal { get; } =
         new(QuotaKind.StrangerJournal, Math.Max(options.StrangerCreditMicro / Amount.Scale, 1) * ChannelLimits.StrangerJournalBytes, registry, time);
@@ -43,6 +44,25 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
 
     /// <summary>Counts a free call if the caller is a stranger. Returns a refusal, or null if the tool may run.</summary>
     public ValueTask<Refusal?> AdmitFreeCallAsync(string caller) => IsStranger(caller) ? StrangerCalls.TakeAsync(1) : default;
+
+    /// <summary>
+    /// Returns a refunded amount to the strangers' credit, and counts its events as unpaid. Once those exceed their quota, the credit stays used, because
+    /// failing calls could otherwise write without limit.
+    /// </summary>
+    public async Task RefundCreditAsync(ulong micro, ulong journalBytes)
+    {
+        var today = QuotaState.GetDay(time.GetUtcNow());
+        if (_journalFullDay == today)
+        {
+            return;
+        }
+
+        StrangerCredit.Refund(micro);
+        if (await StrangerJournal.TakeAsync(journalBytes).ConfigureAwait(false) is { Code: ErrorCodes.StrangerQuotaExceeded })
+        {
+            _journalFullDay = today;
+        }
+    }
 
     /// <summary>Returns the unused parts of all leases to the leader.</summary>
     public void ReturnLeases()

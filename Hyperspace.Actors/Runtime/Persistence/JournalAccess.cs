@@ -43,6 +43,12 @@ public static class JournalAccess
     internal static IReadOnlyList<(string Name, long Bytes)> MeasureDatabase(PeerOptions options) =>
         options.Database is { } database ? PostgresJournals.MeasureTables(database) : [];
 
+    /// <summary>Returns whether a measured file or table belongs to the payments journal that is in use.</summary>
+    internal static bool IsPaymentsStore(PeerOptions options, string name) =>
+        options.Database is null
+            ? name == SqliteJournals.PaymentsFile
+            : name.Contains(PostgresSchema.GetTablePrefix(Journals.Payments), StringComparison.Ordinal);
+
     private static Component GetOwner(string journal) => journal == Journals.Payments ? Component.Payments : Component.Storage;
 
     private static string GetFilePath(PeerOptions options, string journal) =>

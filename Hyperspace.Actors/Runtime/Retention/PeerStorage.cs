@@ -13,8 +13,9 @@ public sealed record StoreSize(string Name, long Bytes);
 
 /// <summary>The retention that currently applies.</summary>
 /// <param name="Shortened">The retention period of traces if the disk limit has shortened it, or null.</param>
+/// <param name="ShortenedLedger">The retention period of individual payments if the disk limit has shortened it, or null.</param>
 /// <param name="Error">The reason why the last sweep failed, or null.</param>
-public sealed record RetentionStatus(TimeSpan? Shortened, string? Error);
+public sealed record RetentionStatus(TimeSpan? Shortened, TimeSpan? ShortenedLedger, string? Error);
 
 /// <summary>Measures the stores of a peer.</summary>
 /// <param name="options">The peer's options.</param>

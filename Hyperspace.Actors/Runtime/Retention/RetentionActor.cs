@@ -53,7 +53,7 @@ internal sealed class RetentionActor : JournaledActor
         Command<Measured>(OnMeasured);
         Command<Swept>(swept => End(swept, cause: null));
         Command<SweepFailed>(failed => End(new Swept(failed.Cause.Message), failed.Cause));
-        Command<GetStatus>(_ => Sender.Tell(new RetentionStatus(_state?.Shortened, _error)));
+        Command<GetStatus>(_ => Sender.Tell(new RetentionStatus(_state?.Shortened, _state?.ShortenedLedger, _error)));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -171,5 +171,5 @@ internal sealed class RetentionActor : JournaledActor
 
     private sealed record SweepFailed(Exception Cause);
 
-    private sealed record Measured(RetentionState State, JournalPositions Positions, long UsedBytes);
+    private sealed record Measured(RetentionState State, JournalPositions Positions, UsedBytes UsedBytes);
 }

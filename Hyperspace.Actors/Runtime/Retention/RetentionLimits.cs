@@ -6,6 +6,9 @@ public static class RetentionLimits
     /// <summary>The maximum number of persistence ids per journal that one sweep handles.</summary>
     public const int MaxEntitiesPerSweep = 100_000;
 
+    /// <summary>The share of the disk limit for the payments journal. Above it, the oldest payments are compacted into totals early.</summary>
+    public const double MaxPaymentsShare = 0.1;
+
     /// <summary>The interval between sweeps.</summary>
     public static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
 

@@ -38,6 +38,9 @@ internal sealed record RetentionState(DateTimeOffset Wall)
     /// <summary>The retention period of traces that the disk limit enforces, or null if the configured period applies.</summary>
     public TimeSpan? Shortened { get; init; }
 
+    /// <summary>The retention period of individual payments that the disk limit enforces, or null if the configured period applies.</summary>
+    public TimeSpan? ShortenedLedger { get; init; }
+
     /// <summary>The recorded journal positions, oldest first: one per sweep for the last two days, and one per day before that.</summary>
     public ImmutableList<RetentionMark> Marks { get; init; } = [];
 
@@ -45,9 +48,9 @@ internal sealed record RetentionState(DateTimeOffset Wall)
     /// <param name="elapsed">The monotonic time since this process's previous sweep.</param>
     /// <param name="now">The wall time.</param>
     /// <param name="positions">The positions of the newest events.</param>
-    /// <param name="usedBytes">The size of all stores.</param>
+    /// <param name="usedBytes">The size of the stores.</param>
     /// <param name="options">The configured limits.</param>
-    public RetentionState Advance(TimeSpan elapsed, DateTimeOffset now, JournalPositions positions, long usedBytes, RetentionOptions options)
+    public RetentionState Advance(TimeSpan elapsed, DateTimeOffset now, JournalPositions positions, UsedBytes usedBytes, RetentionOptions options)
     {
         var gap = now - (Wall + elapsed);
         var isPlausible = gap.Duration() <= RetentionLimits.MaxDowntime;
@@ -84,7 +87,7 @@ internal sealed record RetentionState(DateTimeOffset Wall)
         new(
             Traces: FindPositions(Min(Shortened, options.Traces)).Default,
             ConfiguredTraces: FindPositions(options.Traces).Default,
-            Ledger: FindPositions(options.Ledger).Payments
+            Ledger: FindPositions(Min(ShortenedLedger, options.Ledger)).Payments
         );
 
     private static TimeSpan Min(TimeSpan? a, TimeSpan b) => a < b ? a.Value : b;
@@ -104,17 +107,26 @@ internal sealed record RetentionState(DateTimeOffset Wall)
             Age - next.Age >= longest || (Age - next.Age > AllMarksPeriod && old.Age.Days == next.Age.Days);
     }
 
-    private RetentionState WithDiskUse(long usedBytes, TimeSpan elapsed, RetentionOptions options)
-    {
-        if (usedBytes <= options.MaxDiskBytes)
+    private RetentionState WithDiskUse(UsedBytes used, TimeSpan elapsed, RetentionOptions options) =>
+        this with
         {
-            var regrown = Shortened + elapsed;
-            var configured = Min(options.Traces, RetentionLimits.MaxPeriod);
-            return this with { Shortened = regrown < configured ? regrown : null };
+            Shortened = Adapt(Shortened, options.Traces, used.Total > options.MaxDiskBytes, elapsed),
+            ShortenedLedger = Adapt(ShortenedLedger, options.Ledger, used.Payments > options.MaxDiskBytes * RetentionLimits.MaxPaymentsShare, elapsed),
+        };
+
+    private TimeSpan? Adapt(TimeSpan? shortened, TimeSpan configured, bool isFull, TimeSpan elapsed)
+    {
+        if (!isFull)
+        {
+            var regrown = shortened + elapsed;
+            return regrown < Min(configured, RetentionLimits.MaxPeriod) ? regrown : null;
         }
 
         var recordedPeriod = Age - Marks[0].Age;
-        var shorter = Min(Shortened, Min(options.Traces, recordedPeriod)) * ShorteningFactor;
-        return this with { Shortened = shorter > RetentionLimits.MinPeriod ? shorter : RetentionLimits.MinPeriod };
+        var shorter = Min(shortened, Min(configured, recordedPeriod)) * ShorteningFactor;
+        return shorter > RetentionLimits.MinPeriod ? shorter : RetentionLimits.MinPeriod;
     }
 }
+
+/// <summary>The size of all stores, and of the payments journal alone.</summary>
+internal readonly record struct UsedBytes(long Total, long Payments);

@@ -24,20 +24,23 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         new(await _default.GetPositionAsync().ConfigureAwait(false), await _payments.GetPositionAsync().ConfigureAwait(false));
 
     /// <summary>
-    /// Returns the size of all stores in bytes. If the size exceeds the disk limit, free space inside the journals is subtracted, because deleting more
+    /// Returns the size of the stores. If a size exceeds its limit, free space inside the journals is subtracted, because deleting more
     /// records would not reduce that space.
     /// </summary>
-    public async Task<long> GetUsedBytesAsync()
+    public async Task<UsedBytes> GetUsedBytesAsync()
     {
-        var total = storage.Measure().Sum(store => store.Bytes);
-        if (total <= storage.Options.Retention.MaxDiskBytes)
+        var stores = storage.Measure();
+        var total = stores.Sum(store => store.Bytes);
+        var payments = stores.Where(store => JournalAccess.IsPaymentsStore(storage.Options, store.Name)).Sum(store => store.Bytes);
+        var limit = storage.Options.Retention.MaxDiskBytes;
+        if (total <= limit && payments <= limit * RetentionLimits.MaxPaymentsShare)
         {
-            return total;
+            return new(total, payments);
         }
 
         var freeInDefault = await _default.GetFreeBytesAsync().ConfigureAwait(false);
         var freeInPayments = await _payments.GetFreeBytesAsync().ConfigureAwait(false);
-        return total - freeInDefault - freeInPayments;
+        return new(total - freeInDefault - freeInPayments, payments - freeInPayments);
     }
 
     /// <summary>Removes the old records and returns the first error, or null. An error in one store or entity does not stop the others.</summary>

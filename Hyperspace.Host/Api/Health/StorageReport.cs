@@ -30,7 +30,7 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
             [.. stores.Select(store => new StoreUse(store.Name, store.Bytes))],
             options.MaxDiskBytes == long.MaxValue ? null : options.MaxDiskBytes,
             ToDays(status?.Shortened ?? options.Traces),
-            ToDays(options.Ledger)
+            ToDays(status?.ShortenedLedger ?? options.Ledger)
         );
 
     /// <summary>Formats one line with the total size, the disk limit and the sizes of the larger stores.</summary>
@@ -67,6 +67,15 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
         else if (CheckLimit(disk) is { } exceeded)
         {
             yield return exceeded;
+        }
+
+        if (status?.ShortenedLedger is not null)
+        {
+            yield return Findings.Warning(
+                "retention",
+                $"Payments reached their share of the disk limit, so they are compacted into totals after {FormatDays(disk.LedgerRetentionDays)}.",
+                LimitRemedy
+            );
         }
 
         if (status?.Error is { } error)

@@ -75,6 +75,23 @@ public class RetentionStateTests
     }
 
     [Fact]
+    public void Flood_of_payments_stays_within_a_few_days_of_growth_and_the_period_then_recovers()
+    {
+        const long BytesPerHour = 30_000_000;
+        Run(100 * Day);
+        for (var start = _hour; _hour < start + (30 * Day); )
+        {
+            var bytes = (_hour - Math.Max(start, Cutoffs.Ledger)) * BytesPerHour;
+            Assert.InRange(bytes, 0, 3 * Day * BytesPerHour);
+            Run(1, usedBytes: bytes, paymentBytes: bytes);
+        }
+
+        Assert.Null(_state.Shortened);
+        Run(90 * Day);
+        Assert.Null(_state.ShortenedLedger);
+    }
+
+    [Fact]
     public void Unlimited_retention_expires_nothing()
     {
         _options = new RetentionOptions
@@ -90,19 +107,19 @@ public class RetentionStateTests
     [Fact]
     public void State_round_trips_through_the_journal()
     {
-        Run(8 * Day, usedBytes: long.MaxValue);
+        Run(8 * Day, usedBytes: long.MaxValue, paymentBytes: long.MaxValue);
         Run(1, clockError: TimeSpan.FromDays(-1));
         var read = (RetentionState)RetentionExtensions.Format.FromBytes("retention-state:1", RetentionExtensions.Format.ToBytes(_state));
         Assert.Equal(_state.Marks, read.Marks);
         Assert.Equal(_state, read with { Marks = _state.Marks });
     }
 
-    private void Run(int sweeps, TimeSpan clockError = default, long usedBytes = 0)
+    private void Run(int sweeps, TimeSpan clockError = default, long usedBytes = 0, long paymentBytes = 0)
     {
         for (var i = 0; i < sweeps; i++)
         {
             _hour++;
-            _state = _state.Advance(TimeSpan.FromHours(1), Start.AddHours(_hour) + clockError, new(_hour, _hour), usedBytes, _options);
+            _state = _state.Advance(TimeSpan.FromHours(1), Start.AddHours(_hour) + clockError, new(_hour, _hour), new(usedBytes, paymentBytes), _options);
         }
     }
 }

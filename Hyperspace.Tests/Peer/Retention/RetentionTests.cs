@@ -198,7 +198,7 @@ public class RetentionTests
             select $"{balance["account"]} {balance["balance"]}"
         );
 
-    private static int CountRows(TestPeer peer, string journal, string prefix)
+    internal static int CountRows(TestPeer peer, string journal, string prefix)
     {
         using var reader = JournalAccess.OpenReader(peer.Get<PeerOptions>(), journal);
         return reader.Read(0, 10_000).Count(row => row.PersistenceId.StartsWith(prefix, StringComparison.Ordinal));

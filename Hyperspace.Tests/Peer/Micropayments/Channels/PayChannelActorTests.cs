@@ -526,20 +526,20 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [ThoroughFact]
-    public async Task Stranger_makes_a_thousand_calls_but_cannot_grow_the_journal_much_beyond_its_quota()
+    public async Task Stranger_spends_its_whole_credit_in_small_calls_but_writes_little_without_paying()
     {
         ((FakePeerDirectory)_payee.Services.GetRequiredService<IPeerDirectory>()).Set(PayerId, PeerRelation.Stranger);
         var (open, signer) = (ChannelPair.Open(terms => terms.DepositMicro = 2_000_000), new VoucherSigner(ChannelPair.Payer.Wallet));
         var (id, payer, voucher) = (open.ChannelId, ChannelPair.PayerId, signer.Sign(open.Terms, 1_000_000));
         Assert.IsType<PayeeChannelView>(await AskAsync(open));
-        var before = GetSize();
-        for (var call = 0; call < 1_000; call++)
+        for (var call = 0; call < 2_500; call++)
         {
             var requestId = Guid.NewGuid().ToString();
-            Assert.IsType<VoucherAccepted>(await AcceptAsync(voucher, requestId, 1_000));
+            Assert.IsType<VoucherAccepted>(await AcceptAsync(voucher, requestId, 400));
             await AskAsync(new PayeeChannelCommands.Delivered(id, requestId));
         }
 
+        var before = GetSize();
         var (micro, reply) = (1_000_000UL, (object?)null);
         while (reply is null or VoucherAccepted && micro < 1_005_000)
         {

@@ -1,10 +1,12 @@
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
+using Hyperspace.Tests.Retention;
 using Hyperspace.Tests.Tools.Invocation;
 
 namespace Hyperspace.Tests.Micropayments.Quotas;
@@ -91,7 +93,7 @@ public class StrangerQuotaTests
     }
 
     [Fact]
-    public async Task Stranger_is_refused_when_the_journal_quota_is_used_up_but_pays_nothing_and_can_close()
+    public async Task Full_journal_quota_limits_only_requests_that_pay_nothing()
     {
         await using var network = TestNetwork.OnRealTime();
         var (buyer, seller, tool) = await network.StartTradeAsync(areStrangers: true);
@@ -102,13 +104,56 @@ public class StrangerQuotaTests
         var journal = seller.Get<DailyQuotas>().StrangerJournal;
         for (var bytes = journal.Limit; bytes > 0; bytes = await journal.TakeAsync(bytes) is null ? bytes : bytes / 2) { }
 
-        Assert.Equal(Exceeded, await buyer.PayAsync(channel, 0.001m).ErrorCodeAsync());
-        Assert.Equal(Exceeded, await session.InvokeAsync().ErrorCodeAsync());
-        Assert.Equal(Exceeded, await session.StreamAsync(5).ErrorCodeAsync());
-        await buyer.CallAsync("micropayments.channel.close", new { channelId = channel });
-        Assert.Equal((0.005m, (0.005m, 0m), 0), ((await seller.SumChannelsAsync()).Spent, await session.GetBudgetAsync(), tool.Served));
+        await buyer.PayAsync(channel, 0.001m);
+        Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
+        Assert.Null(await session.StreamAsync(50).ErrorCodeAsync());
+
+        // Failed calls are still refunded, but no longer return the allowance.
+        await Eventually.TrueAsync(async () =>
+        {
+            await session.InvokeAsync(fail: "broken").ErrorCodeAsync();
+            return (await seller.CallAsync(new LedgerToday())).StrangerCreditUsed > 0.058m;
+        });
+        await buyer.CallAsync(new MicropaymentsChannelClose(Assert.Single(await buyer.ListChannelsAsync()).ChannelId!));
+        Assert.Equal((0.057m, (0.056m, 0m), 1), ((await seller.SumChannelsAsync()).Spent, await session.GetBudgetAsync(), tool.Served));
         var refused = await Assert.ThrowsAsync<CommandException>(() => buyer.OpenChannelAsync(seller, 1));
-        Assert.Contains("bytes of payment records for untrusted peers", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("requests that pay nothing", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Payments_beyond_their_share_of_the_disk_are_compacted_and_their_debt_remains_until_it_is_paid()
+    {
+        await using var network = TestNetwork.OnRealTime();
+        var (buyer, seller, _) = await network.StartTradeAsync(areStrangers: true, payee: o => o with { Retention = new() { MaxDiskBytes = 100_000 } });
+        var channel = await buyer.OpenChannelAsync(seller, 5);
+        for (var i = 0; i < 100; i++)
+        {
+            await buyer.PayAsync(channel, 0.001m);
+        }
+
+        await seller.SweepAsync();
+        Assert.InRange(RetentionTests.CountRows(seller, Journals.Payments, "payee-channel-"), 100, 110);
+        await network.AgeAsync(TimeSpan.FromDays(2));
+        Assert.InRange(RetentionTests.CountRows(seller, Journals.Payments, "payee-channel-"), 0, 2);
+        await seller.AuditAsync();
+        Assert.Equal(0.1m, Assert.Single(await buyer.CallAsync(new LedgerDebts())).Owed);
+
+        await buyer.PayAsync(channel, 1);
+        for (var i = 0; i < 2; i++)
+        {
+            await seller.CallAsync(
+                "ledger.received",
+                new
+                {
+                    peer = buyer.Id,
+                    amount = 0.4m,
+                    reference = "wire",
+                }
+            );
+        }
+
+        await buyer.PayAsync(channel, 0.4m);
+        Assert.Equal(Exceeded, await buyer.PayAsync(channel, 0.000001m).ErrorCodeAsync());
     }
 
     [Fact]
