@@ -5,26 +5,28 @@ using System.Text.Json.Serialization;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a channel is already open, for
-/// example after a paid call, that channel is returned. Its deposit is increased if it does not cover the requested budget.
+/// Opens a payment channel to a payee, backed by credit or by an on-chain escrow. Each call returns a handle with its own channelId, budget and totals.
+/// Handles and paid calls to one payee share the underlying channel, which micropayments.channel.list shows.
 /// </summary>
 /// <param name="Payee">The payee's peer ID.</param>
-/// <param name="Budget">The amount to make available for payments over the channel.</param>
+/// <param name="Budget">The total that the handle may pay.</param>
 /// <param name="Currency">The channel's currency. Defaults to the budget's currency, or else to USDC.</param>
-/// <param name="Chain">The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit.</param>
-[Method("micropayments.channel.open", Allow.Agent, ResultText.Trusted), Repeatable]
+/// <param name="Chain">The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, a new channel is backed by credit.</param>
+/// <param name="IdempotencyKey">The idempotency key. A retry with the same key and parameters returns the same handle.</param>
+[Method("micropayments.channel.open", Allow.Agent, ResultText.Trusted)]
 public sealed record MicropaymentsChannelOpen(
     [MaxLength(128)] string Payee,
     BudgetTerms Budget,
     [CurrencyCode] string? Currency = null,
-    [Range(0, int.MaxValue)] int? Chain = null
+    [Range(0, int.MaxValue)] int? Chain = null,
+    [MaxLength(128), IdempotencyKey] string? IdempotencyKey = null
 ) : IRequest<Channel>;
 
 /// <summary>
 /// Pays the payee over an open channel. The payment counts as spent as soon as the payee accepts it. If sessionId is set, the payment must fit within that
 /// session's budget.
 /// </summary>
-/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
+/// <param name="ChannelId">The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.</param>
 /// <param name="Amount">The amount to pay, in the channel's currency.</param>
 /// <param name="Memo">A description of the payment.</param>
 /// <param name="RequestId">The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated.</param>
@@ -34,35 +36,35 @@ public sealed record MicropaymentsChannelOpen(
 /// </param>
 [Method("micropayments.channel.pay", Allow.Agent, ResultText.Trusted)]
 public sealed record MicropaymentsChannelPay(
-    [MaxLength(66)] string ChannelId,
+    [MaxLength(83)] string ChannelId,
     decimal Amount,
     [MaxLength(256)] string? Memo = null,
     [MaxLength(128), IdempotencyKey] string? RequestId = null,
     [MaxLength(128)] string? SessionId = null
 ) : IRequest<ChannelPayment>;
 
-/// <summary>Increases the deposit of an open channel.</summary>
-/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
+/// <summary>Increases a handle's budget, or the deposit of a whole channel.</summary>
+/// <param name="ChannelId">The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.</param>
 /// <param name="Amount">The amount to add, in the channel's currency.</param>
 [Method("micropayments.channel.topUp", Allow.Owner, ResultText.Trusted)]
-public sealed record MicropaymentsChannelTopUp([MaxLength(66)] string ChannelId, decimal Amount) : IRequest<Channel>;
+public sealed record MicropaymentsChannelTopUp([MaxLength(83)] string ChannelId, decimal Amount) : IRequest<Channel>;
 
 /// <summary>
-/// Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit channel, no money moves and
-/// the debt remains. A token can close only a credit channel that its own request or payment opened.
+/// Closes a handle, and leaves other handles open. An ID from micropayments.channel.list closes the whole channel. An escrow pays the payee and refunds the
+/// rest when its last handle closes. On credit, no money moves and the debt remains. A token can close only what its own request or payment opened.
 /// </summary>
-/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
+/// <param name="ChannelId">The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.</param>
 [Method("micropayments.channel.close", Allow.Agent, ResultText.Trusted), Repeatable]
-public sealed record MicropaymentsChannelClose([MaxLength(66)] string ChannelId) : IRequest<Channel>;
+public sealed record MicropaymentsChannelClose([MaxLength(83)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>Lists the channels in which this peer is the payer or the payee.</summary>
 [Method("micropayments.channel.list", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MicropaymentsChannelList : IRequest<IReadOnlyList<Channel>>;
 
 /// <summary>Returns a channel in which this peer is the payer or the payee.</summary>
-/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
+/// <param name="ChannelId">The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.</param>
 [Method("micropayments.channel.get", Allow.Agent, ResultText.Trusted), Repeatable]
-public sealed record MicropaymentsChannelGet([MaxLength(66)] string ChannelId) : IRequest<Channel>;
+public sealed record MicropaymentsChannelGet([MaxLength(83)] string ChannelId) : IRequest<Channel>;
 
 /// <summary>
 /// Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments require a configured chain, and
@@ -133,7 +135,7 @@ public sealed record SessionSettlement(
 
 /// <summary>A payment channel, as seen by this peer.</summary>
 /// <param name="Side">This peer's role in the channel: "payer" or "payee".</param>
-/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), or null until the payee is known.</param>
+/// <param name="ChannelId">The channel ID (0x followed by 64 hex digits, and a suffix for a handle), or null until the payee is known.</param>
 /// <param name="PeerId">The ID of the other party.</param>
 /// <param name="Deposit">The total amount that can be paid over the channel.</param>
 /// <param name="Accepted">The cumulative amount that the payee has accepted.</param>

@@ -45,7 +45,7 @@ public static class PayerChannelCommands
     {
         /// <summary>
         /// Whether the payment must fit within the channel's existing deposit. If true, the deposit is not increased on credit, and a larger payment is
-        /// rejected with PAYMENT_OVER_DEPOSIT.
+        /// rejected with PAYMENT_OVER_DEPOSIT. A <see cref="Handle"/> has its own budget, so it can still draw more credit.
         /// </summary>
         public bool IsDepositOnly { get; init; }
 
@@ -60,6 +60,9 @@ public static class PayerChannelCommands
 
         /// <summary>Whether a scoped token pays. Its limit cannot count gas, so the payment causes no deposit on a chain.</summary>
         public bool IsFromToken => TokenId is not null;
+
+        /// <summary>The name of the handle whose budget pays, or null.</summary>
+        public string? Handle { get; init; }
     }
 
     /// <summary>
@@ -98,7 +101,11 @@ public static class PayerChannelCommands
         string? Memo = null,
         SessionId? SessionId = null,
         ChannelId? ChannelId = null
-    ) : ScopedCommand, IPayerChannelMessage;
+    ) : ScopedCommand, IPayerChannelMessage
+    {
+        /// <summary>The name of the handle whose budget pays, or null. A handle pays over the current channel, whatever its ID.</summary>
+        public string? Handle { get; init; }
+    }
 
     /// <summary>
     /// Increases the open channel's total deposit to <paramref name="DepositMicro"/>. The increase is either paid into the escrow or backed by credit from the

@@ -16,6 +16,7 @@ internal static class ChannelJournal
         .Except<PayerChannelState>(
             nameof(PayerChannelState.Window),
             nameof(PayerChannelState.RecentSessions),
+            nameof(PayerChannelState.Handles),
             nameof(PayerChannelState.Problem),
             nameof(PayerChannelState.InFlight),
             nameof(PayerChannelState.InFlightMicro)

@@ -51,7 +51,7 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
         });
     }
 
-    protected override int TrackedRequestCount => State.Requests.Count;
+    protected override int TrackedRequestCount => State.Requests.Count + State.Handles.Count;
 
     protected override TimeSpan IdleTimeout => TimeSpan.FromMinutes(5);
 
@@ -129,7 +129,12 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
     /// <summary>Sends a direct payment. Like any other sender of vouchers, this method uses the machine's commands.</summary>
     private async Flow<object> SendAsync(PayerChannelCommands.Send send)
     {
-        if ((await Payer.Outcomes.ReconcileAsync() ?? (State.IsOpenChannel(send.ChannelId) ? null : PayerChannelState.NotOpen)) is { } refusal)
+        // A funded channel may be replacing the credit channel of a handle.
+        await Machine.UntilAsync(() => send.Handle is null || !Payer.Deposits.IsOpening, Payer.Context.Timeouts.QueueTimeout);
+        if (
+            (await Payer.Outcomes.ReconcileAsync() ?? (State.IsOpenChannel(send.Handle is null ? send.ChannelId : null) ? null : PayerChannelState.NotOpen)) is
+            { } refusal
+        )
         {
             return refusal;
         }
@@ -150,7 +155,15 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
             ChainId = terms.ChainId,
             Currency = terms.Currency,
         };
-        var pay = new PayerChannelCommands.Pay(send.ChannelKey, send.RequestId, send.Amount, offer, new(), send.SessionId, send.Memo) { IsDepositOnly = true };
+
+        // A handle that shares the automatic deposits of paid calls also tops them up as a call does.
+        var isAutomatic =
+            State.UsesEscrow && Payer.Deposits.IsAutomatic && send.Scope.TokenId is null && State.FindHandle(send.Handle) is { HasDeposit: false };
+        var pay = new PayerChannelCommands.Pay(send.ChannelKey, send.RequestId, send.Amount, offer, new(), send.SessionId, send.Memo)
+        {
+            IsDepositOnly = !isAutomatic,
+            Handle = send.Handle,
+        };
 
         // A request that already has a voucher is not paid again, so it needs no budget.
         var sending =
@@ -169,8 +182,8 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
             if (signing is not VoucherSigned signed)
             {
                 var cause = $"The channel cannot pay {pay.Price} now. Either its deposit is exhausted, or the channel is busy.";
-                return signing is Refusal { Code: ErrorCodes.DailyLimitExceeded } overLimit
-                    ? overLimit
+                return signing is Refusal refusal && (pay.Handle is not null || refusal.Code == ErrorCodes.DailyLimitExceeded)
+                    ? refusal
                     : new Refusal(ErrorCodes.PaymentOverDeposit, $"{cause} Top up the channel, or try again.");
             }
 

@@ -40,6 +40,9 @@ internal static class PayerChannelEvents
     {
         /// <summary>The cost of the output that arrived before the stream broke, or null. It is set by <see cref="Abandoned"/>.</summary>
         public ulong? ReceivedMicro { get; init; }
+
+        /// <summary>The name of the handle whose budget pays, or null.</summary>
+        public string? Handle { get; init; }
     }
 
     /// <summary>The payer increased its payment for a running stream. The voucher for the higher amount can be sent once this event is persisted.</summary>

@@ -32,6 +32,7 @@ internal static class PayerChannelJournal
             .Map<PayerChannelEvents.ClosingRefused, Journal.PayerClosingRefused>("payer-closing-refused:1")
             .Map<PayerChannelEvents.Closed, Journal.PayerClosed>("payer-closed:1")
             .Map<PayerChannelEvents.EarlierClosed, Journal.EarlierClosed>("earlier-closed:1")
+            .Map<ChannelHandle, Journal.PayerHandle>("payer-handle:1")
             .Map<PayerChannelSnapshot, Journal.PayerSnapshot>("payer-snapshot:1", ToMessage, ToRecord);
 
     private static Journal.PayerSnapshot ToMessage(PayerChannelSnapshot snapshot)
@@ -43,6 +44,7 @@ internal static class PayerChannelJournal
         m.RecentSessions.Add(state.RecentSessions.ToDictionary(last => last.Key.Value, last => last.Value));
         m.LastPaid.Add(state.LastPaid.Select(paid => Mapper.Write(paid, new Journal.RefundAwaited())));
         m.Requests.Add(state.Requests.OldestFirst.Select(r => Mapper.Write(r.Value, new Journal.PayerRequest { RequestId = r.Key })));
+        m.Handles.Add(state.Handles.OldestFirst.Select(handle => Mapper.Write(handle.Value, new Journal.PayerHandle())));
         return m;
     }
 
@@ -53,6 +55,7 @@ internal static class PayerChannelJournal
                 InFlight = m.Flying.ToImmutableDictionary(f => f.RequestId, Mapper.Read<PayerChannelEvents.VoucherIssued>, StringComparer.Ordinal),
                 InFlightMicro = m.Flying.Aggregate(0UL, (sum, f) => sum + f.PriceMicro),
                 RecentSessions = m.RecentSessions.ToImmutableDictionary(last => new SessionId(last.Key), last => last.Value),
+                Handles = m.Handles.Aggregate(new RecentRequests<ChannelHandle>(), (all, handle) => all.With(handle.Name, Mapper.Read<ChannelHandle>(handle))),
                 LastPaid = [.. m.LastPaid.Select(Mapper.Read<PayerChannelEvents.RefundAwaited>)],
                 AwaitedRefunds = m.AwaitedRefunds.ToImmutableDictionary(a => a.RequestId, a => Mapper.Read<PayerChannelEvents.RefundAwaited>(a).SessionId),
                 Requests = m.Requests.Aggregate(new RecentRequests<PayerRequest> { HasEvicted = m.Forgot }, (requests, r) =>

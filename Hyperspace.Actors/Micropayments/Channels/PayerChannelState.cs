@@ -59,6 +59,9 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
 
     public RecentRequests<PayerRequest> Requests { get; init; } = new();
 
+    /// <summary>The most recently opened or used handles, by name. An evicted handle can no longer pay.</summary>
+    public RecentRequests<ChannelHandle> Handles { get; init; } = new();
+
     /// <summary>The paid calls for which the payee has not yet granted or denied a refund. Each entry includes the session that paid.</summary>
     public ImmutableDictionary<string, SessionId?> AwaitedRefunds { get; init; } = ImmutableDictionary.Create<string, SessionId?>(StringComparer.Ordinal);
 
@@ -151,6 +154,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
                 Vouchers = 0,
             },
             PayerChannelEvents.Confirmed => this with { IsOpen = true, IdleSince = 0 },
+            ChannelHandle e => this with { Handles = Handles.With(e.Name, e) },
             PayerChannelEvents.IdleObserved e => this with { IdleSince = e.At },
             PayerChannelEvents.WithdrawalMatured => this with { IsWithdrawalMatured = true },
             PayerChannelEvents.Withdrawn when EarlierChannels is [.., { IsClosed: false } last] => this with
@@ -190,6 +194,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
                 AcceptedMicro = Math.Max(e.HeldMicro, AcceptedMicro + (e.Accepted ? GetCost(e, inFlight) : 0)),
                 Contradictions = Contradictions + (e.HeldMicro > 0 ? 1 : 0),
                 LastPaid = e.Accepted && inFlight.SessionId is not null ? AppendLastPaid(new(e.RequestId, inFlight.SessionId)) : LastPaid,
+                Handles = this.ChargeHandle(inFlight, e.Accepted),
                 RecentSessions = this.TrackSession(inFlight.SessionId, e),
                 Requests = Requests.With(
                     e.RequestId,
@@ -219,6 +224,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             PayerChannelEvents.ClosingRefused => this with { IsClosing = false },
             PayerChannelEvents.Closed e => Retire(isClosed: true, e.SettledMicro) with
             {
+                Handles = this.CloseHandles(),
                 Terms = null,
                 IsOpen = false,
                 IsClosing = false,
@@ -369,6 +375,11 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             );
         }
 
+        if (this.DecideBudget(pay) is { } overBudget)
+        {
+            return overBudget;
+        }
+
         if (IsClosing)
         {
             // A funded channel closes without a command, so the payment waits for the next channel.
@@ -431,6 +442,9 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         {
             return new PayDecision.Issue(
                 new PayerChannelEvents.VoucherIssued(pay.RequestId, pay.Price.MicroUnits, committed + pay.Price.MicroUnits, pay.SessionId, pay.Memo)
+                {
+                    Handle = pay.Handle,
+                }
             );
         }
 
@@ -439,7 +453,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             return new PayDecision.Wait();
         }
 
-        if (pay.IsDepositOnly)
+        if (pay.IsDepositOnly && (pay.Handle is null || UsesEscrow))
         {
             return Refuse(
                 ErrorCodes.PaymentOverDeposit,

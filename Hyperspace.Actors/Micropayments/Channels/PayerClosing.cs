@@ -64,6 +64,11 @@ internal sealed class PayerClosing(PayerMachine machine)
             return new Refusal(ErrorCodes.OperationDenied, "A token can close only a credit channel that it opened. Ask the user to close this channel.");
         }
 
+        if (close.TokenId is not null && State.GetOpenHandles().Any(handle => handle.TokenId != close.TokenId))
+        {
+            return new Refusal(ErrorCodes.OperationDenied, "Other callers have opened this channel too. Ask the user to close it.");
+        }
+
         if (close.ChannelId is { } id && State.FindReplaced(id) is { } replaced)
         {
             return await AttemptAsync(replaced.Terms);

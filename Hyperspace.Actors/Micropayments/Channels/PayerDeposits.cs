@@ -176,7 +176,7 @@ internal sealed class PayerDeposits(PayerMachine machine)
             Context.Options.ChannelDepositMicro
         );
         machine.Append(evt);
-        var remedy = report.Obstacle?.Message ?? "To pay from a deposit instead, run 'hyperspace wallet fund'.";
+        var remedy = (pay.IsDepositOnly ? null : report.Obstacle?.Message) ?? "To pay from a deposit instead, run 'hyperspace wallet fund'.";
         return refusal?.Code == ErrorCodes.PaymentOverDeposit && Context.IsStranger(State.Payee) ? new(refusal.Code, $"{refusal.Message} {remedy}") : refusal;
     }
 

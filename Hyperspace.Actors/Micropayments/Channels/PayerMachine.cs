@@ -25,6 +25,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
         Outcomes = new(this);
         Deposits = new(this);
         Closing = new(this);
+        Handles = new(this);
     }
 
     public PayerContext Context { get; }
@@ -36,6 +37,8 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
     public PayerDeposits Deposits { get; }
 
     public PayerClosing Closing { get; }
+
+    public PayerHandles Handles { get; }
 
     /// <summary>The effects that the driver has not started yet.</summary>
     public Queue<PayerEffect> Effects { get; } = new();
@@ -84,6 +87,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
             PayerChannelCommands.Open open => Deposits.OpenAsync(open),
             PayerChannelCommands.TopUp topUp => Deposits.TopUpAsync(topUp),
             PayerChannelCommands.Close close => Closing.CloseAsync(close),
+            IChannelHandleCommand handle => Handles.HandleAsync(handle),
             PayerChannelCommands.Get => ReplyAsync(State.ToView()),
             PayerChannelCommands.GetHistory => ReplyAsync(State.GetHistory()),
             _ => throw new ArgumentException($"Unexpected command {command.GetType().Name} for a payer channel.", nameof(command)),

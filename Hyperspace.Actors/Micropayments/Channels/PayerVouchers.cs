@@ -119,7 +119,7 @@ internal sealed class PayerVouchers(PayerMachine machine)
                 continue;
             }
 
-            if (!pay.IsFromToken && Credit?.Obstacle == PayerDeposits.TokenCannotDeposit)
+            if (pay is { IsFromToken: false, IsDepositOnly: false } && Credit?.Obstacle == PayerDeposits.TokenCannotDeposit)
             {
                 Credit = null;
             }
@@ -200,14 +200,14 @@ internal sealed class PayerVouchers(PayerMachine machine)
         }
         else
         {
-            var funding = FundAsync(pay.Price.MicroUnits, pay.IsStream, pay.IsFromToken);
+            var funding = FundAsync(pay.Price.MicroUnits, pay.IsStream, pay.IsFromToken || pay.IsDepositOnly);
             await RefuseOnFailureAsync(funding);
             Credit = await funding as CreditReport;
         }
     }
 
-    private Flow<object?> FundAsync(ulong priceMicro, bool isStream, bool isFromToken) =>
-        isFromToken && machine.Deposits.IsAutomatic ? machine.Deposits.FundTokenAsync() : machine.Deposits.FundAsync(priceMicro, isStream);
+    private Flow<object?> FundAsync(ulong priceMicro, bool isStream, bool startsNoDeposit) =>
+        startsNoDeposit && machine.Deposits.IsAutomatic ? machine.Deposits.FundTokenAsync() : machine.Deposits.FundAsync(priceMicro, isStream);
 
     // The payment stays in the queue, where it can still be canceled.
     private Flow<bool> RefillAsync(PayerChannelCommands.Pay pay) =>

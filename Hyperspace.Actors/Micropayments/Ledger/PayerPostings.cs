@@ -52,6 +52,7 @@ internal static class PayerPostings
             PayerChannelEvents.Closed e => PostClosed(book, e),
             PayerChannelEvents.EarlierClosed e => PostEarlierClosed(book, e),
             PayerChannelEvents.RefundAwaited
+            or ChannelHandle
             or PayerChannelEvents.RefundDenied
             or PayerChannelEvents.Abandoned
             or PayerChannelEvents.TopUpBegun

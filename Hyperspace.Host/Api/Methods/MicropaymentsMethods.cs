@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
@@ -17,6 +19,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory directory, ScopedTokens tokens)
 {
     private const int MaxCachedKeys = 10_000;
+    private const int HandleBytes = 8;
     private static readonly TimeSpan OnChainTimeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan PaymentTimeout = TimeSpan.FromSeconds(60);
 
@@ -42,12 +45,13 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     private async Task<Dto.Channel> GetAsync(Dto.MicropaymentsChannelGet request, CancellationToken cancellationToken)
     {
         var totals = await GetTotalsAsync(cancellationToken);
-        if (totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { } paying)
+        var (id, handle) = ChannelId.Split(request.ChannelId);
+        if (totals.Paying.FirstOrDefault(c => c.ChannelId == id) is { } paying)
         {
-            return ApiResults.From(paying);
+            return handle is null ? ApiResults.From(paying) : await AskHandleAsync(new ChannelHandleCommands.Get(paying.ChannelKey, handle), cancellationToken);
         }
 
-        if (totals.Receiving.FirstOrDefault(c => c.ChannelId.Value == request.ChannelId) is not { } receiving)
+        if (totals.Receiving.FirstOrDefault(c => c.ChannelId == id) is not { } receiving)
         {
             throw CreateNotFoundError();
         }
@@ -68,20 +72,16 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
         var key = new ChannelKey(payee, budget.Currency);
         await RequireLimitAsync(budget, isOnChain: chain is not null);
 
-        // Reuse a channel that is already open, for example after a paid call, and raise its deposit if needed to cover the budget.
-        var inUse = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
-        var isOpen = inUse is { ChannelId: not null, Opening: false, Phase: ChannelPhase.Open };
-        var hasSameChain = chain is null ? !inUse.OnChain : inUse.OnChain && inUse.ChainId == chain;
-        if (isOpen && hasSameChain && !budget.IsZero)
-        {
-            return await RaiseDepositAsync(inUse, Math.Max(inUse.Deposit.MicroUnits, inUse.Signed.MicroUnits + budget.MicroUnits), cancellationToken);
-        }
-
-        var open = new PayerChannelCommands.Open(key, budget, chain) { TokenId = actors.Scope.TokenId };
-        return ApiResults.From(
-            await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(open, chain is null ? null : OnChainTimeout, cancellationToken)
+        var token = actors.Scope.TokenId;
+        var name = SHA256.HashData(Encoding.UTF8.GetBytes($"{token}\n{budget}\n{chain}\n{request.IdempotencyKey ?? Guid.NewGuid().ToString()}"));
+        return await AskHandleAsync(
+            new ChannelHandleCommands.Open(key, Convert.ToHexStringLower(name, 0, HandleBytes), budget, chain, token),
+            cancellationToken
         );
     }
+
+    private async Task<Dto.Channel> AskHandleAsync(IChannelHandleCommand command, CancellationToken cancellationToken) =>
+        ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(command, OnChainTimeout, cancellationToken));
 
     // A deposit is not spent, so a token's limit does not count it. Deposits on a chain would let a token lock funds and burn gas without bound.
     private async Task RequireLimitAsync(Amount budget, bool isOnChain)
@@ -117,14 +117,11 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
 
         var (key, currency) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
         var requestId = request.RequestId ?? $"pay_{Guid.CreateVersion7():N}";
-        var send = new PayerChannelCommands.Send(
-            key,
-            requestId,
-            request.Amount.ToAmount(currency),
-            request.Memo,
-            SessionId.FromNullable(request.SessionId),
-            new(request.ChannelId)
-        );
+        var (id, handle) = ChannelId.Split(request.ChannelId);
+        var send = new PayerChannelCommands.Send(key, requestId, request.Amount.ToAmount(currency), request.Memo, SessionId.FromNullable(request.SessionId), id)
+        {
+            Handle = handle,
+        };
         var status = await actors.AskAsync<ActorKeys.PayerChannels, PaymentStatus>(send, PaymentTimeout, cancellationToken);
         return new Dto.ChannelPayment(request.ChannelId, status.RequestId, ApiResults.FormatEnum(status.Outcome), status.Cost.ToDecimal());
     }
@@ -132,17 +129,17 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     private async Task<Dto.Channel> TopUpAsync(Dto.MicropaymentsChannelTopUp request, CancellationToken cancellationToken)
     {
         var (key, currency) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
+        if (ChannelId.Split(request.ChannelId).Handle is { } handle)
+        {
+            return await AskHandleAsync(new ChannelHandleCommands.TopUp(key, handle, request.Amount.ToAmount(currency)), cancellationToken);
+        }
+
         var current = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
         var depositMicro = current.Deposit.MicroUnits + request.Amount.ToAmount(currency).MicroUnits;
-        return await RaiseDepositAsync(current with { ChannelId = new(request.ChannelId) }, depositMicro, cancellationToken);
-    }
-
-    /// <summary>
-    /// Raises a channel's deposit to the given total. The deposit is not raised if the channel has been replaced by a new one in the meantime.
-    /// </summary>
-    private async Task<Dto.Channel> RaiseDepositAsync(PayerChannelView current, ulong depositMicro, CancellationToken cancellationToken)
-    {
-        var topUp = new PayerChannelCommands.TopUp(current.ChannelKey, depositMicro, current.ChannelId) { ExpectedDepositMicro = current.Deposit.MicroUnits };
+        var topUp = new PayerChannelCommands.TopUp(current.ChannelKey, depositMicro, new(request.ChannelId))
+        {
+            ExpectedDepositMicro = current.Deposit.MicroUnits,
+        };
         return ApiResults.From(
             await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(topUp, current.OnChain ? OnChainTimeout : null, cancellationToken)
         );
@@ -151,6 +148,11 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     private async Task<Dto.Channel> CloseAsync(Dto.MicropaymentsChannelClose request, CancellationToken cancellationToken)
     {
         var (key, _) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
+        if (ChannelId.Split(request.ChannelId).Handle is { } handle)
+        {
+            return await AskHandleAsync(new ChannelHandleCommands.Close(key, handle, RequestScope.Caller.TokenId), cancellationToken);
+        }
+
         var close = new PayerChannelCommands.Close(key, new(request.ChannelId)) { TokenId = RequestScope.Caller.TokenId };
         return ApiResults.From(await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(close, PaymentTimeout, cancellationToken));
     }
@@ -158,8 +160,10 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
     /// <summary>
     /// Finds the outgoing channel with the given id. Returns the channel's currency and the key that is used to send messages to the channel's actor.
     /// </summary>
-    private async Task<(ChannelKey Key, Currency Currency)> ResolveChannelKeyAsync(string channelId, CancellationToken cancellationToken)
+    private async Task<(ChannelKey Key, Currency Currency)> ResolveChannelKeyAsync(string id, CancellationToken cancellationToken)
     {
+        var (channel, handle) = ChannelId.Split(id);
+        var channelId = channel.Value;
         if (_keyCache.TryGetValue(channelId, out var cached) && IsVisible(cached.Key.PayeePeerId))
         {
             return cached;
@@ -173,7 +177,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
             throw isPayee ? CreateNotPayerError() : CreateNotFoundError();
         }
 
-        if (found.Phase == ChannelPhase.Closed)
+        if (found.Phase == ChannelPhase.Closed && handle is null)
         {
             throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel."));
         }

@@ -104,7 +104,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
             return await PayOverAsync(await OpenAsync());
         }
 
-        // If a channel is already open, this raises its deposit.
+        // If a channel is already open, the handle draws more credit on it.
         Task<Channel> OpenAsync() => run.Api.CallAsync(new MicropaymentsChannelOpen(payee, args.Amount), cancellationToken);
 
         Task<ChannelPayment> PayOverAsync(Channel target) =>

@@ -281,6 +281,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         Assert.Equal("closed", (await app.CallAsync(new MicropaymentsChannelClose(opened.ChannelId!))).Phase);
         var operators = new MicropaymentsChannelClose(await peer.OpenChannelAsync(seller, 0.01m));
         Assert.Equal(ErrorCodes.OperationDenied, (await app.FailAsync(operators)).Code);
+        Assert.Equal(ErrorCodes.OperationDenied, (await app.FailAsync(new MicropaymentsChannelClose(opened.ChannelId!.Split('-')[0]))).Code);
     }
 
     [ThoroughFact]

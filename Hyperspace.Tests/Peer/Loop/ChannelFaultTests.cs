@@ -76,6 +76,7 @@ public class ChannelFaultTests(ITestOutputHelper output)
             () => payer.CallAsync(new MicropaymentsChannelTopUp(channel, 0.005m)),
             () => payer.PayAsync(channel, 0.003m),
             () => payer.CallAsync(new MicropaymentsChannelClose(channel)),
+            () => payer.CallAsync(new MicropaymentsChannelClose(channel.Split('-')[0])),
         ];
         foreach (var step in steps)
         {

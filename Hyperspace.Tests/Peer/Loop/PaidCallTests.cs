@@ -1,4 +1,3 @@
-using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Loop;
@@ -25,20 +24,5 @@ public class PaidCallTests
         Assert.Equal(100, tool.Served);
         Assert.Equal((100 * Trading.Price, 0m), await session.GetBudgetAsync());
         Assert.Equal(100 * Trading.Price, (await payee.SumChannelsAsync()).Spent);
-    }
-
-    [Fact]
-    public async Task Opening_a_channel_reuses_the_one_opened_by_a_paid_call_and_tops_it_up_to_the_budget()
-    {
-        await using var network = TestNetwork.OnRealTime();
-        var (payer, payee, _) = await network.StartTradeAsync();
-        await (await payer.BeginAsync(payee)).BuyAsync();
-        var before = Assert.Single(await payer.ListChannelsAsync(), channel => channel.Phase == "open");
-        var budget = before.Deposit - before.Signed!.Value + 0.1m;
-        for (var i = 0; i < 2; i++)
-        {
-            var opened = await payer.CallAsync(new MicropaymentsChannelOpen(payee.Id, budget));
-            Assert.Equal((before.ChannelId, budget), (opened.ChannelId, opened.Deposit - opened.Signed));
-        }
     }
 }

@@ -350,6 +350,9 @@ class RealPeers(TwoPeers):
         self.addCleanup(payer.close)
         eventually(lambda: payer.tool.discover(query="code-review"), "the provider")
         with payer.micropayments.channel.open(payee=provider.peer_id, budget=5.0, currency="USDC") as channel:
+            with payer.micropayments.channel.open(payee=provider.peer_id, budget=0.0005) as other:
+                self.assertEqual(0.0003, other.pay(3 * 0.0001).cost)
+                self.assertRaisesRegex(HAPError, "PAYMENT_OVER_DEPOSIT", other.pay, 0.0003)
             for memo in ("42 tokens generated", "42 more tokens"):
                 self.assertEqual("accepted", channel.pay(0.003, memo).outcome)
         self.assertEqual(("closed", 0.006, 4.994), (channel.phase, channel.settled, channel.refunded))

@@ -2,7 +2,7 @@ import type { BudgetTerms, Channel, ChannelPayment, FetchReceipt, Fetched } from
 import { HyperspaceError } from './errors.js'
 import type { Hyperspace } from './hyperspace.js'
 
-/** A payment channel to a peer. */
+/** A payment channel to a peer. Its budget and its `close` do not affect other channels that are open to that peer. */
 export interface PaymentChannel extends Channel {
   /** Pays the payee. The amount is accepted and spent in one step. */
   pay(amount: number | string, memo?: string, more?: { requestId?: string; sessionId?: string }): Promise<ChannelPayment>

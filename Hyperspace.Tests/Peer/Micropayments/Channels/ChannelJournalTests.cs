@@ -94,6 +94,15 @@ public class ChannelJournalTests
         ["credit-limited:1"] = (new ChannelListEvents.CreditLimitSet("p", Currency.Usdc, 0), "0a01701204555344431800"),
         ["money-moved:1"] = (new ChannelListEvents.ExternalPaymentRecorded("p", Amount.MicroUsdc(7), true, "r", "m"), "0a0170120455534443180720012a017232016d"),
         ["earlier-closed:1"] = (new PayerChannelEvents.EarlierClosed(new("c"), 200, 100), "0a016310c8011864"),
+        ["payer-handle:1"] = (
+            new ChannelHandle("h", new("c"), 7, true, "t")
+            {
+                SpentMicro = 3,
+                Payments = 2,
+                IsClosed = true,
+            },
+            "0a0168120163180720012a0174300338024001"
+        ),
         ["idle-observed:1"] = (new PayerChannelEvents.IdleObserved(7), "0807"),
         ["withdrawal-matured:1"] = (new PayerChannelEvents.WithdrawalMatured(), ""),
         ["deposit-reserved:1"] = (new ChannelListEvents.DepositReserved(ChannelKey.Parse("k"), 7), "0a016b1007"),
@@ -113,6 +122,16 @@ public class ChannelJournalTests
         var back = ChannelJournal.Format.FromBytes(manifest, Convert.FromHexString(hex));
         Assert.Equal(record.GetType(), back.GetType());
         Assert.Equal(hex, Convert.ToHexStringLower(ChannelJournal.Format.ToBytes(back)));
+    }
+
+    [Fact]
+    public void Payment_in_flight_during_a_snapshot_is_charged_to_its_handle()
+    {
+        var handle = new ChannelHandle("h", new("c"), 7, HasDeposit: false, TokenId: null) { SpentMicro = 1 };
+        var state = new PayerChannelState(ChannelKey.Parse("p")).Apply(handle).Apply(new PayerChannelEvents.VoucherIssued("r", 3, 4) { Handle = "h" });
+        var restored = (PayerChannelSnapshot)
+            ChannelJournal.Format.FromBytes("payer-snapshot:1", ChannelJournal.Format.ToBytes(new PayerChannelSnapshot(state)));
+        Assert.Equal(handle with { SpentMicro = 4, Payments = 1 }, restored.State.Apply(new PayerChannelEvents.Resolved("r", Accepted: true)).FindHandle("h"));
     }
 
     [Fact]

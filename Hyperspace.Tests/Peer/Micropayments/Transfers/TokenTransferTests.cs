@@ -230,7 +230,7 @@ public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(
     }
 
     [ThoroughFact]
-    public async Task Earnings_from_the_own_escrow_are_forwarded_to_the_payout_address()
+    public async Task Own_escrow_closes_with_its_last_handle_and_forwards_the_earnings_to_the_payout_address()
     {
         await using var chain = await LocalChain.StartAsync(808080);
         var payout = NewAddress();
@@ -243,11 +243,15 @@ public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(
         await chain.FundAsync(seller.GetWallet().Address, 1_000_000);
 
         var channelId = await buyer.OpenChannelAsync(seller, 0.5m, chain: 808080);
+        var other = await buyer.OpenChannelAsync(seller, 0.3m, chain: 808080);
+        Assert.Equal(200_000, await chain.TokensOfAsync(buyer.GetWallet().Address));
+        await buyer.CallAsync("micropayments.channel.close", new { channelId = other });
         await buyer.PayAsync(channelId, 0.2m);
         await buyer.CallAsync("micropayments.channel.close", new { channelId });
 
         await Eventually.PollAsync(() => seller.CallAsync("wallet.transfers", new { }), all => all.AsArray().Any(t => (string?)t!["status"] == "confirmed"));
         Assert.Equal(200_000, await chain.TokensOfAsync(payout));
+        Assert.Equal(800_000, await chain.TokensOfAsync(buyer.GetWallet().Address));
         Assert.True((bool)(await seller.CallAsync("ledger.audit", new { }))["ok"]!);
         Assert.Equal("200000", Assert.Single(await ReadLinesAsync(seller, $"address:808080:{Hex.Encode(payout)}")).Amount.Units);
     }
