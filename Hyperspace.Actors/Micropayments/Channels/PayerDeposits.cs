@@ -180,6 +180,25 @@ internal sealed class PayerDeposits(PayerMachine machine)
         return refusal?.Code == ErrorCodes.PaymentOverDeposit && Context.IsStranger(State.Payee) ? new(refusal.Code, $"{refusal.Message} {remedy}") : refusal;
     }
 
+    /// <summary>Draws more credit for a running stream. Returns null if its payment must be decided again.</summary>
+    public async Flow<Refusal?> ExtendCreditAsync(ulong incrementMicro)
+    {
+        var depositMicro = State.DepositMicro;
+        var terms = await QueryTermsAsync();
+        if (terms.IsRefused || IsPending || State.UsesEscrow || State.DepositMicro != depositMicro)
+        {
+            return terms.Refusal ?? await ExecuteAsync();
+        }
+
+        var increase = Math.Min(Math.Max(incrementMicro, Context.Options.ChannelDepositMicro), terms.Value.Credit?.RoomMicro ?? 0);
+        if (increase == 0 || depositMicro + increase < State.AcceptedMicro + State.InFlightMicro + incrementMicro)
+        {
+            return new Refusal(ErrorCodes.PaymentOverDeposit, "The stream has used up this peer's credit with the payee. Run 'hyperspace ledger settle'.");
+        }
+
+        return await TopUpAsync(new(State.ChannelKey, depositMicro + increase)) as Refusal;
+    }
+
     public async Flow<object> OpenAsync(PayerChannelCommands.Open open)
     {
         if (await machine.Outcomes.ReconcileAsync() is { } failure)

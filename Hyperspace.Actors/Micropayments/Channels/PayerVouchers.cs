@@ -83,6 +83,10 @@ internal sealed class PayerVouchers(PayerMachine machine)
                 var funding = await FundAsync(raise.Increment.MicroUnits, isStream: true, raise.IsFromToken);
                 refusal = funding as Refusal ?? (funding as CreditReport)?.Obstacle;
             }
+            else if (refusal.Code == ErrorCodes.PaymentOverDeposit && !State.UsesEscrow)
+            {
+                refusal = await machine.Deposits.ExtendCreditAsync(raise.Increment.MicroUnits);
+            }
         }
 
         return refusal;

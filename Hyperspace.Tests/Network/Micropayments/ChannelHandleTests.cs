@@ -34,6 +34,18 @@ public sealed class ChannelHandleTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Small_budget_of_a_handle_does_not_limit_the_streams_of_a_tool()
+    {
+        var (buyer, seller, _) = await Network.StartTradeAsync(areStrangers: true);
+        await seller.SellTokensAsync(buyer, Trading.Price, perTokens: 1);
+        var handle = await buyer.OpenChannelAsync(seller, 20 * Trading.Price);
+        var session = await buyer.BeginAsync(seller);
+        await Task.WhenAll(session.StreamAsync(40), session.StreamAsync(41));
+        await buyer.PayAsync(handle, 20 * Trading.Price);
+        Assert.Equal(101 * Trading.Price, (await seller.SumChannelsAsync()).Spent);
+    }
+
+    [Fact]
     public async Task Repeated_open_returns_its_handle_and_unused_budgets_hold_no_credit_and_end_with_the_channel()
     {
         var (buyer, seller, _) = await Network.StartTradeAsync(areStrangers: true);
