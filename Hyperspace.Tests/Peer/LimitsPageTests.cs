@@ -2,6 +2,13 @@ using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.State;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests;
@@ -15,7 +22,7 @@ public partial class LimitsPageTests
         var path = Repository.PathOf("docs/limits.md");
         var page = File.ReadAllText(path);
         var introduction = page[..page.IndexOf("\n## ", StringComparison.Ordinal)];
-        var expected = introduction + string.Concat(ProductAssemblies.Peer.Append(typeof(PeerId).Assembly).SelectMany(FormatSections));
+        var expected = introduction + FormatCommonLimits() + string.Concat(ProductAssemblies.Peer.Append(typeof(PeerId).Assembly).SelectMany(FormatSections));
         if (Environment.GetEnvironmentVariable("HYPERSPACE_UPDATE_DOCS") == "1")
         {
             File.WriteAllText(path, expected);
@@ -32,6 +39,37 @@ public partial class LimitsPageTests
             from Match found in NumberAsLimit().Matches(File.ReadAllText(file))
             select $"{Path.GetFileName(file)}: {found.Value}";
         Assert.Empty(numbers);
+    }
+
+    private static string FormatCommonLimits()
+    {
+        var defaults = new PeerOptions { DataDirectory = "" };
+        (string Limit, string Value, string Remedy)[] rows =
+        [
+            ("The budget of an SDK client's `tool.call`", "1 USDC", "Pass `budget` to the client, or use your own session."),
+            ("Your spending per day", $"{Amount.MicroUsdc(defaults.DailyLimitMicro)}", "Run `hyperspace config set daily-limit 20`, and restart the peer."),
+            (
+                "A seller's daily credit for all strangers",
+                $"{Amount.MicroUsdc(defaults.StrangerCreditMicro)}",
+                "[Pay your debt](wallet.md#settle-debts), or [fund the wallet](wallet.md). A seller can raise `stranger-credit`."
+            ),
+            ("A member's debt", $"{Amount.MicroUsdc(defaults.MaxCreditMicro)}", "Run `hyperspace ledger settle`. A seller can [raise it](payments.md#credit)."),
+            ("A seller's daily free calls for all strangers", TextOf(defaults.StrangerCalls), "As a seller, set a price or raise `stranger-calls`."),
+            (
+                "A stranger's daily failed calls to a tool, beyond its successful calls",
+                TextOf(ChannelLimits.RefundsPerWindow),
+                "Try a few inputs before a batch. See [Failed calls](payments.md#failed-calls)."
+            ),
+            ("A worker's concurrent tasks", "Its `atOnce`", "Further tasks wait. Raise `atOnce`, or start more workers."),
+            ("A step's time without progress", $"{TextOf(TaskLimits.StandstillTimeout.TotalMinutes)} minutes", "Report progress, or pass `timeoutMs`."),
+            ("The steps of a task and its subtasks", TextOf(TaskLimits.MaxSteps), "Put several items in a step, or run several tasks."),
+            ("A task's input", $"{TextOf(TaskLimits.MaxInputBytes)} bytes", "Split the input, or pass a URL."),
+            ("A tool's result", $"{TextOf(ToolLimits.MaxResultBytes)} bytes", "Return pages, or a URL."),
+            ("The text in a session's trace", $"{TextOf(SessionLimits.MaxTraceTextBytes)} bytes", "Older text is dropped. Save the results that you need."),
+            ("A note", $"{TextOf(MemoryLimits.MaxContentLength)} characters", "Store a document as [passages](memory.md#repeat-an-import)."),
+        ];
+        return "\n## Limits in ordinary use\n\n| Limit | Default | What to do |\n|---|---|---|\n"
+            + string.Concat(rows.Select(row => $"| {row.Limit} | {row.Value} | {row.Remedy} |\n"));
     }
 
     private static IEnumerable<string> FormatSections(Assembly assembly)
