@@ -527,7 +527,7 @@ class Channel(Record):
     side: Literal["payer", "payee"]
     """This peer's role in the channel: "payer" or "payee"."""
     channel_id: Optional[str]
-    """The channel ID (0x followed by 64 hex digits), or null until the payee is known."""
+    """The channel ID (0x followed by 64 hex digits, and a suffix for a handle), or null until the payee is known."""
     peer_id: Optional[str]
     """The ID of the other party."""
     deposit: float
@@ -3218,7 +3218,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "micropayments.channel.close",
         "micropayments.channel.get",
         "micropayments.channel.list",
-        "micropayments.channel.open",
         "models.list",
         "models.sell",
         "node.connect",
@@ -3285,6 +3284,7 @@ IDEMPOTENCY_KEYS: Mapping[str, str] = {
     "bridge.settleMPP": "idempotencyKey",
     "ledger.paid": "reference",
     "ledger.received": "reference",
+    "micropayments.channel.open": "idempotencyKey",
     "micropayments.channel.pay": "requestId",
     "micropayments.fetch": "idempotencyKey",
     "recursive.run": "idempotencyKey",

@@ -127,7 +127,7 @@ export const methods = {
   "micropayments.channel.close": true,
   "micropayments.channel.get": true,
   "micropayments.channel.list": true,
-  "micropayments.channel.open": true,
+  "micropayments.channel.open": "idempotencyKey",
   "micropayments.channel.pay": "requestId",
   "micropayments.channel.topUp": false,
   "micropayments.fetch": "idempotencyKey",
@@ -377,22 +377,22 @@ export interface Api {
     restore(params?: MemoryRestoreParams, options?: CallOptions): Promise<RestoredMemories>
     /** Returns statistics about the notes and replicas that this peer stores. */
     status(params?: Record<string, never>, options?: CallOptions): Promise<MemoryState>
-    /** Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available ones. */
+    /** Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available ones. Storing the same content again, for the same audience, session and project, returns the existing note. If the tags or the expiry differ, a note with a new ID takes its place. */
     store(params: MemoryStoreParams, options?: CallOptions): Promise<StoredMemory>
   }
   micropayments: {
     channel: {
-      /** Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit channel, no money moves and the debt remains. A token can close only a credit channel that its own request or payment opened. */
+      /** Closes a handle, and leaves other handles open. An ID from micropayments.channel.list closes the whole channel. An escrow pays the payee and refunds the rest when its last handle closes. On credit, no money moves and the debt remains. A token can close only what its own request or payment opened. */
       close(params: MicropaymentsChannelCloseParams, options?: CallOptions): Promise<Channel>
       /** Returns a channel in which this peer is the payer or the payee. */
       get(params: MicropaymentsChannelGetParams, options?: CallOptions): Promise<Channel>
       /** Lists the channels in which this peer is the payer or the payee. */
       list(params?: Record<string, never>, options?: CallOptions): Promise<Channel[]>
-      /** Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a channel is already open, for example after a paid call, that channel is returned. Its deposit is increased if it does not cover the requested budget. */
+      /** Opens a payment channel to a payee, backed by credit or by an on-chain escrow. Each call returns a handle with its own channelId, budget and totals. Handles and paid calls to one payee share the underlying channel, which micropayments.channel.list shows. */
       open(params: MicropaymentsChannelOpenParams, options?: CallOptions): Promise<Channel>
       /** Pays the payee over an open channel. The payment counts as spent as soon as the payee accepts it. If sessionId is set, the payment must fit within that session's budget. */
       pay(params: MicropaymentsChannelPayParams, options?: CallOptions): Promise<ChannelPayment>
-      /** Increases the deposit of an open channel. */
+      /** Increases a handle's budget, or the deposit of a whole channel. */
       topUp(params: MicropaymentsChannelTopUpParams, options?: CallOptions): Promise<Channel>
     }
     /** Sends an HTTP request. If the server responds with 402 Payment Required, pays from the session's budget. On-chain payments require a configured chain, and use the Machine Payments Protocol (MPP) method "evm/charge" or the x402 v2 scheme "exact". Card payments require a configured card, and use the MPP method "stripe/charge". Redirects are not followed. */
@@ -1000,7 +1000,7 @@ export interface LedgerCreditParams {
 
 /** The parameters of ledger.debts. */
 export interface LedgerDebtsParams {
-  /** The creditor's peer ID. If omitted, all circle members and trusted peers are included. */
+  /** The creditor's peer ID. If omitted, all creditors are included. */
   peer?: string | null | undefined
 }
 
@@ -1350,13 +1350,13 @@ export interface MemoryStoreParams {
 
 /** The parameters of micropayments.channel.close. */
 export interface MicropaymentsChannelCloseParams {
-  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
+  /** The channel ID, as returned by micropayments.channel.open or micropayments.channel.list. */
   channelId: string
 }
 
 /** The parameters of micropayments.channel.get. */
 export interface MicropaymentsChannelGetParams {
-  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
+  /** The channel ID, as returned by micropayments.channel.open or micropayments.channel.list. */
   channelId: string
 }
 
@@ -1364,17 +1364,19 @@ export interface MicropaymentsChannelGetParams {
 export interface MicropaymentsChannelOpenParams {
   /** The payee's peer ID. */
   payee: string
-  /** The amount to make available for payments over the channel. */
+  /** The total that the handle may pay. */
   budget: number | string | BudgetTerms
   /** The channel's currency. Defaults to the budget's currency, or else to USDC. */
   currency?: string | null | undefined
-  /** The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit. */
+  /** The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, a new channel is backed by credit. */
   chain?: number | null | undefined
+  /** The idempotency key. A retry with the same key and parameters returns the same handle. */
+  idempotencyKey?: string | null | undefined
 }
 
 /** The parameters of micropayments.channel.pay. */
 export interface MicropaymentsChannelPayParams {
-  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
+  /** The channel ID, as returned by micropayments.channel.open or micropayments.channel.list. */
   channelId: string
   /** The amount to pay, in the channel's currency. */
   amount: number | string
@@ -1388,7 +1390,7 @@ export interface MicropaymentsChannelPayParams {
 
 /** The parameters of micropayments.channel.topUp. */
 export interface MicropaymentsChannelTopUpParams {
-  /** The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list. */
+  /** The channel ID, as returned by micropayments.channel.open or micropayments.channel.list. */
   channelId: string
   /** The amount to add, in the channel's currency. */
   amount: number | string
@@ -2580,7 +2582,7 @@ export interface CapabilityOffer {
 export interface Channel {
   /** This peer's role in the channel: "payer" or "payee". */
   side: "payer" | "payee"
-  /** The channel ID (0x followed by 64 hex digits), or null until the payee is known. */
+  /** The channel ID (0x followed by 64 hex digits, and a suffix for a handle), or null until the payee is known. */
   channelId: string | null
   /** The ID of the other party. */
   peerId: string | null

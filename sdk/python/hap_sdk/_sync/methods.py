@@ -731,7 +731,7 @@ class LedgerMethods(Methods):
         """Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own
         ledger. No payment is made.
 
-        peer: The creditor's peer ID. If omitted, all circle members and trusted peers are included.
+        peer: The creditor's peer ID. If omitted, all creditors are included.
         """
         params = {"peer": peer}
         return self._caller.call("ledger.debts", params, api.Debt)
@@ -1266,7 +1266,8 @@ class MemoryMethods(Methods):
     ) -> api.StoredMemory:
         """Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns
         after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available
-        ones.
+        ones. Storing the same content again, for the same audience, session and project, returns the existing note. If the tags or
+        the expiry differ, a note with a new ID takes its place.
 
         content: The content of the note. A value that is not a string is stored as JSON text.
         session_id: The ID of the session to associate with the note.
@@ -1353,10 +1354,11 @@ class MicropaymentsChannelMethods(Methods):
     """micropayments.channel.*"""
 
     def close(self, channel_id: str) -> PayChannel:
-        """Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit
-        channel, no money moves and the debt remains. A token can close only a credit channel that its own request or payment opened.
+        """Closes a handle, and leaves other handles open. An ID from micropayments.channel.list closes the whole channel. An escrow pays
+        the payee and refunds the rest when its last handle closes. On credit, no money moves and the debt remains. A token can close
+        only what its own request or payment opened.
 
-        channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
+        channel_id: The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.
         """
         params = {"channelId": channel_id}
         return self._caller.call("micropayments.channel.close", params, PayChannel)
@@ -1364,7 +1366,7 @@ class MicropaymentsChannelMethods(Methods):
     def get(self, channel_id: str) -> PayChannel:
         """Returns a channel in which this peer is the payer or the payee.
 
-        channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
+        channel_id: The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.
         """
         params = {"channelId": channel_id}
         return self._caller.call("micropayments.channel.get", params, PayChannel)
@@ -1380,17 +1382,19 @@ class MicropaymentsChannelMethods(Methods):
         *,
         currency: Optional[str] = None,
         chain: Optional[int] = None,
+        idempotency_key: Optional[str] = None,
     ) -> PayChannel:
-        """Opens a payment channel to a payee. The deposit is backed either by credit from the payee or by an on-chain escrow. If a
-        channel is already open, for example after a paid call, that channel is returned. Its deposit is increased if it does not
-        cover the requested budget.
+        """Opens a payment channel to a payee, backed by credit or by an on-chain escrow. Each call returns a handle with its own
+        channel_id, budget and totals. Handles and paid calls to one payee share the underlying channel, which
+        micropayments.channel.list shows.
 
         payee: The payee's peer ID.
-        budget: The amount to make available for payments over the channel.
+        budget: The total that the handle may pay.
         currency: The channel's currency. Defaults to the budget's currency, or else to USDC.
-        chain: The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, the channel is backed by credit.
+        chain: The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, a new channel is backed by credit.
+        idempotency_key: The idempotency key. A retry with the same key and parameters returns the same handle.
         """
-        params = {"payee": payee, "budget": budget, "currency": currency, "chain": chain}
+        params = {"payee": payee, "budget": budget, "currency": currency, "chain": chain, "idempotencyKey": idempotency_key}
         return self._caller.call("micropayments.channel.open", params, PayChannel)
 
     def pay(
@@ -1405,7 +1409,7 @@ class MicropaymentsChannelMethods(Methods):
         """Pays the payee over an open channel. The payment counts as spent as soon as the payee accepts it. If session_id is set, the
         payment must fit within that session's budget.
 
-        channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
+        channel_id: The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.
         amount: The amount to pay, in the channel's currency.
         memo: A description of the payment.
         request_id: The idempotency key. Requests with the same ID are charged only once. If omitted, an ID is generated.
@@ -1416,9 +1420,9 @@ class MicropaymentsChannelMethods(Methods):
         return self._caller.call("micropayments.channel.pay", params, api.ChannelPayment)
 
     def top_up(self, channel_id: str, amount: api.Amount) -> PayChannel:
-        """Increases the deposit of an open channel.
+        """Increases a handle's budget, or the deposit of a whole channel.
 
-        channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
+        channel_id: The channel ID, as returned by micropayments.channel.open or micropayments.channel.list.
         amount: The amount to add, in the channel's currency.
         """
         params = {"channelId": channel_id, "amount": amount}
