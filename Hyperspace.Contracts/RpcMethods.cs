@@ -45,6 +45,9 @@ public static class RpcMethods
     /// <summary>Cancels a running call without returning its outcome. Unary: <c>ToolInvocation</c> → an empty message.</summary>
     public const string ToolStop = "tool.stop";
 
+    /// <summary>Waits, unpaid, for a slot of a tool, a worker or a model. Server streaming: <c>SlotRequest</c> → stream of <c>SlotStatus</c>.</summary>
+    public const string ToolSlot = "tool.slot";
+
     /// <summary>Gets the lost result of a call that stays charged. Unary: <c>ChannelQuery</c> → <c>ChannelStanding</c>.</summary>
     public const string ToolResult = "tool.result";
 

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
@@ -18,6 +19,9 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Recursive;
 
+/// <summary>A step's worker and input, and its turn at that worker. A nested plan or an approval has no turn.</summary>
+internal sealed record Assignment(StepRouted Route, Turn? Turn = null);
+
 /// <summary>
 /// Executes the steps of a task. For each attempt at a step, the executor selects a worker and calls it. The call has an idempotency key that is unique to the
 /// attempt, so repeating the call never runs the work twice.
@@ -29,66 +33,42 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     /// </summary>
     public static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(10);
 
-    private const int MaxReplacementCandidates = 3;
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan EndCallTimeout = TaskLimits.DeadlineGracePeriod - TimeSpan.FromSeconds(2);
     private static readonly TimeSpan EndCallRetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Selects the worker for a step. Returns a <see cref="StepRouted"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Selects the worker for a step, and waits until that worker has a slot.</summary>
     /// <param name="state">The state of the task.</param>
-    /// <param name="step">The step to route.</param>
-    /// <param name="declined">The workers that recently declined the step.</param>
-    /// <param name="available">The unreserved part of the task's budget, or null if the whole remaining budget may be assumed.</param>
-    public async Task<Reply<StepRouted>> RouteAsync(TaskState state, StepState step, IReadOnlySet<ToolId> declined, Amount? available = null)
+    /// <param name="route">The step, and the workers that have declined it.</param>
+    /// <param name="onWaiting">Receives a description of what the step waits for.</param>
+    /// <param name="cancellationToken">Ends the wait, or the step's turn.</param>
+    public async Task<Reply<Assignment>> RouteAsync(TaskState state, TaskEffects.Route route, Action<string> onWaiting, CancellationToken cancellationToken)
     {
-        if (step is { Question: not null, Worker: { } askingWorker })
-        {
-            return RouteAnswer(state, step, askingWorker, declined);
-        }
-
-        var (input, refusal) = StepInput.Resolve(step.Step.Input, state.GetStepOutput);
-        if (input is null)
-        {
-            return refusal!;
-        }
-
+        var step = route.Step;
         if (step.Step.Kind is StepKind.Plan or StepKind.Approval)
         {
-            return new StepRouted(null, input);
+            return Assign(state, step, turn: null);
         }
 
-        if (step.NamesWorker)
+        var query = new WorkerQuery(step, state.Begun.Request, GetCostLimit(state, step), route.Excluded);
+        var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
+        if (step.IsPinned && (route.Excluded.Contains(pinned) || (step.Question is null && !step.FailedWorkers.IsEmpty)))
         {
-            var tool = new ToolId(step.Step.Work);
-            if (step.FailedWorkers.IsEmpty && !declined.Contains(tool))
-            {
-                return new StepRouted(tool, CreateParameters(state, step, input));
-            }
-
-            return new Refusal(GetDeclineCode(step.Error), step.Error?.ToErrorText() ?? "The tool is unreachable.");
+            var cause = step.Error?.ToErrorText() ?? "The tool is unreachable.";
+            return new Refusal(ErrorCodes.ToolFailed, step.Question is null ? cause : $"The worker declined the answer. {cause}");
         }
 
-        var limit = GetCostLimit(state, step);
-        if (available is { } rest && rest < limit)
-        {
-            limit = rest;
-        }
-
-        var found = await workers.FindAsync(step, input, limit, declined, state.Begun.Request).ConfigureAwait(false);
-        if (found.IsRefused)
-        {
-            return found.Refusal;
-        }
-
-        var definition = found.Value.Definition;
-        var parameters = step.Step.Kind == StepKind.Tool ? input : WorkerInput.CreateParameters(definition.InputSchema, input, CreateOrigin(state, step));
-        return new StepRouted(found.Value.Id, parameters, definition.Price);
+        var waiting = step.IsPinned
+            ? workers.WaitAsync(state.Begun.Id, query, pinned, onWaiting, cancellationToken)
+            : workers.WaitAsync(state.Begun.Id, query, onWaiting, cancellationToken);
+        var turn = await waiting.ConfigureAwait(false);
+        return turn.IsRefused ? turn.Refusal : Assign(state, step, turn.Value);
     }
 
     /// <summary>
-    /// Selects a replacement for a lost worker. The replacement must first respond to a heartbeat, which rules out a fault in this peer's own connection.
+    /// Selects a replacement for a lost worker. The replacement must first respond, which rules out a fault in this peer's own connection.
     /// </summary>
-    public async Task<Reply<StepRouted>> RouteReplacementAsync(TaskState state, TaskEffects.RouteReplacement search)
+    public async Task<Reply<Assignment>> RouteReplacementAsync(TaskState state, TaskEffects.RouteReplacement search, CancellationToken cancellationToken)
     {
         // The price of a lost worker counts against the budget until that worker refunds it.
         var session = await services
@@ -99,29 +79,26 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return session.Refusal;
         }
 
-        return await RouteToLiveWorkerAsync(state, search.Step, search.Excluded, session.Value.Budget.Remaining).ConfigureAwait(false);
-    }
-
-    /// <summary>Selects a worker that responds to a heartbeat.</summary>
-    /// <inheritdoc cref="RouteAsync"/>
-    public async Task<Reply<StepRouted>> RouteToLiveWorkerAsync(TaskState state, StepState step, ImmutableHashSet<ToolId> declined, Amount? available = null)
-    {
-        for (var i = 0; i < MaxReplacementCandidates; i++)
+        var limit = GetCostLimit(state, search.Step);
+        var available = session.Value.Budget.Remaining;
+        var query = new WorkerQuery(search.Step, state.Begun.Request, available < limit ? available : limit, search.Excluded);
+        var turn = await workers.WaitAsync(state.Begun.Id, query, _ => { }, cancellationToken).ConfigureAwait(false);
+        if (turn.IsRefused)
         {
-            var route = await RouteAsync(state, step, declined, available).ConfigureAwait(false);
-            if (route.Value?.Worker is not { } worker || GetRemotePeer(worker) is not { } peer)
-            {
-                return route;
-            }
-
-            if (await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false))
-            {
-                return route;
-            }
-
-            declined = declined.Add(worker);
+            return turn.Refusal;
         }
 
+        var peer = PeerId.Parse(turn.Value.Provider.Target.Peer);
+        if (
+            turn.Value.IsGranted
+            || peer == network.LocalPeerId
+            || await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false)
+        )
+        {
+            return Assign(state, search.Step, turn.Value);
+        }
+
+        turn.Value.End(TurnOutcome.Absent);
         return new Refusal(ErrorCodes.PeerUnreachable, "No other worker responded.");
     }
 
@@ -203,7 +180,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
-    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker)
+    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, Turn? turn)
     {
         var remaining = GetTimeToDeadline(state);
         var limit = GetCostLimit(state, step);
@@ -214,12 +191,19 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             Traceparent = state.Begun.Request.Traceparent,
             RequiresCompleteResult = true,
+            Waiting = CallWaiting.Never,
             Scope = state.Begun.Request.Scope,
 
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
         };
-        return await services.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + GracePeriod).ConfigureAwait(false);
+        var reply = await services.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + GracePeriod).ConfigureAwait(false);
+        if (StepRetryPolicy.GetTurnOutcome(reply) is { } outcome)
+        {
+            turn?.End(outcome);
+        }
+
+        return reply;
     }
 
     /// <summary>
@@ -302,17 +286,30 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         Task<Reply<TaskView>> GetAsync(TaskId task) => services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(task), GracePeriod);
     }
 
-    // The worker declined the call that carried an answer. No other worker can use that answer.
-    private static Reply<StepRouted> RouteAnswer(TaskState state, StepState step, ToolId askingWorker, IReadOnlySet<ToolId> declined)
+    // The input is resolved only now, so that waiting steps hold no copies of large outputs.
+    private Reply<Assignment> Assign(TaskState state, StepState step, Turn? turn)
     {
-        if (declined.Contains(askingWorker))
+        if (step.Question is not null)
         {
-            return new Refusal(GetDeclineCode(step.Error), $"The worker declined the answer. {step.Error?.ToErrorText()}");
+            var workId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1);
+            Amount? price = step.PriceMicro is { } micro ? new Amount(micro, step.Cost.Currency) : null;
+            return new Assignment(new StepRouted(step.Worker, WorkerInput.WithWorkId(step.Input!, workId.Value), price), turn);
         }
 
-        var workId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1);
-        Amount? price = step.PriceMicro is { } micro ? new Amount(micro, step.Cost.Currency) : null;
-        return new StepRouted(askingWorker, WorkerInput.WithWorkId(step.Input!, workId.Value), price);
+        var (input, refusal) = StepInput.Resolve(step.Step.Input, state.GetStepOutput);
+        if (input is null)
+        {
+            turn?.Dispose();
+            return refusal!;
+        }
+
+        if (turn?.Provider is not WorkerCandidate { Tool: var tool })
+        {
+            return new Assignment(turn is null ? new(null, input) : new(new ToolId(step.Step.Work), CreateParameters(state, step, input)), turn);
+        }
+
+        var parameters = step.Step.Kind == StepKind.Tool ? input : WorkerInput.CreateParameters(tool.Definition.InputSchema, input, CreateOrigin(state, step));
+        return new Assignment(new StepRouted(tool.Id, parameters, tool.Definition.Price), turn);
     }
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
@@ -320,10 +317,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private static bool IsAgent(ToolId worker) => worker.Value.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal);
 
     private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
-
-    // The step names one tool, so there is no alternative. Waiting helps if the tool is busy, but not if it is too expensive.
-    private static string GetDeclineCode(Refusal? error) =>
-        error?.Code is ErrorCodes.RateLimited or ErrorCodes.BridgeStarting ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed;
 
     // Resolve the plan only if it is itself a reference to another step's output. References inside a plan point to that plan's own steps.
     private static (string? Plan, Refusal? Refusal) ResolvePlan(TaskState state, StepState step) =>

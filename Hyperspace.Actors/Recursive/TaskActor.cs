@@ -40,7 +40,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private readonly StepExecutor _executor;
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskSubscribers _subscribers;
-    private readonly Dictionary<(string StepId, int Attempt), CancellationTokenSource> _heartbeats = [];
+    private readonly StepAttempts _attempts = new();
+    private bool _mayBeAwaited;
+    private bool _isAwaited;
     private Activity? _trace;
     private TaskExecution _execution;
     private (TaskExecution? Source, TaskView? View) _cachedView;
@@ -57,7 +59,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Recover<ITaskEvent>(Apply);
         Recover<RecoveryCompleted>(_ => OnRecovered());
 
-        Command<TaskCommands.Run>(run => Execute(_execution.Run(run.Request, run.EarlierSteps)));
+        Command<TaskCommands.Run>(Run);
         Command<TaskCommands.Get>(_ => Sender.Tell(CreateReply()));
         Command<TaskCommands.Wait>(_ => _subscribers.AddWaiter(Sender, _execution.State, state => !state.Questions.IsEmpty));
         Command<TaskMessages.WaitForQuestions>(m => _subscribers.AddWaiter(Sender, _execution.State, state => state.QuestionsVersion > m.Version));
@@ -80,10 +82,15 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<TaskMessages.Progressed>(m => Execute(_execution.OnProgressed(m.StepId, m.Peer, m.Progress)));
         Command<BudgetResolved>(m => Execute(_execution.OnBudgetResolved(m.Request, Now)));
         Command<FundingCompleted>(m => Execute(_execution.OnFunded(m.Refusal, _subscribers.HasRunCallers, Now)));
-        Command<RouteCompleted>(m => Execute(_execution.OnRouted(m.StepId, m.Route, Now)));
+        Command<RouteCompleted>(m => Execute(_execution.OnRouted(m.Step.Step.Id, TakeTurn(m.Step, m.Route), Now)));
+        Command<StepWaiting>(m =>
+        {
+            SetAwaited(true);
+            Execute(_execution.OnWaiting(m.StepId, m.Reason));
+        });
         Command<ToolReplied>(m => Execute(_execution.OnToolReplied(m.StepId, m.Attempt, m.Reply, Now)));
         Command<SubtaskReplied>(m => Execute(_execution.OnSubtaskReplied(m.StepId, m.Attempt, m.Reply, Now)));
-        Command<ReplacementRouted>(m => Execute(_execution.OnReplacementRouted(m.Search, m.Route, Now)));
+        Command<ReplacementRouted>(m => Execute(_execution.OnReplacementRouted(m.Search, TakeTurn(m.Search.Step, m.Route), Now)));
         Command<WorkerLost>(m => Execute(_execution.OnWorkerLost(m.StepId, m.Attempt)));
         Command<RetryDue>(m => Execute(_execution.OnRetryDue(m.StepId)));
         Command<ContinueDue>(_ => Execute(_execution.Continue(Now)));
@@ -123,7 +130,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
-        StopHeartbeats([.. _heartbeats.Keys]);
+        _attempts.EndAll();
+        SetAwaited(false);
         _stopping.Cancel();
         _stopping.Dispose();
         _trace?.Dispose();
@@ -193,11 +201,12 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             case TaskEffects.Fund(var task):
                 FundAsync(task).PipeTo(Self, success: refusal => new FundingCompleted(refusal), failure: e => new FundingCompleted(ReportException(e)));
                 break;
-            case TaskEffects.Route(var step, var excluded):
-                PipeToSelf(_executor.RouteAsync(state, step, excluded), route => new RouteCompleted(step.Step.Id, route));
+            case TaskEffects.Route next:
+                Route(state, next);
                 break;
             case TaskEffects.RouteReplacement search:
-                PipeToSelf(_executor.RouteReplacementAsync(state, search), route => new ReplacementRouted(search, route));
+                var stop = _attempts.GetToken(search.Step.Step.Id, search.Step.Attempt + 1);
+                PipeToSelf(_executor.RouteReplacementAsync(state, search, stop), route => new ReplacementRouted(search, route));
                 break;
             case TaskEffects.WatchWorker watch:
                 WatchWorker(watch);
@@ -209,7 +218,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 _executor.ReportUnresponsive(_id, worker);
                 break;
             case TaskEffects.CallTool(var step, var worker):
-                PipeToSelf(_executor.CallToolAsync(state, step, worker), reply => new ToolReplied(step.Step.Id, step.Attempt, reply));
+                PipeToSelf(_executor.CallToolAsync(state, step, worker, _attempts.FindTurn(step)), reply => new ToolReplied(step.Step.Id, step.Attempt, reply));
                 break;
             case TaskEffects.EndCall(var step, var worker):
                 PipeToSelf(_executor.EndCallAsync(state, step, worker), reply => new CallEnded(step.Step.Id, step.Attempt, reply));
@@ -292,7 +301,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
 
         ReportQuestions();
-        StopHeartbeats(write.Events.OfType<TaskEvents.StepEnded>().Select(step => (step.StepId, step.Attempt)));
+        _attempts.Apply(write);
         NotifyWatchers(_execution.State!);
         _subscribers.NotifyWaiters(_execution.State!);
         if (waiter is not null)
@@ -346,26 +355,47 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void WatchWorker(TaskEffects.WatchWorker watch)
     {
-        if (!_heartbeats.TryGetValue((watch.StepId, watch.Attempt), out var stop))
-        {
-            stop = new CancellationTokenSource();
-            _heartbeats[(watch.StepId, watch.Attempt)] = stop;
-        }
-
         _executor
-            .WaitUntilLostAsync(watch.Worker, watch.Age, stop.Token)
+            .WaitUntilLostAsync(watch.Worker, watch.Age, _attempts.GetToken(watch.StepId, watch.Attempt))
             .PipeTo(Self, success: isLost => isLost ? new WorkerLost(watch.StepId, watch.Attempt) : new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
     }
 
-    private void StopHeartbeats(IEnumerable<(string StepId, int Attempt)> attempts)
+    private void Route(TaskState state, TaskEffects.Route route)
     {
-        foreach (var attempt in attempts)
+        var self = Self;
+        var id = route.Step.Step.Id;
+        var stop = _attempts.GetToken(id, route.Step.Attempt + 1);
+        PipeToSelf(_executor.RouteAsync(state, route, reason => self.Tell(new StepWaiting(id, reason)), stop), found => new RouteCompleted(route.Step, found));
+    }
+
+    private Reply<StepRouted> TakeTurn(StepState step, Reply<Assignment> assignment)
+    {
+        SetAwaited(true);
+        _attempts.SetNextTurn(step, assignment.Value?.Turn);
+        return assignment.IsRefused ? assignment.Refusal : assignment.Value.Route;
+    }
+
+    private void Run(TaskCommands.Run run)
+    {
+        // Only a nested plan comes with a lineage. Any other task in a worker's session is awaited by that worker's handler.
+        _mayBeAwaited |= ReferenceEquals(run.Request.Lineage, TaskLineage.None);
+        _isAwaited = false;
+        SetAwaited(true);
+        Execute(_execution.Run(run.Request, run.EarlierSteps));
+    }
+
+    // The handler's slot is freed only after this task has joined the queue, so that the slot goes to a subtask instead of another parent.
+    private void SetAwaited(bool isAwaited)
+    {
+        isAwaited &= _mayBeAwaited && _execution.State is { Ended: null };
+        if (
+            isAwaited != _isAwaited
+            && _execution.State?.Begun.Request.SessionId is { } session
+            && _services.Registry.TryGet<ActorKeys.Workers>(out var workers)
+        )
         {
-            if (_heartbeats.Remove(attempt, out var stop))
-            {
-                stop.Cancel();
-                stop.Dispose();
-            }
+            _isAwaited = isAwaited;
+            workers.Tell(new TaskMessages.Awaited(session, _id, isAwaited), ActorRefs.NoSender);
         }
     }
 
@@ -403,7 +433,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         PeerTelemetry.End(_trace, ended.Status == WorkStatus.Failed ? error ?? "" : null);
         PeerTelemetry.Tasks.Add(1, new KeyValuePair<string, object?>("hyperspace.task.status", $"{ended.Status}"));
         Timers.CancelAll();
-        StopHeartbeats([.. _heartbeats.Keys]);
+        _attempts.EndAll();
+        SetAwaited(false);
     }
 
     /// <summary>Pipes an asynchronous reply to this actor. An unexpected exception becomes a refusal, so the task never waits forever.</summary>
@@ -476,9 +507,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private sealed record FundingCompleted(Refusal? Refusal);
 
-    private sealed record RouteCompleted(string StepId, Reply<StepRouted> Route);
+    private sealed record RouteCompleted(StepState Step, Reply<Assignment> Route);
 
-    private sealed record ReplacementRouted(TaskEffects.RouteReplacement Search, Reply<StepRouted> Route);
+    private sealed record StepWaiting(string StepId, string Reason);
+
+    private sealed record ReplacementRouted(TaskEffects.RouteReplacement Search, Reply<Assignment> Route);
 
     private sealed record WorkerLost(string StepId, int Attempt);
 

@@ -16,6 +16,7 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.State;
+using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tasks;
@@ -66,7 +67,12 @@ public static class TasksExtensions
                         services.Time
                     );
                     var budget = new TaskBudget(services);
-                    var calls = new StepExecutor(services, new WorkerSelector(services, network, Random.Shared), network);
+                    var tools = resolver.GetService<ToolsRuntime>();
+                    var calls = new StepExecutor(
+                        services,
+                        new WorkerSelector(services, network, () => tools.Components.Services.Queue, Random.Shared),
+                        network
+                    );
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)
@@ -75,6 +81,7 @@ public static class TasksExtensions
                 (system, registry, resolver) =>
                 {
                     var tasks = registry.Get<TaskActorKeys.TaskRegion>();
+                    var tools = resolver.GetService<ToolsRuntime>();
                     var list = registry.Get<TaskActorKeys.TaskLists>();
                     var services = new TaskServices(
                         registry,
@@ -93,7 +100,11 @@ public static class TasksExtensions
                         system.StartChild(Component.Tasks, ActorProps.Create(() => new TasksActor(tasks, list, planner)), "tasks")
                     );
                     registry.Register<ActorKeys.Workers>(
-                        system.StartChild(Component.Tasks, ActorProps.Create(() => new WorkersActor(services, network!, Random.Shared)), "workers")
+                        system.StartChild(
+                            Component.Tasks,
+                            ActorProps.Create(() => new WorkersActor(services, network!, () => tools.Components.Seller.Slots, Random.Shared)),
+                            "workers"
+                        )
                     );
                     network!.RegisterHandlers();
                 }

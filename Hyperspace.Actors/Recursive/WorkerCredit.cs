@@ -28,6 +28,7 @@ internal static class WorkerCredit
         {
             Occasion = $"{task.Begun.Id} {task.Begun.At.UtcTicks} {step.Step.Id} {attempt.Index}",
             Score = score,
+            IsError = !attempt.Item.Ok,
             Precedence = (int)(rate?.Work ?? RatedWork.Session),
         };
 

@@ -257,6 +257,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             case SessionEvents.AmountReserved reservation:
                 _commits.Defer(() => WatchPayment(reservation));
                 break;
+            case SessionEvents.Released { IsDeferred: true }:
+                ReplyToPendingRecalls();
+                break;
             case SessionEvents.Committed or SessionEvents.Released:
                 var done = new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null });
                 _commits.Defer(() => Context.System.Report(done));

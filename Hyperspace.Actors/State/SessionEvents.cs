@@ -75,6 +75,9 @@ internal static class SessionEvents
     {
         /// <summary>Whether the operation may have run. If true, its idempotency key cannot be reused.</summary>
         public bool MayHaveRun { get; init; }
+
+        /// <inheritdoc cref="SessionCommands.Release.IsDeferred"/>
+        public bool IsDeferred { get; init; }
     }
 
     /// <summary>

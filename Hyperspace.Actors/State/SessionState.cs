@@ -131,6 +131,7 @@ internal sealed partial record SessionState
             (_, SessionEvents.UsageReported usage) => state.AddUsage(usage),
             (_, SessionEvents.RefundClaimed claimed) => state.AwaitRefund(state.IdempotentOperations[claimed.IdempotencyKey]),
             (_, SessionEvents.Refunded refunded) => state.Refund(refunded),
+            (_, SessionEvents.Released { IsDeferred: true } deferred) => state.Withdraw(state.Open[deferred.ReservationId]),
             (_, SessionEvents.Released released) => state.Complete(released.ReservationId, released.Step, released.MayHaveRun, result: null),
             (_, SessionEvents.Restored restored) => state.Restore(restored),
             (_, SessionEvents.Ended ended) => state with { Ended = ended },
@@ -384,7 +385,7 @@ internal sealed partial record SessionState
             return ReservationNotFound(release.ReservationId);
         var step = ToTraceStep(release.Step, Amount.Zero(Begun.Max.Currency));
         var mayHaveRun = release.MayHaveRun && open.IdempotencyKey is not null;
-        return SessionDecision.FromEvent(new SessionEvents.Released(release.ReservationId, step) { MayHaveRun = mayHaveRun });
+        return SessionDecision.FromEvent(new SessionEvents.Released(release.ReservationId, step) { MayHaveRun = mayHaveRun, IsDeferred = release.IsDeferred });
     }
 
     private SessionDecision DecideEnd(SessionCommands.End end, DateTimeOffset now)
@@ -467,6 +468,17 @@ internal sealed partial record SessionState
             Guard = Guard.RecordCompletion(reservation.Operation, reservation.InputHash, step),
         };
         return next.CompleteIdempotentOperation(reservation, keepKey, result).Retire(Trace.Dropped);
+    }
+
+    private SessionState Withdraw(SessionEvents.AmountReserved reservation)
+    {
+        var next = this with
+        {
+            Reserved = Reserved - reservation.Amount,
+            Open = Open.Remove(reservation.ReservationId),
+            Completed = Completed.Add(reservation.ReservationId, reservation.At),
+        };
+        return next.CompleteIdempotentOperation(reservation, keepKey: false, result: null);
     }
 
     private SessionState Refund(SessionEvents.Refunded refunded)

@@ -21,7 +21,7 @@ public static class StateStores
             Apply = (_, state, evt) => SessionState.Apply((SessionState?)state, (ISessionEvent)evt),
             MinEvents = 1,
             Trim = (
-                evt => evt is SessionEvents.Committed or SessionEvents.Released ? 1 : 0,
+                evt => evt is SessionEvents.Committed or SessionEvents.Released { IsDeferred: false } ? 1 : 0,
                 (state, steps) => ((SessionState)state).WithPayloadsOfNewest(steps)
             ),
         };

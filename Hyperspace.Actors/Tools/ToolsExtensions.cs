@@ -4,8 +4,6 @@ using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
-using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Network.Records;
@@ -21,12 +19,14 @@ using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Prices;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Runners.Review;
@@ -203,7 +203,15 @@ public static class ToolsExtensions
         system.CloseAfterTermination(prices.Dispose);
         resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices);
         var seller = Seller.Create(system, resolver, peer, catalog);
-        var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster);
+        var slots = new SlotRpc(seller, model => resolver.GetService<ModelHost>().GetSlots(model));
+        var queue = new CallQueue(system.StartChild(Component.Tools, ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync)), "queue"));
+        store.Changed += queue.OnProvidersChanged;
+        catalog.Changed += queue.OnProvidersChanged;
+        var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster)
+        {
+            Queue = queue,
+            Slots = seller.Slots,
+        };
 
         var publisher =
             peer.Options.Profile != PeerProfile.Full
@@ -237,6 +245,7 @@ public static class ToolsExtensions
         var handler = new ToolRpc(seller);
         var router = cluster is null ? null : new InvocationRouter(system, cluster, handler, seller, peer.Switch);
         peer.Rpc.Handle(RpcMethods.ToolInvoke, router is null ? handler.InvokeAsync : router.InvokeAsync);
+        peer.Rpc.Handle(RpcMethods.ToolSlot, slots.ServeAsync);
         peer.Rpc.Handle(RpcMethods.ToolStream, handler.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => handler.PayAsync(call));
         new LostCallRpc(seller, PaidOutcomes.For(system)) { ForwardStop = router is null ? null : router.StopAsync }.Register(peer.Rpc);

@@ -142,7 +142,7 @@ public sealed record RecursiveRate([MaxLength(64)] string TaskId, [Range(0.0, 1.
 /// </param>
 /// <param name="Currency">The currency of the price.</param>
 /// <param name="AtOnce">
-/// The maximum number of tasks that you work on concurrently. Defaults to 1, or to 2 for a public worker of a peer in a circle, because strangers get half.
+/// The maximum number of tasks that you work on concurrently. Defaults to 1. Further tasks wait, unpaid. A task that awaits a subtask does not count.
 /// </param>
 /// <param name="Audience">
 /// The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one.

@@ -69,7 +69,7 @@ public sealed record ToolProvider(
 /// <param name="InputSchema">The JSON Schema of the tool's parameters.</param>
 /// <param name="Price">The price per call. If omitted, a new tool is free, and a request to replace a paid tool is rejected.</param>
 /// <param name="Currency">The currency of the price.</param>
-/// <param name="AtOnce">The maximum number of concurrent calls on this connection. Strangers get half.</param>
+/// <param name="AtOnce">The maximum number of concurrent calls on this connection. Further calls wait, unpaid.</param>
 /// <param name="Audience">
 /// The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.

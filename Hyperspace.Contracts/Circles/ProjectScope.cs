@@ -104,6 +104,14 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The IDs of other owners' sessions that a provider may use, because it is working on their tasks.</summary>
     public IReadOnlyList<string> LentSessions { get; init; } = [];
 
+    /// <summary>Returns a key that is equal for scopes with the same content. The record's own equality compares its lists by reference.</summary>
+    public object ToKey()
+    {
+        IReadOnlyList<string>?[] lists = [ProjectAliases, ProjectIds, OtherCircles, TaskTypes, Tools, LentSessions];
+        var rest = this with { ProjectAliases = [], ProjectIds = [], OtherCircles = null, TaskTypes = null, Tools = null, LentSessions = [] };
+        return (rest, string.Join('\0', lists.Select(list => $"{list?.Count}\n{string.Join('\n', list ?? [])}")));
+    }
+
     /// <summary>Whether the scope includes everything.</summary>
     public bool IsUnrestricted => Kind is ScopeKind.All or ScopeKind.Peer;
 

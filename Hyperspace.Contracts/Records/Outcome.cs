@@ -77,6 +77,9 @@ public sealed record Outcome(OutcomeKind Kind, string Subject, OutcomeResult Res
     /// <summary>The caller's judgement of an occasion, from 0 to 1, or null if the result is all that is known.</summary>
     public double? Score { get; init; }
 
+    /// <summary>Whether the subject failed without an answer, so that the score is no judgement of its quality.</summary>
+    public bool IsError { get; init; }
+
     /// <summary>How specific a judgement is. It never replaces one with a higher value. With 0, it counts only for a known, unjudged use.</summary>
     public int Precedence { get; init; } = 1;
 

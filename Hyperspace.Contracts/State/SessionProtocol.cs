@@ -126,6 +126,9 @@ public static class SessionCommands
         /// reused.
         /// </summary>
         public bool MayHaveRun { get; init; }
+
+        /// <summary>Whether the operation found its provider busy or absent, and is tried again. The trace then gets no step.</summary>
+        public bool IsDeferred { get; init; }
     }
 
     /// <summary>

@@ -49,13 +49,6 @@ public static class WorkerCommands
     /// <summary>Reports that the sender stops and will not reconnect. An offer that nobody else serves is withdrawn immediately. No reply is sent.</summary>
     public sealed record Leave;
 
-    /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerAvailable"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record CheckAvailability(string TaskType)
-    {
-        /// <summary>The remote caller, or null for this peer.</summary>
-        public string? Caller { get; init; }
-    }
-
     /// <summary>Assigns a task to a worker. Replies with <see cref="TaskDone"/> when the task ends, however long that takes.</summary>
     /// <param name="Peer">The caller's peer ID, as authenticated by its connection.</param>
     /// <param name="WorkId">The caller's ID for the task. Commands with the same ID refer to the same task.</param>
@@ -118,9 +111,6 @@ public sealed record WorkerDrained(int Unfinished);
 
 /// <summary>The IDs of the sessions from which a provider pays for its current tasks.</summary>
 public sealed record LentSessions(IReadOnlyList<string> Ids);
-
-/// <summary>Confirms that a worker for the task type is available.</summary>
-public sealed record WorkerAvailable(string TaskType);
 
 /// <summary>A message that tells a worker agent to run a task.</summary>
 /// <param name="WorkId">The ID that the agent uses to report progress and results.</param>

@@ -346,6 +346,9 @@ public static class ToolCommands
         /// <summary>Whether a remote provider must fail and refund the call if the result exceeds the size limit, instead of truncating the result.</summary>
         public bool RequiresCompleteResult { get; init; }
 
+        /// <summary>The conditions in which the call waits, unpaid, instead of failing.</summary>
+        public CallWaiting Waiting { get; init; }
+
         /// <summary>The folder that local tools may read during this call, or null to use the folders that are configured for the peer.</summary>
         public string? Folder { get; init; }
 
@@ -486,3 +489,16 @@ public sealed record InvocationResult(bool Ok, string Content, string? Structure
 /// <param name="Accepted">The highest accepted cumulative amount.</param>
 /// <param name="Spent">The part of the accepted amount that has been spent.</param>
 public sealed record PaymentReceipt(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent);
+
+/// <summary>Specifies when a tool call waits for its provider.</summary>
+public enum CallWaiting
+{
+    /// <summary>The call waits for a busy provider until its deadline, and for an absent one as long as a restart takes.</summary>
+    WhileBusyOrAbsent = 0,
+
+    /// <summary>The call does not wait for an absent provider, because its sender has an alternative.</summary>
+    WhileBusy = 1,
+
+    /// <summary>The call is sent immediately, because its sender has already waited.</summary>
+    Never = 2,
+}

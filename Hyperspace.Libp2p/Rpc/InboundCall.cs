@@ -28,7 +28,7 @@ internal sealed class InboundCall(
     public async Task RefuseAsync(RpcException failure, CancellationToken cancellationToken)
     {
         using var timer = new TimedCancellation(ErrorTimeout, time, cancellationToken);
-        await stream.WriteLastAsync(RpcFrames.EncodeError(failure.Status, failure.Message), timer.Token).ConfigureAwait(false);
+        await stream.WriteLastAsync(RpcFrames.EncodeError(failure.Status, failure.Message, failure.IsBusy), timer.Token).ConfigureAwait(false);
     }
 
     /// <summary>Handles the call. If the stream fails or stalls, this method throws and the switch resets the stream.</summary>

@@ -60,10 +60,15 @@ internal static class RpcFrames
     public static Response ParseResponse(byte[] bytes) =>
         ProtobufSlices.Parse<Response>(bytes, Response.PayloadFieldNumber, static (r, slice) => r.Payload = UnsafeByteOperations.UnsafeWrap(slice));
 
-    public static byte[] EncodeError(RpcStatus status, string message) =>
+    public static byte[] EncodeError(RpcStatus status, string message, bool isBusy = false) =>
         new Response
         {
-            Error = new Error { Status = (uint)status, Message = Truncate(message) },
+            Error = new Error
+            {
+                Status = (uint)status,
+                Message = Truncate(message),
+                Busy = isBusy,
+            },
         }.ToLengthPrefixed();
 
     public static byte[] EncodeDuplicate() => new Response { Duplicate = new Duplicate() }.ToLengthPrefixed();
@@ -131,7 +136,7 @@ internal static class RpcFrames
     public static RpcException ToException(Error error)
     {
         var status = Enum.IsDefined((RpcStatus)error.Status) ? (RpcStatus)error.Status : RpcStatus.Internal;
-        return new RpcException(status, Truncate(error.Message));
+        return new RpcException(status, Truncate(error.Message)) { IsBusy = error.Busy };
     }
 
     private static string Truncate(string message) => message.Length <= MaxErrorLength ? message : message[..MaxErrorLength];

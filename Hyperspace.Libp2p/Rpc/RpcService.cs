@@ -174,7 +174,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
 
             if ((!isStranger && _trustedCalls >= _options.MaxCalls) || peerCalls >= _options.MaxCallsPerPeer)
             {
-                return new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent calls. Retry after some calls have completed.");
+                return new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent calls. Retry after some calls have completed.") { IsBusy = true };
             }
 
             _calls++;

@@ -3,10 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Selling;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -39,7 +38,7 @@ internal sealed class ScriptedModelHost(IModelHost real) : IModelHost
                 Name = "free",
                 Price = default,
             },
-        }.Select(offer => new SoldModel(offer, new BackendAddress(new Uri("http://127.0.0.1:9"), BackendKind.Ollama, null), 1)),
+        }.Select(offer => new SoldModel(offer, new BackendAddress(new Uri("http://127.0.0.1:9"), BackendKind.Ollama, null), 64)),
     ];
 
     private int _started;
@@ -50,6 +49,8 @@ internal sealed class ScriptedModelHost(IModelHost real) : IModelHost
     public int Hanging => _hanging;
 
     public IEnumerable<SoldModel> Models => Scripted.Concat(real.Models);
+
+    public SlotPool GetSlots(SoldModel model) => real.GetSlots(model);
 
     public SoldModel? Find(string name) => Models.FirstOrDefault(model => model.Offer.Name == name);
 

@@ -38,6 +38,7 @@ internal static class RouteSummaries
         {
             RpcMethods.ToolInvoke or RpcMethods.ToolStream => new(SharedKinds.Call, $"Tool calls, {Unlisted}"),
             RpcMethods.ModelRequest => new(SharedKinds.Call, "Prompts for a model"),
+            RpcMethods.ToolSlot => new(SharedKinds.Call, "Requests for a free slot of a tool, a worker or a model"),
             RpcMethods.MemoryPut => new(SharedKinds.Note, $"Note replicas, {Unlisted}"),
             RpcMethods.MemoryRecall => new(SharedKinds.Search, "Note search by hashes of the search terms"),
             RpcMethods.ToolStreamPay or RpcMethods.ChannelVoucher => new(SharedKinds.Payment, "Vouchers"),

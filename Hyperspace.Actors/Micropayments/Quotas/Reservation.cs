@@ -126,6 +126,10 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
         return reason;
     }
 
+    /// <summary>Returns the amount to the budget without a step in the trace, because the operation has not run and is tried again.</summary>
+    public Task WithdrawAsync() =>
+        EndAsync(Free, id => new SessionCommands.Release(id, Id, CreateStep(Free, null, null) with { Input = null }) { IsDeferred = true });
+
     /// <summary>Records an operation that failed before the reservation was opened. Returns the session's refusal, or else <paramref name="reason"/>.</summary>
     public async Task<Refusal> RejectAsync(Refusal reason) => await OpenAsync().ConfigureAwait(false) ?? await ReleaseAsync(reason).ConfigureAwait(false);
 

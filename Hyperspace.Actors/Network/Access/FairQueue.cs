@@ -4,11 +4,13 @@ namespace Hyperspace.Actors.Network.Access;
 /// <param name="Total">The slots of all callers.</param>
 /// <param name="Own">The caller's slots.</param>
 /// <param name="Strangers">The slots of all strangers, or null if the caller is trusted.</param>
-/// <param name="IsShared">Whether another caller holds a slot or waits for one.</param>
-internal readonly record struct SlotUsage(int Total, int Own, int? Strangers, bool IsShared)
+internal readonly record struct SlotUsage(int Total, int Own, int? Strangers)
 {
     /// <summary>The caller's ID.</summary>
     public string Caller { get; init; } = "";
+
+    /// <summary>The slots of all trusted callers.</summary>
+    public int Trusted { get; init; }
 }
 
 /// <summary>
@@ -102,13 +104,33 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int? maxQueued = 
         }
     }
 
+    /// <summary>Returns the slots that are in use, as a caller sees them.</summary>
+    public SlotUsage GetUsage(string id, bool isStranger)
+    {
+        lock (_gate)
+        {
+            return GetUsage(GetCaller(id, isStranger));
+        }
+    }
+
+    /// <summary>Ends all waits without a slot.</summary>
+    public void RejectAll()
+    {
+        lock (_gate)
+        {
+            foreach (var caller in WaitingCallers.ToList())
+            {
+                caller.Waiting.ToList().ForEach(request => Reject(caller, request));
+            }
+        }
+    }
+
     private Caller GetCaller(string id, bool isStranger) => _callers.GetValueOrDefault(id) ?? new Caller(id, isStranger) { Turn = ++_turn };
 
-    private bool CanStart(Caller caller)
-    {
-        var otherCallers = _callers.ContainsKey(caller.Id) ? _callers.Count - 1 : _callers.Count;
-        return hasSlot(new SlotUsage(_total, caller.Slots, caller.IsStranger ? _strangers : null, IsShared: otherCallers > 0) { Caller = caller.Id });
-    }
+    private bool CanStart(Caller caller) => hasSlot(GetUsage(caller));
+
+    private SlotUsage GetUsage(Caller caller) =>
+        new(_total, caller.Slots, caller.IsStranger ? _strangers : null) { Caller = caller.Id, Trusted = _total - _strangers };
 
     private Slot Start(Caller caller)
     {

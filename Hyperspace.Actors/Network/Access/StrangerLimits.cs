@@ -20,9 +20,6 @@ public static class StrangerLimits
     /// <summary>The maximum size of a stranger's request to a method that carries no content, or through which this peer offers nothing, in bytes.</summary>
     public const int MaxControlRequestBytes = 64 * 1024;
 
-    /// <summary>The maximum number of strangers' calls that run concurrently on one MCP or HTTP server of a peer that has trusted callers.</summary>
-    public const int MaxRunsPerBackend = 4;
-
     /// <summary>Returns the number of execution slots that a caller may fill. Strangers get half, so that the rest stays free for trusted peers.</summary>
     public static int GetSlots(int capacity, bool isStranger) => isStranger ? (capacity + 1) / 2 : capacity;
 }

@@ -44,6 +44,10 @@ public sealed class OutcomeHistory
     public IEnumerable<(DateOnly Day, double? Score)> Latest =>
         Wire.Latest.Reverse().Select(o => (DateOnly.FromDayNumber(o.Day), o.HasScore ? o.Score : (double?)null));
 
+    /// <summary>The latest outcomes in which somebody judged an answer, newest first.</summary>
+    public IEnumerable<(DateOnly Day, double? Score)> Judgements =>
+        Wire.Latest.Reverse().Where(o => o is { HasScore: true, IsError: false }).Select(o => (DateOnly.FromDayNumber(o.Day), (double?)o.Score));
+
     internal OutcomeCounts Wire { get; }
 
     internal string Slot => "outcomes/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Wire.Kind} {Subject}")), 0, 16);
@@ -161,6 +165,7 @@ public sealed class OutcomeHistory
             Day = day,
             Result = (int)outcome.Result,
             Precedence = outcome.Precedence,
+            IsError = outcome.IsError,
         };
         if (isJudged)
         {

@@ -64,7 +64,7 @@ public sealed partial class OutcomeLog : IDisposable
     public IEnumerable<OutcomeHistory> List(OutcomeKind kind) => _subjects.Where(subject => subject.Key.Kind == kind).SelectMany(subject => subject.Value);
 
     /// <summary>Returns the weighted sum and number of a subject's scores. Recent scores weigh more, and another peer cannot judge what it owns.</summary>
-    public (double Sum, double Count) Weigh(OutcomeKind kind, string subject, string owner)
+    public (double Sum, double Count) Weigh(OutcomeKind kind, string subject, string owner, bool countsErrors = true)
     {
         var sum = 0.0;
         var count = 0.0;
@@ -72,7 +72,10 @@ public sealed partial class OutcomeLog : IDisposable
         var counted = Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner);
         foreach (var reporter in counted.GroupBy(history => history.Reporter))
         {
-            var scores = reporter.SelectMany(history => history.Latest.Index()).Where(one => one.Item.Score is not null).ToList();
+            var scores = reporter
+                .SelectMany(history => (countsErrors ? history.Latest : history.Judgements).Index())
+                .Where(one => one.Item.Score is not null)
+                .ToList();
             var weights = scores.ConvertAll(one =>
                 Math.Pow(DecayPerOutcome, one.Index) * Math.Pow(0.5, Math.Abs(today - one.Item.Day.DayNumber) / HalfLifeDays)
             );

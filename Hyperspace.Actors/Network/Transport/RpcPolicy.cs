@@ -40,7 +40,7 @@ internal sealed class RpcPolicy(ISwitch network, bool servesOnlyMembers, PublicO
             // After the last offer is withdrawn, a caller can still learn that, or fetch a result that it paid for.
             RpcMethods.ToolInvoke or RpcMethods.ToolStream => offers.HasTools ? Large : Small,
             RpcMethods.ModelRequest => offers.HasModels ? Large : Small,
-            RpcMethods.ChannelOpen or RpcMethods.ChannelVoucher or RpcMethods.ChannelTopUp or RpcMethods.ToolStreamPay => Small,
+            RpcMethods.ChannelOpen or RpcMethods.ChannelVoucher or RpcMethods.ChannelTopUp or RpcMethods.ToolStreamPay or RpcMethods.ToolSlot => Small,
             RpcMethods.EscrowRelay or RpcMethods.DebtQuote or RpcMethods.DebtPaid or RpcMethods.SettlementPut => Small,
             RpcMethods.CapabilitiesGet or RpcMethods.CapabilitiesChanged or RpcMethods.CapabilitiesCard => Small,
             RpcMethods.CapabilitiesTool or RpcMethods.TaskBid or RpcMethods.TaskHeartbeat or RpcMethods.TaskCancel or RpcMethods.SkillsGet => Small,

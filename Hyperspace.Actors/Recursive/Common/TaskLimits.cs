@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Common;
@@ -31,7 +32,7 @@ internal static class TaskLimits
     /// <summary>The maximum number of tasks in this peer's task list. Tasks that have ended are evicted first, starting with the oldest.</summary>
     public const int MaxListedTasks = 10_000;
 
-    /// <summary>The maximum number of tasks that local agents handle concurrently, across all task types.</summary>
+    /// <summary>The maximum number of tasks of one type that local agents handle concurrently, including those that await subtasks.</summary>
     public const int MaxConcurrentWork = 1_024;
 
     /// <summary>The number of round trips without a response to a heartbeat after which a worker counts as lost.</summary>
@@ -70,7 +71,7 @@ internal static class TaskLimits
     public static readonly TimeSpan DeadlineGracePeriod = TimeSpan.FromSeconds(15);
 
     /// <summary>How long a step of a task without a deadline can go without progress, while it runs or while it waits for a worker.</summary>
-    public static readonly TimeSpan StandstillTimeout = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan StandstillTimeout = QueueLimits.StandstillTimeout;
 
     /// <summary>The maximum duration of a task.</summary>
     public static readonly TimeSpan MaxTaskDuration = TaskRequest.MaxTimeout;

@@ -1,8 +1,9 @@
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Common;
 
-/// <summary>Internal messages that are sent to task actors.</summary>
+/// <summary>Internal messages of task actors.</summary>
 internal static class TaskMessages
 {
     /// <summary>A message that resumes a task that a crash interrupted. No reply is sent.</summary>
@@ -19,4 +20,7 @@ internal static class TaskMessages
     /// <param name="Peer">The id of the worker's peer.</param>
     /// <param name="Progress">A short description of the progress.</param>
     public sealed record Progressed(TaskId TaskId, string StepId, string Peer, string Progress) : ITaskMessage;
+
+    /// <summary>Reports to the workers' actor whether a task is running in a session, so that a handler with that session frees its slot. No reply is sent.</summary>
+    public sealed record Awaited(SessionId Session, TaskId Task, bool IsRunning);
 }

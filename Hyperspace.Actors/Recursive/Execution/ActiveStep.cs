@@ -15,9 +15,6 @@ internal sealed record ActiveStep
     /// <summary>The number of the timed-out attempt whose call is being ended, or 0 if there is none.</summary>
     public int EndingAttempt { get; init; }
 
-    /// <summary>The time at which the search for a worker first failed, or null if a worker was found.</summary>
-    public DateTimeOffset? SearchingSince { get; init; }
-
     /// <summary>The time at which the current attempt started.</summary>
     public DateTimeOffset StartedAt { get; init; }
 }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
@@ -80,7 +81,13 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         return new StepResult(end, task.Output, refusal, task.Spent) { NestedFailures = task.Failures };
     }
 
-    private static StepResult From(Refusal refusal, Amount zero) => new(StepRetryPolicy.ClassifyError(refusal.Code), null, refusal, zero);
+    private static StepResult From(Refusal refusal, Amount zero) =>
+        new(
+            refusal.IsUnsent && CallQueue.Classify(refusal.Code) is not null ? StepOutcome.Declined : StepRetryPolicy.ClassifyError(refusal.Code),
+            null,
+            refusal,
+            zero
+        );
 
     private static StepResult FromSuccess(InvocationResult result, string? schema, Amount cost)
     {

@@ -1,13 +1,16 @@
 using System.Collections.Frozen;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>Decides what happens after a step fails: either another worker retries it, or it has failed for good.</summary>
 internal static class StepRetryPolicy
 {
-    /// <summary>The delay before the first retry of a step.</summary>
+    /// <summary>The delay before a call with an unknown outcome is first repeated.</summary>
     public static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The maximum delay between retries.</summary>
@@ -72,6 +75,20 @@ internal static class StepRetryPolicy
         return StepOutcome.Failed;
     }
 
+    /// <summary>Returns whether a step may wait for a worker that has declined it, because the worker was busy or absent, or its record was outdated.</summary>
+    public static bool MayWait(StepState step, string code) => CallQueue.Classify(code) is not null || (IsOutdated(code) && !step.IsPinned);
+
+    /// <summary>Returns the outcome of a step's turn after a call, or null if the worker may still be running the step.</summary>
+    public static TurnOutcome? GetTurnOutcome(Reply<InvocationResult> reply) =>
+        reply switch
+        {
+            { Refusal.Code: ErrorCodes.Timeout } => null,
+            { Refusal.Code: var code } => IsOutdated(code) ? TurnOutcome.Absent : CallQueue.Classify(code) ?? TurnOutcome.Unused,
+            { Value: { IsLost: true, Error: var error } } => ErrorText.HasCode(error, ErrorCodes.Timeout) ? null : TurnOutcome.Unused,
+            { Value.Ok: true } => TurnOutcome.Served,
+            _ => TurnOutcome.Failed,
+        };
+
     /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
     public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) =>
         outcome is StepOutcome.Fatal or StepOutcome.Denied || failures >= maxTries;
@@ -88,4 +105,7 @@ internal static class StepRetryPolicy
                 : $"The worker {step.Worker} reported nothing for {TaskLimits.StandstillTimeout.TotalMinutes:0} minutes. "
                     + "Have it report progress, or set the timeoutMs of the step or the task."
         );
+
+    private static bool IsOutdated(string code) =>
+        code is ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired or ErrorCodes.PaymentInsufficient or ErrorCodes.ToolNotFound;
 }

@@ -39,14 +39,13 @@ internal static class TaskEffects
     /// <summary>Adds the task to the task list, reserves its budget, and passes the result to <see cref="TaskExecution.OnFunded"/>.</summary>
     public sealed record Fund(TaskState Task) : ITaskEffect;
 
-    /// <summary>Selects a worker for a step and passes the result to <see cref="TaskExecution.OnRouted"/>.</summary>
+    /// <summary>Waits for a worker with a free slot, and passes the result to <see cref="TaskExecution.OnRouted"/>.</summary>
     public sealed record Route(StepState Step, ImmutableHashSet<ToolId> Excluded) : ITaskEffect;
 
     /// <summary>Selects a replacement for an unreachable worker and passes the result to <see cref="TaskExecution.OnReplacementRouted"/>.</summary>
     /// <param name="Step">The step whose worker is unreachable.</param>
     /// <param name="Excluded">The workers that must not be selected.</param>
-    /// <param name="IsUnsent">Whether the call was never sent. Otherwise the worker's heartbeats stopped, and the worker may hold a voucher.</param>
-    public sealed record RouteReplacement(StepState Step, ImmutableHashSet<ToolId> Excluded, bool IsUnsent) : ITaskEffect;
+    public sealed record RouteReplacement(StepState Step, ImmutableHashSet<ToolId> Excluded) : ITaskEffect;
 
     /// <summary>Sends heartbeats to a step's worker until the attempt ends, and calls <see cref="TaskExecution.OnWorkerLost"/> if they time out.</summary>
     /// <param name="StepId">The id of the step.</param>

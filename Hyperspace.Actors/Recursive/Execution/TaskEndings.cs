@@ -64,12 +64,13 @@ internal static class TaskEndings
     }
 
     /// <summary>Returns the event that ends a task after its deadline.</summary>
-    public static TaskEvents.Ended CreateTimeout(TaskState state, DateTimeOffset now)
+    public static TaskEvents.Ended CreateTimeout(TaskState state, DateTimeOffset now, string? waitingFor = null)
     {
         var timeout = state.Begun.Request.Timeout.TotalMilliseconds;
+        var reason = waitingFor is null ? "" : $" ({waitingFor})";
         var cause = state.Questions is [var question, ..]
             ? $"The task timed out while step '{question.StepId}' was waiting for an answer."
-            : $"The task did not complete within {timeout:0} ms.";
+            : $"The task did not complete within {timeout:0} ms{reason}.";
         var message = $"{cause} Its output contains the results of the completed steps.";
         return new TaskEvents.Ended(WorkStatus.Failed, new Refusal(ErrorCodes.Timeout, message), now);
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -32,8 +33,6 @@ internal sealed record TaskExecution(TaskId Id)
 {
     // After a restart, this peer has to reconnect first, so a resumed attempt gets the longest heartbeat timeout.
     private static readonly TimeSpan ResumedAge = TimeSpan.FromMinutes(4);
-    private static readonly TimeSpan RetryDiscoveryTimeout = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>The persisted state, or null if the task has not begun.</summary>
     public TaskState? State { get; private init; }
@@ -242,7 +241,7 @@ internal sealed record TaskExecution(TaskId Id)
 
         if (IsOverdue && !State.GetRunningSteps().Any())
         {
-            return next.End(TaskEndings.CreateTimeout(State, now));
+            return next.End(CreateTimeout(now));
         }
 
         return next.StartSteps(now);
@@ -299,32 +298,17 @@ internal sealed record TaskExecution(TaskId Id)
             return Persist(new TaskEvents.StepStarted(stepId, step.Attempt + 1, worker, input, now) { PriceMicro = price?.MicroUnits });
         }
 
-        var searchingSince = active.SearchingSince ?? now;
-        var discoveryTimeout = step.Attempt == 0 ? WorkerDiscoveryTimeout : RetryDiscoveryTimeout;
-        return route.Refusal.Code switch
-        {
-            // All workers are busy. Retry them with backoff until the task times out.
-            ErrorCodes.RateLimited or ErrorCodes.Timeout or ErrorCodes.JournalFailed => ScheduleRetry(
-                stepId,
-                active with
-                {
-                    Declined = [],
-                    Progress = "waiting for a free worker",
-                }
-            ),
-
-            // A peer that has just started has not discovered every worker yet, and a worker that disconnected may return.
-            ErrorCodes.NotFound when now - searchingSince < discoveryTimeout => ScheduleRetry(
-                stepId,
-                active with
-                {
-                    SearchingSince = searchingSince,
-                    Progress = "searching for a worker",
-                }
-            ),
-            _ => EndStep(step, new StepResult(StepOutcome.Fatal, null, route.Refusal, Zero), now),
-        };
+        // The queue cancels its waits when this peer stops, which must not fail the step.
+        return route.Refusal == CallQueue.Canceled
+            ? ScheduleRetry(stepId, active)
+            : EndStep(step, new StepResult(StepOutcome.Fatal, null, route.Refusal, Zero), now);
     }
+
+    /// <summary>Records what a step is waiting for.</summary>
+    public TaskExecution OnWaiting(string stepId, string reason) =>
+        ActiveSteps.TryGetValue(stepId, out var active) && State!.GetStep(stepId).Status == WorkStatus.Waiting
+            ? WithActive(stepId, active with { Progress = reason }).Emit(new TaskEffects.NotifyWatchers())
+            : this;
 
     /// <summary>Handles a worker's reply to an attempt at a step.</summary>
     public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now) =>
@@ -347,8 +331,7 @@ internal sealed record TaskExecution(TaskId Id)
     }
 
     /// <summary>Handles the timeout of a worker's heartbeats by searching for a replacement. The call to the worker stays in flight.</summary>
-    public TaskExecution OnWorkerLost(string stepId, int attempt) =>
-        FindActiveAttempt(stepId, attempt) is { } step ? RouteReplacement(step, isUnsent: false) : this;
+    public TaskExecution OnWorkerLost(string stepId, int attempt) => FindActiveAttempt(stepId, attempt) is { } step ? RouteReplacement(step) : this;
 
     /// <summary>
     /// Handles the result of a search for a replacement for an unreachable worker. If a replacement is available, one journal write ends the current
@@ -364,17 +347,16 @@ internal sealed record TaskExecution(TaskId Id)
 
         if (route.Value is not { Worker: { } other } replacement || other == step.Worker)
         {
-            return search.IsUnsent ? ScheduleRetry(id, ActiveSteps[id]) : Watch(step, now - ActiveSteps[id].StartedAt);
+            return Watch(step, now - ActiveSteps[id].StartedAt);
         }
 
         var error = new Refusal(ErrorCodes.PeerUnreachable, $"The worker {step.Worker} was unreachable and was replaced.");
 
-        // An unsent call has already reported its own failure.
-        var next = search.IsUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value));
-        return next.Persist(
-            new TaskEvents.StepEnded(id, step.Attempt, StepOutcome.Replaced, null, error, Zero, now),
-            new TaskEvents.StepStarted(id, step.Attempt + 1, other, replacement.Input, now) { PriceMicro = replacement.Price?.MicroUnits }
-        );
+        return Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value))
+            .Persist(
+                new TaskEvents.StepEnded(id, step.Attempt, StepOutcome.Replaced, null, error, Zero, now),
+                new TaskEvents.StepStarted(id, step.Attempt + 1, other, replacement.Input, now) { PriceMicro = replacement.Price?.MicroUnits }
+            );
     }
 
     /// <summary>Retries a step after the retry delay has passed, either by calling the worker again or by searching for a worker again.</summary>
@@ -419,7 +401,7 @@ internal sealed record TaskExecution(TaskId Id)
     {
         if (IsOverdue || State!.Ended is not null || !State.GetRunningSteps().Any())
         {
-            return End(TaskEndings.CreateTimeout(State!, now));
+            return End(CreateTimeout(now));
         }
 
         var overdue = Emit(new TaskEffects.ScheduleDeadline(TaskLimits.DeadlineGracePeriod)) with { IsOverdue = true };
@@ -535,6 +517,9 @@ internal sealed record TaskExecution(TaskId Id)
         return this;
     }
 
+    private TaskEvents.Ended CreateTimeout(DateTimeOffset now) =>
+        TaskEndings.CreateTimeout(State!, now, ActiveSteps.Where(active => State!.GetStep(active.Key).IsReady).Max(active => active.Value.Progress));
+
     private TaskExecution End(TaskEvents.Ended ended) =>
         State is { Ended: null } ? Emit(new TaskEffects.Persist([ended]) { StepsToCancel = [.. State.GetRunningSteps()] }) : this;
 
@@ -579,7 +564,7 @@ internal sealed record TaskExecution(TaskId Id)
         }
 
         var previous = ActiveSteps.GetValueOrDefault(started.StepId) ?? new ActiveStep();
-        var active = previous with { SearchingSince = null, Progress = null, StartedAt = started.At };
+        var active = previous with { Backoff = StepRetryPolicy.InitialBackoff, Progress = null, StartedAt = started.At };
         return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step);
     }
 
@@ -593,7 +578,7 @@ internal sealed record TaskExecution(TaskId Id)
     {
         if (!IsOverdue && ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step)
         {
-            return Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = StepRetryPolicy.InitialBackoff });
+            return Route(step, active);
         }
 
         return WithoutActive(ended.StepId);
@@ -611,11 +596,11 @@ internal sealed record TaskExecution(TaskId Id)
 
         if (result.End is null)
         {
-            // Unless the call was never sent, it may still be running or already paid for, so repeat the same call to get its outcome.
-            return result.Error is { IsUnsent: true } && !step.IsPinned ? RouteReplacement(step, isUnsent: true) : ScheduleRetry(id, active);
+            // The call may still be running or already paid for, so repeat the same call to get its outcome.
+            return ScheduleRetry(id, active);
         }
 
-        if (result.End == StepOutcome.Declined && step.Worker is { } worker)
+        if (result.End == StepOutcome.Declined && step.Worker is { } worker && !StepRetryPolicy.MayWait(step, result.Error!.Code))
         {
             return WithActive(id, active with { Declined = active.Declined.Add(worker) }).EndStep(step, result, now);
         }
@@ -633,8 +618,8 @@ internal sealed record TaskExecution(TaskId Id)
     private TaskExecution Watch(StepState step, TimeSpan age) =>
         step is { Worker: { } worker, IsPinned: false } ? Emit(new TaskEffects.WatchWorker(step.Step.Id, step.Attempt, worker, age)) : this;
 
-    private TaskExecution RouteReplacement(StepState step, bool isUnsent) =>
-        Emit(new TaskEffects.RouteReplacement(step, ActiveSteps[step.Step.Id].Declined.Union(step.FailedWorkers).Add(step.Worker!.Value), isUnsent));
+    private TaskExecution RouteReplacement(StepState step) =>
+        Emit(new TaskEffects.RouteReplacement(step, ActiveSteps[step.Step.Id].Declined.Union(step.FailedWorkers).Add(step.Worker!.Value)));
 
     private TaskExecution ScheduleRetry(string stepId, ActiveStep active) =>
         WithActive(stepId, active with { Backoff = StepRetryPolicy.GetNextBackoff(active.Backoff) })

@@ -116,7 +116,7 @@ internal static class TaskProjections
             GetStepStatus(state, step),
             work,
             step.Worker,
-            step.Attempt - step.AnswerCalls,
+            step.Attempt - step.AnswerCalls - step.DeclinedCalls,
             step.Cost,
             step.Output,
             step.Error?.ToErrorText(),

@@ -80,6 +80,9 @@ internal sealed record StepState(
     /// <summary>The number of calls that carried an answer, across all attempts.</summary>
     public int AnswerCalls { get; init; }
 
+    /// <summary>The number of other calls that a worker declined without running them.</summary>
+    public int DeclinedCalls { get; init; }
+
     /// <summary>The latest questions of the subtask that is running, or null if it has not asked.</summary>
     public TaskEvents.SubtaskAsked? SubtaskQuestions { get; init; }
 
@@ -361,6 +364,8 @@ internal sealed record TaskState
             PriceMicro = started.PriceMicro,
         };
 
+    private static int CountDeclined(StepState step, TaskEvents.StepEnded ended) => ended.End == StepOutcome.Declined && step.Question is null ? 1 : 0;
+
     private static StepState ApplyStepEnded(StepState step, TaskEvents.StepEnded ended)
     {
         var isAsked = ended.End == StepOutcome.Asked;
@@ -382,6 +387,7 @@ internal sealed record TaskState
                 _ => isExhausted ? WorkStatus.Failed : WorkStatus.Waiting,
             },
             Failures = failures,
+            DeclinedCalls = step.DeclinedCalls + CountDeclined(step, ended),
             Output = isAsked ? null : ended.Output,
             Text = ended.Text,
             Blocks = ended.Blocks,

@@ -16,6 +16,28 @@ internal static class WorkerRanking
     // Without jitter, the steps of a plan that is judged as a whole would change their workers in lockstep, and never find the best combination.
     private const double Jitter = 0.4;
 
+    // One answer that is rated 0 puts a worker behind an untried one, and ten ratings tolerate a difference of 0.2.
+    private const double RatingMargin = 0.65;
+
+    /// <summary>Returns the workers whose ratings do not show that another is better. Errors do not count, because a crash says nothing about quality.</summary>
+    /// <param name="workers">The candidates, at least one.</param>
+    /// <param name="weigh">Returns the sum of the recent ratings of a worker's answers, and their number.</param>
+    public static List<DiscoveredTool> FindContenders(List<DiscoveredTool> workers, Func<DiscoveredTool, (double Sum, double Count)> weigh)
+    {
+        var rated = workers.ConvertAll(worker => (Worker: worker, Ratings: weigh(worker)));
+        var best = rated.Max(one => (one.Ratings.Sum + MinReputationFilter.Unknown) / (one.Ratings.Count + 1));
+        return
+        [
+            .. from one in rated
+            let count = one.Ratings.Count
+            where count == 0 || (one.Ratings.Sum / count) + (RatingMargin / Math.Sqrt(count + 1)) >= best
+            select one.Worker,
+        ];
+    }
+
+    /// <summary>Returns whether other callers have already tried a stranger, with poor results.</summary>
+    public static bool HasPoorReputation(DiscoveredTool worker) => !worker.IsTrusted && worker.Reputation < MinReputationFilter.Unknown;
+
     /// <summary>Returns the worker for the next step.</summary>
     /// <param name="workers">The candidates, at least one.</param>
     /// <param name="weigh">Returns the sum of a worker's recent scores, and their number.</param>
@@ -31,8 +53,7 @@ internal static class WorkerRanking
             let scores = weigh(worker)
             let mean = (scores.Sum + (priorWeight * worker.Reputation)) / (scores.Count + priorWeight)
             let jitter = scores.Count > 0 ? Jitter * (random.NextDouble() - 0.5) : 0
-            // Other callers have already tried a stranger with a poor reputation.
-            let isKnownBad = scores.Count == 0 && !worker.IsTrusted && worker.Reputation < MinReputationFilter.Unknown
+            let isKnownBad = scores.Count == 0 && HasPoorReputation(worker)
             let bound = isKnownBad ? mean : mean + ((1 + jitter) * optimism / Math.Sqrt(scores.Count + 1))
             orderby Math.Min(1, bound) descending, worker.Definition.Price.MicroUnits, mean descending
             select worker

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -33,7 +34,9 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private static readonly ProviderFilter Connected = new(IsConnected: true);
     private readonly TaskServices _services;
     private readonly TaskNetwork _network;
+    private readonly Func<ToolSlots> _getSlots;
     private readonly Random _random;
+    private readonly Dictionary<string, Audience> _audiences = new(StringComparer.Ordinal);
     private readonly HashSet<string> _publicTypes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Amount> _prices = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string?> _providerTokens = new(StringComparer.Ordinal);
@@ -41,16 +44,16 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private WorkersState _state = new();
     private OfferBudget _offers = new();
 
-    public WorkersActor(TaskServices services, TaskNetwork network, Random random)
+    public WorkersActor(TaskServices services, TaskNetwork network, Func<ToolSlots> getSlots, Random random)
     {
+        _getSlots = getSlots;
         _services = services;
         _network = network;
         _random = random;
         Receive<WorkerCommands.Serve>(Serve);
         Receive<Registered>(OnRegistered);
-        Receive<WorkerCommands.CheckAvailability>(ask =>
-            Sender.Tell(_state.CheckAvailability(ask.TaskType, IsStranger(ask.Caller)) ?? (object)new WorkerAvailable(ask.TaskType))
-        );
+        Receive<TaskMessages.Awaited>(OnAwaited);
+        Receive<ProgressDue>(_ => ReportAwaiting());
         Receive<WorkerCommands.Assign>(Assign);
         Receive<WorkerCommands.ListSessions>(list => Sender.Tell(new LentSessions(_state.ListSessions(list.TokenId))));
         Receive<WorkerCommands.Cancel>(Cancel);
@@ -67,7 +70,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         Receive<SessionBegun>(OnSessionBegun);
         Receive<Terminated>(terminated => _ = OnAgentDisconnected(terminated.ActorRef));
         Receive<WorkerCommands.Leave>(_ => OnAgentDisconnected(Sender).ForEach(WithdrawTaskType));
-        Receive<ReconnectTimedOut>(timedOut => WithdrawTaskType(timedOut.TaskType));
+        Receive<ReconnectTimedOut>(timedOut => Forget(timedOut.TaskType));
         Receive<FindOrphanedTools>(_ =>
         {
             _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Connected), RegisterTimeout).PipeTo(Self, success: reply => reply.ToMessage());
@@ -158,6 +161,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         Context.Watch(registered.Agent);
         _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency, serve.TokenId, serve.ConnectionId));
         _prices[serve.TaskType] = serve.Price;
+        _audiences[serve.TaskType] = tool.Audience;
 
         // A subscription shows the task type to every neighbor.
         _publicTypes.Remove(serve.TaskType);
@@ -167,6 +171,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
 
         UpdateSubscriptions([serve.TaskType]);
+        UpdateSlots();
         registered.Agent.Tell(tool);
         StartNext();
     }
@@ -206,7 +211,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
 
         var caller = offer.Caller.ToString();
-        var canServe = _services.Directory.IsInAudience(caller, Audience.Public) && _state.CheckAvailability(offer.TaskType, IsStranger(caller)) is null;
+        var canServe = _services.Directory.IsInAudience(caller, Audience.Public) && _state.FindFreeWorker(offer.TaskType) is not null;
         if (!canServe || !new ToolPrice(price).IsWithin(new ToolPrice(offer.Budget)))
         {
             return;
@@ -227,21 +232,54 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
 
         Sender.Tell(new WorkAcknowledged(report.WorkId));
+        SendProgress(work, report.Progress);
+    }
+
+    private void SendProgress(Work work, string progress)
+    {
         if (WorkerInput.ParseOrigin(work.Request.Origin) is { Task: { } task, Step: { } step } && PeerId.TryParse(work.Request.Peer, out var caller))
         {
             if (caller == _network.LocalPeerId)
             {
-                var progressed = new TaskMessages.Progressed(new TaskId(task), step, work.Request.Peer, report.Progress);
+                var progressed = new TaskMessages.Progressed(new TaskId(task), step, work.Request.Peer, progress);
                 _services.Registry.Get<ActorKeys.Tasks>().Tell(progressed, ActorRefs.NoSender);
             }
             else
             {
-                _network.ReportProgressAsync(caller, task, step, report.Progress).PipeTo(Self, success: () => new IgnoredReply());
+                _network.ReportProgressAsync(caller, task, step, progress).PipeTo(Self, success: () => new IgnoredReply());
             }
         }
     }
 
-    private bool IsStranger(string? caller) => !string.IsNullOrEmpty(caller) && !_services.Directory.IsTrusted(caller);
+    private void OnAwaited(TaskMessages.Awaited task)
+    {
+        var earlier = _state.Subtasks;
+        _state = _state.Apply(task);
+        if (_state.Subtasks != earlier)
+        {
+            ScheduleProgress();
+            StartNext();
+        }
+    }
+
+    // A subtask has its own timeout, so its parent is not at a standstill.
+    private void ReportAwaiting()
+    {
+        foreach (var work in _state.WorkItems.Values.Where(work => work.Session is { } session && _state.Subtasks.ContainsKey(session.SessionId)))
+        {
+            SendProgress(work, "waiting for a subtask");
+        }
+
+        ScheduleProgress();
+    }
+
+    private void ScheduleProgress()
+    {
+        if (!_state.Subtasks.IsEmpty && !Timers.IsTimerActive(typeof(ProgressDue)))
+        {
+            Timers.StartSingleTimer(typeof(ProgressDue), new ProgressDue(), TaskLimits.StandstillTimeout / 4);
+        }
+    }
 
     private void Assign(WorkerCommands.Assign assign)
     {
@@ -252,13 +290,6 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
         else if (_state.FindByCaller(assign.Peer, assign.WorkId) is not { } known)
         {
-            // Concurrent calls all pass the availability check before the first one is assigned.
-            if (IsStranger(assign.Peer) && _state.CheckAvailability(assign.TaskType, isStranger: true) is { } busy)
-            {
-                Sender.Tell(new TaskDone(null, busy.ToErrorText()));
-                return;
-            }
-
             _state = _state.WithWork(new Work($"new_{Guid.CreateVersion7():N}", assign, null, [Sender]));
             StartNext();
         }
@@ -272,9 +303,18 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
+    private void UpdateSlots()
+    {
+        foreach (var (taskType, audience) in _audiences)
+        {
+            _getSlots().SetCapacity(WorkerQueues.GetToolName(taskType), _state.GetCapacity(taskType), audience);
+        }
+    }
+
     private void StartNext()
     {
         CheckDrains();
+        UpdateSlots();
         while (_state.FindNextAssignment() is var (work, worker))
         {
             _state = _state.WithWork(work with { Agent = worker.Agent, TokenId = worker.TokenId });
@@ -379,6 +419,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private void End(Work work, TaskDone done)
     {
         _state = _state.WithoutWork(work.Id);
+        UpdateSlots();
         work.Waiters.ForEach(waiting => waiting.Tell(done));
         if (work.Session is { IsDedicated: true } session)
         {
@@ -425,7 +466,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         // A running timer means that the type's agent still has time to reconnect.
         foreach (var taskType in taskTypes.Where(type => !Timers.IsTimerActive(type)))
         {
-            WithdrawTaskType(taskType);
+            Forget(taskType);
         }
     }
 
@@ -438,15 +479,35 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 
         var name = WorkerQueues.GetToolName(taskType);
         _log.Info("Withdrawing '{0}', because no connected program serves it.", name);
-        Timers.Cancel(taskType);
-        FailWaitingWork(taskType);
+        Timers.StartSingleTimer(taskType, new ReconnectTimedOut(taskType), QueueLimits.RestartTimeout);
+
         _services
             .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(name, Connected), RegisterTimeout)
             .PipeTo(Self, success: _ => new IgnoredReply());
         _prices.Remove(taskType);
-        _providerTokens.Remove(taskType);
+
         _publicTypes.Remove(taskType);
         UpdateSubscriptions([taskType]);
+    }
+
+    // Until now, calls have waited for a new program, even if the last one withdrew the tool.
+    private void Forget(string taskType)
+    {
+        if (!_state.IsOrphaned(taskType))
+        {
+            return;
+        }
+
+        if (_prices.ContainsKey(taskType) || !_audiences.ContainsKey(taskType))
+        {
+            WithdrawTaskType(taskType);
+        }
+
+        Timers.Cancel(taskType);
+        FailWaitingWork(taskType);
+        _providerTokens.Remove(taskType);
+        _audiences.Remove(taskType);
+        _getSlots().Remove(WorkerQueues.GetToolName(taskType));
     }
 
     private void FailWaitingWork(string taskType)
@@ -476,6 +537,8 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private sealed record FindOrphanedTools;
 
     private sealed record OfferBudgetRenewed;
+
+    private sealed record ProgressDue;
 
     private sealed record IgnoredReply;
 }

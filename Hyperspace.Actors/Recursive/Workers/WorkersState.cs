@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
-using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Workers;
@@ -65,21 +65,38 @@ internal sealed record WorkersState
     /// </summary>
     public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Exists(cancel => cancel.Peer == assign.Peer && cancel.WorkId == assign.WorkId);
 
-    /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>
-    public Refusal? CheckAvailability(string taskType, bool isStranger = false)
+    /// <summary>The running subtasks that handlers have started, by the handlers' sessions.</summary>
+    public ImmutableDictionary<SessionId, ImmutableHashSet<TaskId>> Subtasks { get; init; } = ImmutableDictionary<SessionId, ImmutableHashSet<TaskId>>.Empty;
+
+    /// <summary>
+    /// The work items whose handlers await a subtask, and therefore hold no slot. The local steps of a task share its session, so each subtask frees at most
+    /// one of them.
+    /// </summary>
+    public IEnumerable<Work> Awaiting =>
+        from work in Subtasks.IsEmpty ? [] : WorkItems.Values
+        where work is { Agent: not null, Session: not null }
+        group work by work.Session!.SessionId into session
+        from work in session.Take(Subtasks.GetValueOrDefault(session.Key, []).Count)
+        select work;
+
+    /// <summary>Records the start or end of a task. A task outside the sessions of work items is ignored.</summary>
+    public WorkersState Apply(TaskMessages.Awaited task)
     {
-        var hasCapacity = FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork;
-        if (hasCapacity && !(isStranger && IsFullForStrangers(taskType)))
-        {
-            return null;
-        }
+        var known = Subtasks.GetValueOrDefault(task.Session, []);
+        var isSubtask = task.IsRunning && WorkItems.Values.Any(work => work.Session?.SessionId == task.Session);
+        var running = isSubtask ? known.Add(task.Task) : known.Remove(task.Task);
+        return this with { Subtasks = running.IsEmpty ? Subtasks.Remove(task.Session) : Subtasks.SetItem(task.Session, running) };
+    }
 
-        if (Workers.Exists(w => w.TaskType == taskType))
-        {
-            return new Refusal(ErrorCodes.RateLimited, $"All agents that serve '{taskType}' on this peer are busy. Retry later, or use another peer.");
-        }
-
-        return new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
+    /// <summary>
+    /// Returns the number of work items that a task type can have, which is 0 without an agent. Items that await a subtask, or whose agent is finishing its
+    /// work before it stops, take no slot from the serving agents.
+    /// </summary>
+    public int GetCapacity(string taskType)
+    {
+        var serving = Workers.FindAll(worker => worker.TaskType == taskType);
+        var assigned = WorkItems.Values.Count(work => work.Agent is not null && work.Request.TaskType == taskType);
+        return serving.IsEmpty ? 0 : Math.Clamp(assigned + serving.Sum(worker => worker.MaxConcurrency - GetLoad(worker)), 1, TaskLimits.MaxConcurrentWork);
     }
 
     /// <summary>Returns the least busy agent that serves a task type and has spare capacity, or null if there is no such agent.</summary>
@@ -136,20 +153,12 @@ internal sealed record WorkersState
         return null;
     }
 
-    /// <summary>Returns whether the remaining slots are reserved for trusted callers.</summary>
-    private bool IsFullForStrangers(string taskType)
+    private int GetLoad(Worker worker)
     {
-        if (WorkItems.Count >= StrangerLimits.GetSlots(TaskLimits.MaxConcurrentWork, isStranger: true))
-        {
-            return true;
-        }
+        return WorkItems.Values.Count(IsOwn) - Awaiting.Count(IsOwn);
 
-        var load = WorkItems.Values.Count(work => work.Request.TaskType == taskType);
-        var capacity = Workers.Where(worker => worker.TaskType == taskType).Sum(worker => worker.MaxConcurrency);
-        return load >= StrangerLimits.GetSlots(capacity, isStranger: true);
+        bool IsOwn(Work work) => worker.Agent.Equals(work.Agent) && work.Request.TaskType == worker.TaskType;
     }
-
-    private int GetLoad(Worker worker) => WorkItems.Values.Count(work => worker.Agent.Equals(work.Agent) && work.Request.TaskType == worker.TaskType);
 
     private static ImmutableList<T> Prepend<T>(ImmutableList<T> items, T newest, int capacity)
     {

@@ -54,11 +54,11 @@ internal static class ToolLimits
     /// </summary>
     public const int MaxFreeRuns = 256;
 
-    /// <summary>The maximum number of one caller's concurrent calls to one MCP or HTTP server. Further calls wait.</summary>
-    public const int MaxRunsPerCaller = 64;
+    /// <summary>The number of slots of one MCP or HTTP server, which its callers share. Further calls wait.</summary>
+    public const int SharedRunsPerServer = 64;
 
-    /// <summary>The value of <see cref="MaxRunsPerCaller"/> while another caller uses the same server.</summary>
-    public const int MaxRunsPerCallerWhenShared = 16;
+    /// <summary>The number of calls that a caller can run even on a full server. A stranger can do so only while no trusted caller uses the server.</summary>
+    public const int MinRunsPerCaller = 16;
 
     /// <summary>The number of consecutive calls that must find a tool's backend down before the tool can be marked as unavailable.</summary>
     public const int FailuresBeforeOutage = 3;

@@ -3,7 +3,6 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Registry;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -33,6 +32,9 @@ public sealed class CachedTools
 
     /// <summary>Records that a tool's price is shown to an agent. A call without a maximum price may then pay up to that price.</summary>
     public void Quote(DiscoveredTool tool) => _source?.Prices.Put((tool.Id, ToolPrice.From(tool.Definition)));
+
+    /// <summary>Returns the price of a tool that was last shown or paid, even if the tool has been withdrawn. Returns null if there is none.</summary>
+    public ToolPrice? FindQuote(ToolId tool) => _source?.Prices.Find(tool);
 
     /// <summary>Sets the source of the tools. Until it is set, no tool is known.</summary>
     internal void SetSource(PeerServices peer, ToolCatalog catalog, CapabilityStore store, IPriceQuotes prices) => _source = new(peer, catalog, store, prices);

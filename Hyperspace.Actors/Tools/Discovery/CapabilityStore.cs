@@ -23,6 +23,9 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     /// <summary>Raised when <see cref="Remove"/> has removed a peer's record.</summary>
     public event Action<PeerId>? Removed;
 
+    /// <summary>Raised under the store's lock when a peer's visible capabilities have changed.</summary>
+    public event Action? Changed;
+
     /// <summary>A snapshot of the public records. Records of offline peers are included, because a digest can renew them.</summary>
     public CapabilityCache Current
     {
@@ -219,6 +222,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
                 LiveUntil = records.Append(changed).Max(record => record.LiveUntil),
             }
         );
+        Changed?.Invoke();
         _nextChange.SetResult();
         _nextChange = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     }

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
 /// Searches for tools in response to <see cref="ToolCommands.Discover"/>, and drives the <see cref="CapabilityFollower"/>. At most
-/// <see cref="MaxConcurrentDiscoveries"/> searches run concurrently.
+/// <see cref="MaxConcurrentDiscoveries"/> searches run concurrently, and the others wait. Equal commands share one search.
 /// </summary>
 internal sealed class DiscoveryActor : HandlerActor, IWithTimers
 {
@@ -19,6 +19,8 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
     private const string ProtectionTag = "provider";
     private static readonly TimeSpan TickInterval = TimeSpan.FromMinutes(1);
 
+    private readonly Dictionary<object, List<IActorRef>> _callers = [];
+    private readonly Queue<(object Key, ToolCommands.Discover Command)> _waiting = [];
     private readonly ToolDiscovery _discovery;
     private readonly PeerServices _peer;
     private readonly CapabilityFollower _follower;
@@ -27,7 +29,6 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
     private IReadOnlyList<PeerId> _protected = [];
     private IDisposable? _observation;
     private Action? _requestTick;
-    private int _running;
 
     /// <summary>Creates the actor.</summary>
     public DiscoveryActor(ToolDiscovery discovery, PeerServices peer, CapabilityFollower follower, IPriceQuotes prices)
@@ -40,8 +41,9 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
         Receive<ToolCommands.LoadProviders>(command => discovery.LoadAsync(command, _stopping.Token).PipeTo(Sender));
         Receive<Finished>(finished =>
         {
-            _running--;
-            finished.ReplyTo.Tell(finished.Response);
+            _callers.Remove(finished.Key, out var callers);
+            callers?.ForEach(caller => caller.Tell(finished.Response));
+            StartNext();
         });
         Receive<Tick>(_ =>
         {
@@ -73,25 +75,36 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
 
     private void Discover(ToolCommands.Discover command)
     {
-        if (_running >= MaxConcurrentDiscoveries)
+        var key = _discovery.GetKey(command);
+        if (_callers.TryGetValue(key, out var callers))
+        {
+            callers.Add(Sender);
+        }
+        else if (_callers.Count >= ToolLimits.MaxCalls)
         {
             Sender.Tell(
-                new Refusal(
-                    ErrorCodes.RateLimited,
-                    $"Too many concurrent tool searches; the maximum is {MaxConcurrentDiscoveries}. Try again when a search has finished."
-                )
+                new Refusal(ErrorCodes.RateLimited, $"{ToolLimits.MaxCalls} different searches are already waiting. Try again when some have finished.")
             );
-            return;
         }
+        else
+        {
+            _callers[key] = [Sender];
+            _waiting.Enqueue((key, command));
+            StartNext();
+        }
+    }
 
-        _running++;
-        var replyTo = Sender;
-        RunAsync(command)
-            .PipeTo(
-                Self,
-                success: response => new Finished(replyTo, response.ToMessage()),
-                failure: e => new Finished(replyTo, new Refusal(ErrorCodes.Internal, $"Tool discovery failed: {e.Message}"))
-            );
+    private void StartNext()
+    {
+        if (_callers.Count - _waiting.Count < MaxConcurrentDiscoveries && _waiting.TryDequeue(out var next))
+        {
+            Task.Run(() => RunAsync(next.Command))
+                .PipeTo(
+                    Self,
+                    success: response => new Finished(next.Key, response.ToMessage()),
+                    failure: e => new Finished(next.Key, new Refusal(ErrorCodes.Internal, $"Tool discovery failed: {e.Message}"))
+                );
+        }
     }
 
     private async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command)
@@ -121,7 +134,7 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
         _protected = providers;
     }
 
-    private sealed record Finished(IActorRef ReplyTo, object Response);
+    private sealed record Finished(object Key, object Response);
 
     private sealed record Tick
     {

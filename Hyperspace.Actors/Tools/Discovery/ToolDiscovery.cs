@@ -38,6 +38,19 @@ internal sealed class ToolDiscovery(
     private readonly long _createdAt = peer.Time.GetTimestamp();
     private readonly AbridgedTools _abridged = new(peer, catalog);
 
+    /// <summary>Returns a key that is equal for commands that can share a search. A search that began before this peer's tools changed is not shared.</summary>
+    public object GetKey(ToolCommands.Discover command) =>
+        (
+            command with
+            {
+                Capabilities = [],
+                Scope = ProjectScope.Unrestricted,
+            },
+            string.Join('\n', command.Capabilities),
+            command.Scope.ToKey(),
+            catalog.State.Tools
+        );
+
     /// <summary>Runs a discovery. Returns the result, or a refusal if the command is invalid.</summary>
     public async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command, CancellationToken cancellationToken)
     {

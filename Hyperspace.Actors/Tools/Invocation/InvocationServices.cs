@@ -9,6 +9,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Prices;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -50,6 +51,14 @@ internal sealed class InvocationServices(
     public CallLog Log => log;
 
     public CapabilityStore Store => store;
+
+    public required CallQueue Queue { get; init; }
+
+    /// <summary>The slots of this peer's own tools.</summary>
+    public required ToolSlots Slots { get; init; }
+
+    /// <summary>Returns whether this peer has shown a tool to its agents, or has paid for it.</summary>
+    public bool WasQuoted(ToolId tool) => prices.Find(tool) is not null;
 
     public Referrals Referrals { get; } = new(peer.Switch, peer.Time);
 

@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -20,6 +20,17 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         var catalog = Services.Catalog;
         var kind = reader is null ? "non-streaming" : "streaming";
         var tool = catalog.FindForLocalCall(Name);
+        if (tool is null && Services.Slots.FindDeparted(Name) is { } departed && Command.Scope.CanCall(departed.Audience))
+        {
+            return Defer(SlotPool.Absent);
+        }
+
+        // The tool may have been replaced while the call was waiting.
+        if (tool is not null && !Command.Scope.CanCall(tool.Definition.Audience))
+        {
+            return ProjectScope.Outside(ErrorCodes.ToolNotFound, "The tool");
+        }
+
         var invalid =
             tool is null || tool.Definition.Streams != (reader is not null)
                 ? new Refusal(ErrorCodes.ToolNotFound, $"This peer has no {kind} tool '{Name}'. Search for the available tools.")
@@ -30,13 +41,28 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             return await Reservation.RejectAsync(block ?? invalid).ConfigureAwait(false);
         }
 
+        var slots = ToolSlots.IsProgram(tool!.Provider) ? Services.Slots.Find(Name, tool.Provider) : null;
+        if (slots is not null && Turn is null && Command.Waiting != CallWaiting.Never)
+        {
+            return await WaitForTurnAsync().ConfigureAwait(false) is { } ended
+                ? await Reservation.RejectAsync(ended).ConfigureAwait(false)
+                : await ExecuteAsync().ConfigureAwait(false);
+        }
+
+        var taken = slots?.Take(LocalKey.Caller, isStranger: false) ?? Slot.None;
+        using var slot = taken.Value;
+        return taken.IsRefused ? Defer(taken.Refusal) : await StartAsync(tool).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<InvocationResult>> StartAsync(RegisteredTool tool)
+    {
         if (await Reservation.OpenAsync().ConfigureAwait(false) is { } refused)
         {
             return refused;
         }
 
         // With the caller's own key, the tool runs past the deadline so that a retry can get the result.
-        var runner = catalog.Runners.GetRunner(tool!.Provider);
+        var runner = Services.Catalog.Runners.GetRunner(tool.Provider);
         using var limit = new TimedCancellation(runner.MaxRunDuration, Services.Peer.Time, CallerHasKey ? default : Deadline);
         var run = RunAsync(tool, runner, limit.Token);
         if (await Task.WhenAny(run, Aborted).ConfigureAwait(false) != run)

@@ -35,6 +35,9 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     /// <summary>A callback that returns a refusal, or null if a stream's vouchers may be raised to a total.</summary>
     public Func<Amount, Task<Refusal?>>? Approve { get; init; }
 
+    /// <summary>Whether a call may go to another process of the seller's cluster. A granted slot is held by the leader.</summary>
+    public bool FollowsReferrals { get; init; }
+
     /// <summary>The voucher and the channel opening to send with the request, or null if the purchase is free.</summary>
     public VoucherSigned? First { get; private set; }
 
@@ -114,8 +117,8 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             catch (Exception e) when (e is RpcException or InvalidProtocolBufferException or OperationCanceledException)
             {
                 Failure = ToRefusal(e) with { IsUnsent = isCanceled || (IsUnread(e) && !hasFrames) };
-                IsInterrupted = e is RpcException { Status: RpcStatus.Unavailable };
-                IsCapped |= Failure.Code == ErrorCodes.RateLimited;
+                IsInterrupted = e is RpcException { Status: RpcStatus.Unavailable } or RpcException { IsBusy: true };
+                IsCapped |= Failure.Code == ErrorCodes.RateLimited && e is not RpcException { IsBusy: true };
                 yield break;
             }
 
@@ -275,7 +278,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     public static bool IsSellersFault(Refusal? error) => error?.Code is ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.ToolFailed;
 
     private static bool IsUnread(Exception e) =>
-        e is RpcException { IsUnsent: true } or RpcException { Status: RpcStatus.PermissionDenied or RpcStatus.Unimplemented };
+        e is RpcException { IsUnsent: true } or RpcException { IsBusy: true } or RpcException { Status: RpcStatus.PermissionDenied or RpcStatus.Unimplemented };
 
     private void FollowReferral(IMessage request, IMessage frame)
     {
@@ -291,7 +294,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     {
         var isFirst = _isVoucherNew;
         _isVoucherNew = false;
-        return isFirst && request is ToolInvocation call && services.Referrals.Find(seller, call.Tool) is { } member
+        return isFirst && FollowsReferrals && request is ToolInvocation call && services.Referrals.Find(seller, call.Tool) is { } member
             ? SendToMemberAsync(member, call, deadline, idle, ct)
             : services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle, ct);
     }

@@ -1,8 +1,10 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -42,10 +44,18 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         ErrorCodes.PeerUnreachable,
         ErrorCodes.BridgeFailed,
         ErrorCodes.RefundLimitReached,
+        ErrorCodes.RateLimited,
+        ErrorCodes.BridgeStarting,
     ];
+
+    private static readonly Refusal LostTrust = new(
+        ErrorCodes.OperationDenied,
+        "The provider was blocked or left the circle while the call was waiting. Nothing was sent or paid. Use another provider."
+    );
 
     private Offer? _challenge;
     private bool _expectsRefunds;
+    private bool _isListed;
     private PaymentAccepted? _receipt;
     private Task<PaymentStatus?>? _settlement;
 
@@ -75,12 +85,15 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Declined = null;
             _challenge = null;
             _settlement = null;
-            if (ValidateCall(tool, price) is { } rejected)
+            if (await AdmitAsync(tool, price).ConfigureAwait(false) is { } rejected)
             {
                 return await Reservation.RejectAsync(rejected).ConfigureAwait(false);
             }
 
-            var purchase = new Purchase(Services, provider, price.Amount.Currency, Reservation, isStream: tool is { Streams: true });
+            var purchase = new Purchase(Services, provider, price.Amount.Currency, Reservation, isStream: tool is { Streams: true })
+            {
+                FollowsReferrals = Turn is { IsGranted: false },
+            };
             var opening = price.Amount.IsZero ? Reservation.OpenAsync() : Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString());
             var refusal = await opening.ConfigureAwait(false);
             var reply = refusal ?? await BuyAsync(purchase, price.Amount.IsZero ? null : offer, tool).ConfigureAwait(false);
@@ -115,7 +128,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             var unpaid = await purchase.PayAsync(offer.Price.Amount, offer.Terms, offer.Binding, Name).ConfigureAwait(false);
             if (unpaid is not null)
             {
-                return await Reservation.ReleaseAsync(unpaid).ConfigureAwait(false);
+                return await DeferOrReleaseAsync(purchase, unpaid).ConfigureAwait(false);
             }
         }
 
@@ -200,10 +213,47 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     /// <summary>Records a provider's refusal, which may mean that its cached record is outdated.</summary>
     protected Refusal Decline(ToolRefused refused)
     {
-        Services.Store.Remove(provider);
+        if (CallQueue.Classify(refused.Code) is null)
+        {
+            Services.Store.Remove(provider);
+        }
+
         var code = refused.Code.Length is > 0 and <= MaxRefusalCodeLength ? refused.Code : ErrorCodes.ToolFailed;
         Declined = new Refusal(code, Truncation.ToLength(refused.Message, MaxRefusalLength));
         return Declined;
+    }
+
+    /// <summary>Returns whether waiting can help a call that neither ran nor paid. A peer that never offered the tool is not restarting.</summary>
+    protected bool CanWait(Purchase purchase, Refusal error) =>
+        CallQueue.Classify(error.Code) is not null && !purchase.IsCapped && (_isListed || Declined is not null || Services.WasQuoted(Command.ToolId));
+
+    /// <summary>Ends the reservation of a call that neither ran nor paid. If the provider was only busy or absent, the trace gets no step.</summary>
+    protected async Task<Refusal> DeferOrReleaseAsync(Purchase purchase, Refusal error)
+    {
+        if (!CanWait(purchase, error))
+        {
+            return await Reservation.ReleaseAsync(error).ConfigureAwait(false);
+        }
+
+        var deferred = Defer(error);
+        await Reservation.WithdrawAsync().ConfigureAwait(false);
+        return deferred;
+    }
+
+    // A slot request names the tool before the session has allowed the call, so it is sent only for a name that the provider has listed.
+    private async ValueTask<Refusal?> AdmitAsync(ToolDefinition? tool, ToolPrice price)
+    {
+        _isListed |= tool is not null;
+        if (ValidateCall(tool, price) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var wasTrusted = IsTrusted();
+        var ended = _isListed ? await WaitForTurnAsync().ConfigureAwait(false) : null;
+        return ended is null && wasTrusted && !IsTrusted() ? LostTrust : ended;
+
+        bool IsTrusted() => Services.Peer.Directory.IsTrusted(provider.ToString());
     }
 
     private async ValueTask<(ToolDefinition? Tool, Offer? Offer)> FindOfferAsync()
@@ -262,6 +312,23 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         var mayHaveRun = isFree && !isUnsent && answer?.Refused is null;
         answer ??= await ResumeAsync(purchase, GetResumptions(purchase, isPaid, mayHaveRun)).ConfigureAwait(false);
         var error = answer?.Refused is { } refused ? Decline(refused) : Explain(purchase.Failure) with { IsUnsent = isUnsent };
+        if (payment?.Outcome == PaymentOutcome.Refused && !mayHaveRun && answer?.Outcome is null && CanWait(purchase, error))
+        {
+            return await DeferOrReleaseAsync(purchase, ExplainUnpaid(error, mayHaveRun)).ConfigureAwait(false);
+        }
+
+        return await RecordAsync(purchase, payment, answer, error, mayHaveRun).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<InvocationResult>> RecordAsync(
+        Purchase purchase,
+        PaymentStatus? payment,
+        ToolInvocationFrame? answer,
+        Refusal error,
+        bool mayHaveRun
+    )
+    {
+        var isPaid = payment?.Outcome == PaymentOutcome.Accepted;
         IsCanceling = isPaid && answer is null && !CanFetchLater(purchase);
         if (IsCanceling)
         {
@@ -269,6 +336,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var outcome = answer?.Outcome;
+        if (outcome is not null)
+        {
+            EndTurn(TurnOutcome.Served);
+        }
+
         RateSeller(purchase, payment, outcome, error);
         var isUnresolved = payment is null || (isPaid && outcome is null);
         if (isUnresolved && !CanFetchLater(purchase))

@@ -63,7 +63,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
             var refusal = await purchase.PayAsync(tool!.GetCost(_paidTokens), offer.Terms, offer.Binding, Name).ConfigureAwait(false);
             if (refusal is not null)
             {
-                return await Reservation.ReleaseAsync(refusal).ConfigureAwait(false);
+                return await DeferOrReleaseAsync(purchase, refusal).ConfigureAwait(false);
             }
         }
 
@@ -72,6 +72,11 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         ulong? costMicro = chargedMicro is { } charged ? Math.Max(charged, received.MicroUnits) : null;
         var payment = await purchase.SettleStreamAsync(costMicro, error == TokenRecipient.Gone ? null : received).ConfigureAwait(false);
         var isEmpty = reader.Count == 0 && payment is { Cost.IsZero: true };
+        if (isEmpty && (Declined is not null || purchase.Failure.IsUnsent) && CanWait(purchase, error!))
+        {
+            return await DeferOrReleaseAsync(purchase, error!).ConfigureAwait(false);
+        }
+
         RateSeller(purchase, payment, error, isEmpty);
         if (payment is null)
         {

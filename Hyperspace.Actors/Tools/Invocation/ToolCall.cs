@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -32,6 +33,7 @@ internal abstract class ToolCall : IDisposable
     private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly string _fingerprint;
     private readonly long _started;
+    private Refusal? _lastDeferral;
 
     protected ToolCall(InvocationServices services, ToolCommands.Invoke command, string name)
     {
@@ -75,6 +77,12 @@ internal abstract class ToolCall : IDisposable
 
     /// <summary>Whether most of a token's deadline of under a minute has passed. One tenant's haste must not exclude a seller for all.</summary>
     protected bool IsCutShort => Command is { Scope.TokenId: not null, Timeout.TotalMinutes: < 1 } && RemainingTime < Elapsed;
+
+    /// <summary>The call's turn at its provider, or null if it has none.</summary>
+    protected Turn? Turn { get; private set; }
+
+    /// <summary>Whether the last try found the provider busy or absent, so that the call waits and is tried again.</summary>
+    protected bool IsDeferred { get; private set; }
 
     protected bool CallerHasKey => ToolCommands.IsCallersKey(Command.IdempotencyKey);
 
@@ -137,7 +145,7 @@ internal abstract class ToolCall : IDisposable
     public async Task RunAsync(Action<Reply<InvocationResult>> respond)
     {
         using var activity = PeerTelemetry.StartTool(Name, Command.Traceparent)?.SetTag("gen_ai.conversation.id", Command.SessionId.Value);
-        var run = Command.IdempotencyKey is null ? ExecuteAsync() : ExecuteOnceAsync();
+        var run = Command.IdempotencyKey is null ? ExecuteInTurnAsync() : ExecuteOnceAsync();
         await ((Task)run).WaitAsync(Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // Each period has its own timer, so that they do not all elapse while this process is suspended.
@@ -166,7 +174,44 @@ internal abstract class ToolCall : IDisposable
         _timer.Dispose();
     }
 
+    /// <summary>Tries the call once.</summary>
     protected abstract Task<Reply<InvocationResult>> ExecuteAsync();
+
+    /// <summary>Waits in this peer's queue, unless the call already has its turn. Returns a refusal if the wait ends without a turn.</summary>
+    protected async ValueTask<Refusal?> WaitForTurnAsync()
+    {
+        if (Turn is not null || Command.Waiting == CallWaiting.Never)
+        {
+            return null;
+        }
+
+        var target = new SlotTarget(Command.ToolId.Value[..^(Name.Length + 1)], Name);
+        var reason = WaitReason.Busy;
+        var work = new QueuedWork(target, Command.SessionId.Value, [new Candidate(target)])
+        {
+            IsRepeat = _lastDeferral is not null,
+            AbsenceTimeout = Command.Waiting == CallWaiting.WhileBusy ? TimeSpan.Zero : QueueLimits.RestartTimeout,
+            OnWaiting = current => reason = current,
+        };
+        var entered = await Services.Queue.EnterAsync(work, Deadline).ConfigureAwait(false);
+        Turn = entered.Value;
+        return entered.IsRefused ? ExplainWait(entered.Refusal, reason) with { IsUnsent = true } : null;
+    }
+
+    /// <summary>Ends the turn of a try that neither ran nor paid, because the provider was busy or absent.</summary>
+    protected Refusal Defer(Refusal refusal)
+    {
+        EndTurn(CallQueue.Classify(refusal.Code)!.Value);
+        IsDeferred = true;
+        _lastDeferral = refusal with { IsUnsent = true };
+        return _lastDeferral;
+    }
+
+    protected void EndTurn(TurnOutcome outcome)
+    {
+        Turn?.End(outcome);
+        Turn = null;
+    }
 
     /// <summary>Retrieves the result of an earlier call that neither the session nor this process has stored.</summary>
     protected virtual Task<Reply<InvocationResult>> FetchAsync(IdempotencyLookupResult earlier) =>
@@ -243,6 +288,42 @@ internal abstract class ToolCall : IDisposable
     private bool IsSecret(ToolOutcome outcome) =>
         Reservation.ServesEndUsers || (!CallerHasKey && Redactor.FindCredential($"{outcome.Content} {outcome.Structured} {outcome.Error}") is not null);
 
+    private Refusal ExplainWait(Refusal ended, WaitReason reason)
+    {
+        var hasTimedOut = ended == CallQueue.Canceled && !Aborted.IsCompleted;
+        if (ended == CallQueue.Absent || (hasTimedOut && reason == WaitReason.Absent))
+        {
+            return CallQueue.Classify(_lastDeferral?.Code) == TurnOutcome.Absent ? _lastDeferral! : CallQueue.Absent;
+        }
+
+        return ended == CallQueue.Canceled
+            ? Append(TimedOut(), _lastDeferral?.Message ?? "It was waiting for a free slot, so nothing was run or paid.")
+            : ended;
+    }
+
+    private async Task<Reply<InvocationResult>> ExecuteInTurnAsync()
+    {
+        try
+        {
+            var reply = await ExecuteAsync().ConfigureAwait(false);
+            while (IsDeferred && Command.Waiting != CallWaiting.Never)
+            {
+                IsDeferred = false;
+                Reservation.Id = Reservation.NewId();
+                reply = await WaitForTurnAsync().ConfigureAwait(false) is { } refusal
+                    ? await Reservation.RejectAsync(refusal).ConfigureAwait(false)
+                    : await ExecuteAsync().ConfigureAwait(false);
+            }
+
+            EndTurn(reply.IsRefused ? TurnOutcome.Unused : TurnOutcome.Served);
+            return reply;
+        }
+        finally
+        {
+            EndTurn(TurnOutcome.Unused);
+        }
+    }
+
     private ToolOutcome? ReadOutcome(KeptAnswer? stored) =>
         stored is not null && Services.Peer.Cipher.Decrypt(stored.EncryptedOutcome.Span) is { } bytes ? ToolOutcome.Parser.ParseFrom(bytes) : stored?.Outcome;
 
@@ -281,7 +362,7 @@ internal abstract class ToolCall : IDisposable
             // A concurrent call with the same key may reserve first. The next lookup then waits for its result.
             var reply = Command.CancelsEarlierCall
                 ? new Refusal(ErrorCodes.NotFound, "The call was never sent, so nothing was run or paid.")
-                : await ExecuteAsync().ConfigureAwait(false);
+                : await ExecuteInTurnAsync().ConfigureAwait(false);
             if (!Reservation.HasConflict)
             {
                 return reply;

@@ -3,7 +3,6 @@ using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Registry;
@@ -16,6 +15,9 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
 {
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ToolRegistryState _state = ToolRegistryState.Empty;
+
+    /// <summary>Raised when <see cref="State"/> has changed.</summary>
+    public event Action? Changed;
 
     /// <summary>The id of the peer that provides the tools.</summary>
     public PeerId Self { get; } = self;
@@ -67,6 +69,7 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
         {
             _state = value;
             _loaded.TrySetResult();
+            Changed?.Invoke();
         }
     }
 }

@@ -20,7 +20,6 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 {
     public const string TypeName = ToolProvider.AgentType;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public string Type => TypeName;
@@ -32,9 +31,6 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         using var document = StrictJson.Parse(configuration);
         return TaskTypes.IsTaskType(document.RootElement.GetStringOrNull("taskType")) ? null : TaskTypes.CreateRefusal();
     }
-
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
-        CheckAvailabilityAsync(registry, GetTaskType(configuration), caller, cancellationToken);
 
     public string WithCaller(string parameters, PeerId? caller)
     {
@@ -76,25 +72,13 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         return await AssignAsync(registry, assign, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Returns a refusal if no connected program can start a caller's work now.</summary>
-    public static async ValueTask<Refusal?> CheckAvailabilityAsync(
-        IReadOnlyActorRegistry actors,
-        string taskType,
-        string? caller,
-        CancellationToken cancellationToken
-    ) =>
-        await actors
-            .Get<ActorKeys.Workers>()
-            .AskAsync<object>(new WorkerCommands.CheckAvailability(taskType) { Caller = caller }, Timeout, cancellationToken)
-            .ConfigureAwait(false) as Refusal;
-
     /// <summary>Passes work to a connected program, and returns its result. Cancellation reaches the program.</summary>
     public static async Task<ToolRunResult> AssignAsync(IReadOnlyActorRegistry actors, WorkerCommands.Assign assign, CancellationToken cancellationToken)
     {
         var workers = actors.Get<ActorKeys.Workers>();
         try
         {
-            var done = await workers.AskAsync<TaskDone>(assign, System.Threading.Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+            var done = await workers.AskAsync<TaskDone>(assign, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
             return ToResult(done);
         }
         catch (OperationCanceledException)

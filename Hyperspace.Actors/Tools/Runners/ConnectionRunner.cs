@@ -15,9 +15,6 @@ internal sealed class ConnectionRunner(IReadOnlyActorRegistry registry) : IToolR
 
     public Refusal? Validate(string configuration) => null;
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
-        AgentRunner.CheckAvailabilityAsync(registry, WorkerQueues.ForTool(definition.Name), caller, cancellationToken);
-
     public Task<ToolRunResult> RunAsync(
         ToolDefinition definition,
         string configuration,

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -48,6 +49,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private readonly string _fingerprint = order.Fingerprint + payment.ResultScope;
     private readonly TaskCompletionSource _canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Lazy<Task<Reply<ToolOutcome>>> _result = null!;
+    private Slot? _slot;
     private bool _isOutage;
 
     /// <summary>Receives the tool's progress reports. A retry that joins a running sale takes them over.</summary>
@@ -91,10 +93,11 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
 
         var isKnown = seller.HasCall(Key);
-        var slot = TryTakeSlot();
+        var share = TryTakeShare();
+        var isRunning = false;
         try
         {
-            var refusal = isKnown ? order.Refusal : await ValidateAsync(hasSlot: slot is not null, cancellationToken).ConfigureAwait(false);
+            var refusal = isKnown ? order.Refusal : await ValidateAsync(hasShare: share is not null, cancellationToken).ConfigureAwait(false);
             if (refusal is not null && !isKnown && !await WasPaidAsync().ConfigureAwait(false))
             {
                 return refusal;
@@ -106,14 +109,13 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             }
 
             // The run starts before anything is sent, so that a broken connection cannot leave a payment without a run.
-            var held = slot;
-            var isDetached = IsPaid || isKnown || slot is not null;
-            _result = new(() => CompleteAsync(refusal, held, isDetached ? null : cancellationToken));
+            var isDetached = IsPaid || isKnown || share is not null;
+            _result = new(() => CompleteAsync(refusal, share, isDetached ? null : cancellationToken));
             var running = isDetached ? seller.Running.GetOrAdd(Key, this) : this;
             if (running == this)
             {
                 // Reading the lazy result starts the run, which then owns the slot.
-                slot = null;
+                isRunning = true;
                 _ = Result;
                 return null;
             }
@@ -126,7 +128,11 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
         finally
         {
-            slot?.Dispose();
+            if (!isRunning)
+            {
+                _slot?.Dispose();
+                share?.Dispose();
+            }
         }
     }
 
@@ -139,7 +145,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
     }
 
-    private IDisposable? TryTakeSlot()
+    private IDisposable? TryTakeShare()
     {
         if (!IsPaid && !order.RunsToEnd)
         {
@@ -150,7 +156,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         return runs.TryEnter(payment.Account, seller.IsStranger(payment.Account));
     }
 
-    /// <summary>Runs a streaming tool whose payment is accepted, and meters its tokens.</summary>
+    /// <summary>Runs a streaming tool whose slot is taken and whose payment is accepted, and meters its tokens.</summary>
     public IAsyncEnumerable<ChatEvent> StreamAsync(CancellationToken cancellationToken)
     {
         var started = Time.GetTimestamp();
@@ -165,7 +171,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
     private static ToolOutcome Fail(string code, string message) => new() { Error = ErrorText.Format(code, message) };
 
-    private async ValueTask<Refusal?> ValidateAsync(bool hasSlot, CancellationToken cancellationToken)
+    private async ValueTask<Refusal?> ValidateAsync(bool hasShare, CancellationToken cancellationToken)
     {
         if (await payment.ValidateAsync().ConfigureAwait(false) is { } invalid)
         {
@@ -173,11 +179,16 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
 
         var refusal = await seller.PrepareAsync(order, payment.Account, cancellationToken).ConfigureAwait(false);
+        if (refusal is null && !order.Cancels && await TakeSlotAsync(cancellationToken).ConfigureAwait(false) is { } busy)
+        {
+            return busy;
+        }
+
         if (!IsPaid)
         {
             refusal ??= await seller.Quotas.AdmitFreeCallAsync(payment.Account).ConfigureAwait(false);
         }
-        else if (!hasSlot)
+        else if (!hasShare)
         {
             refusal ??= Full;
         }
@@ -194,6 +205,13 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
         // An HTTP client must not mistake the tool's state for an error in its request.
         return refusal is not null && order.Caller is null ? refusal with { Code = ErrorCodes.PeerUnreachable } : refusal;
+    }
+
+    private async ValueTask<Refusal?> TakeSlotAsync(CancellationToken cancellationToken)
+    {
+        var taken = await seller.TakeSlotAsync(order, payment, cancellationToken).ConfigureAwait(false);
+        _slot = taken.Value;
+        return taken.Refusal;
     }
 
     private async Task<bool> WasPaidAsync() =>
@@ -221,9 +239,9 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     }
 
     /// <param name="refusal">The reason that the tool cannot run, or null.</param>
-    /// <param name="slot">The slot to release at the end.</param>
+    /// <param name="share">The caller's share of this process's runs, to release at the end.</param>
     /// <param name="caller">Cancels a run that ends with its caller. Null if the run is detached.</param>
-    private async Task<Reply<ToolOutcome>> CompleteAsync(Refusal? refusal, IDisposable? slot, CancellationToken? caller)
+    private async Task<Reply<ToolOutcome>> CompleteAsync(Refusal? refusal, IDisposable? share, CancellationToken? caller)
     {
         try
         {
@@ -251,7 +269,9 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             }
             else
             {
+                _slot?.MarkUsed();
                 outcome = await ExecuteAsync(caller).ConfigureAwait(false);
+                _slot?.Dispose();
             }
 
             return await SettleAsync(outcome, caller).ConfigureAwait(false);
@@ -263,7 +283,8 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         finally
         {
             seller.Running.TryRemove(KeyValuePair.Create(Key, this));
-            slot?.Dispose();
+            _slot?.Dispose();
+            share?.Dispose();
         }
     }
 
@@ -390,7 +411,6 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
     private async Task<ToolRunResult> CallAsync(CancellationToken stop)
     {
-        using var turn = await seller.Queues.EnterAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
         var run = await runner
@@ -402,7 +422,6 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)
     {
-        using var turn = await seller.Queues.EnterAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition));
         await foreach (var token in runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop).ConfigureAwait(false))

@@ -12,11 +12,11 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
-using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
@@ -51,7 +51,7 @@ internal sealed class Seller(
     public CallLog Log => log;
     public DailyQuotas Quotas => quotas;
     public BackendHealth Backends { get; } = new(peer, catalog, cluster);
-    public BackendQueues Queues { get; } = new(peer.Directory, cluster);
+    public ToolSlots Slots { get; } = new(peer.Time, cluster);
     public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
     public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);
     public UnsentResponseLimiter Responses { get; } = new() { IsStranger = caller => !peer.Directory.IsTrusted(caller) };
@@ -121,14 +121,10 @@ internal sealed class Seller(
     /// </summary>
     public async ValueTask<ToolOrder> FindAsync(string name, string parameters, bool streams, PeerId? caller, CancellationToken cancellationToken)
     {
-        var tool =
-            Peer.Options.Profile == PeerProfile.Full
-            && Catalog.FindRegistered(name) is { Definition.Audience: var audience } found
-            && IsInAudience(caller, audience)
-                ? found
-                : null;
+        var tool = Catalog.FindRegistered(name) is { Definition.Audience: var audience } found && Offers(audience, caller) ? found : null;
         var refusal = tool switch
         {
+            null when Slots.FindDeparted(name) is { } departed && Offers(departed.Audience, caller) => SlotPool.Absent,
             _ when tool is null || !Catalog.State.Tools.ContainsKey(name) => new Refusal(
                 ErrorCodes.ToolNotFound,
                 $"This peer offers no tool '{(name.Length <= ToolDefinitionValidation.MaxNameLength ? name : "…")}'. Run discovery again."
@@ -158,6 +154,22 @@ internal sealed class Seller(
 
         return refusal ?? await Backends.AdmitAsync(tool, caller ?? order.Caller?.ToString()).ConfigureAwait(false);
     }
+
+    /// <summary>Takes the slot for a valid order. A peer waits in its own queue, so only an HTTP buyer waits here.</summary>
+    public async ValueTask<Reply<Slot>> TakeSlotAsync(ToolOrder order, Payment payment, CancellationToken cancellationToken) =>
+        Slots.Find(order.Name, order.Tool!.Provider) switch
+        {
+            null => Slot.None,
+            var pool when order.Caller is null => await WaitForSlotAsync(pool, payment, cancellationToken).ConfigureAwait(false),
+            var pool => pool.Take(payment.Account, IsStranger(payment.Account)),
+        };
+
+    /// <summary>Waits for an HTTP buyer's slot. At least half of the time until its payment expires is left for the run.</summary>
+    public Task<Reply<Slot>> WaitForSlotAsync(SlotPool pool, Payment payment, CancellationToken cancellationToken) =>
+        pool.WaitAsync(payment.Account, IsStranger(payment.Account), payment.GetTimeLeft(2 * QueueLimits.HttpWaitTimeout) / 2, cancellationToken);
+
+    /// <summary>Returns whether this peer serves an audience's tools and models to a peer, or to an HTTP client if the caller is null.</summary>
+    public bool Offers(Audience audience, PeerId? caller) => Peer.Options.Profile == PeerProfile.Full && IsInAudience(caller, audience);
 
     /// <summary>Returns the maximum duration of an order's run.</summary>
     public TimeSpan GetMaxDuration(ToolOrder order) =>

@@ -166,13 +166,16 @@ internal sealed class ToolRpc(Seller seller)
         using var stream = CreateStream(call.Caller, request.RequestId, request.Voucher, request.LimitMicro, order.LedgerName, tool);
         var refusal = scope is null ? Seller.ShuttingDown : await seller.PrepareAsync(order, caller: null, stop).ConfigureAwait(false);
         var voucher = order.Price.IsZero ? null : request.Voucher;
-        refusal ??= await AdmitAsync(stream, request.Opening, voucher, tool!.GetCost(1)).ConfigureAwait(false);
+        var taken = refusal ?? await seller.TakeSlotAsync(order, stream, stop).ConfigureAwait(false);
+        using var slot = taken.Value;
+        refusal = taken.Refusal ?? await AdmitAsync(stream, request.Opening, voucher, tool!.GetCost(1)).ConfigureAwait(false);
         if (refusal is not null)
         {
             yield return new ToolStreamFrame { Refused = ToWire(refusal, standing: null) }.ToByteArray();
             yield break;
         }
 
+        slot!.MarkUsed();
         var maxPricedTokens = (long)(Amount.MaxMicroUnits / Math.Max(1, tool!.Price.MicroUnits));
         stream.MaxRefundMicro = tool.GetCost(Math.Min(ChannelLimits.MaxRefundedTokens, maxPricedTokens)).MicroUnits;
         var started = seller.Peer.Time.GetTimestamp();
@@ -200,6 +203,8 @@ internal sealed class ToolRpc(Seller seller)
             }
             else
             {
+                // The buyer's next call can arrive before this handler resumes.
+                slot.Dispose();
                 frame.Ended = new()
                 {
                     Ok = next is ChatEvent.Finished,

@@ -6,7 +6,6 @@ using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -84,7 +83,7 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
             return response
                 ?? new SaleResponse(200, [("Cache-Control", "no-cache, no-transform, private")], StreamEvents.ContentType, default)
                 {
-                    Stream = EncodeAsync(new Sale(seller, order, stream!), stream!, checkout, cancellationToken),
+                    Stream = EncodeAsync(seller, order, stream!, checkout, cancellationToken),
                     ResponseLease = stream,
                 };
         }
@@ -122,10 +121,19 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
         return response with { ResponseLease = seller.Responses.Track(payment.Account, response.Body.Length) };
     }
 
-    private static async IAsyncEnumerable<string> EncodeAsync(Sale sale, PaidStream stream, Checkout checkout, [EnumeratorCancellation] CancellationToken stop)
+    private static async IAsyncEnumerable<string> EncodeAsync(
+        Seller seller,
+        ToolOrder order,
+        PaidStream stream,
+        Checkout checkout,
+        [EnumeratorCancellation] CancellationToken stop
+    )
     {
         var tokens = 0L;
-        await foreach (var next in sale.StreamAsync(stop).ConfigureAwait(false))
+        var taken = await seller.TakeSlotAsync(order, stream, stop).ConfigureAwait(false);
+        using var slot = taken.Value;
+        var events = taken.IsRefused ? AsyncEnumerable.Repeat<ChatEvent>(Meter.Fail(taken.Refusal), 1) : new Sale(seller, order, stream).StreamAsync(stop);
+        await foreach (var next in events.ConfigureAwait(false))
         {
             tokens = (next as TokenBatch)?.UsageSoFar.Output ?? tokens;
             yield return next switch

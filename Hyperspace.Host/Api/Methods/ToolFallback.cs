@@ -3,6 +3,7 @@ using System.Text;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -20,11 +21,12 @@ namespace Hyperspace.Host.Api.Methods;
 /// Calls a tool, and the next-ranked tools if it fails without side effects. The tries share one idempotency key. The session frees that key only if a tool
 /// has certainly not run, so an unknown outcome, a retry and a restart cannot run or pay a second tool, whatever the ranking is by then.
 /// </summary>
-internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, InterruptedCalls calls, TimeProvider time)
+internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, InterruptedCalls calls, CachedTools known, TimeProvider time)
 {
     private const int MaxTries = 3;
     private const int MaxCandidates = 20;
     private const double MinScore = 0.5;
+    private const double NewcomerReputation = 0.5;
 
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(2);
     private static readonly PeerRelation[] LeastTrustedFirst = [PeerRelation.Trusted, PeerRelation.Member, PeerRelation.Self];
@@ -53,7 +55,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         var discovery = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(search, cancellationToken: ct);
         var ranked = discovery.Tools;
         var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
-        var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? Amount.Zero(Currency.Usdc));
+        var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? known.FindQuote(call.ToolId)?.Amount ?? Amount.Zero(Currency.Usdc));
         var others = ranked.Where(tool => ToolPrice.From(tool.Definition).IsWithin(limit) && CanReplace(tool, first, call)).ToList();
         others.RemoveAll(tool => tool.Definition.HasNoRefunds && first is not { Definition.HasNoRefunds: true });
         return await TryInOrderAsync(call with { CallId = call.IdempotencyKey }, query, new Candidates(ranked, others, limit), onProgress, ct);
@@ -74,7 +76,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         Task<InvocationResult>? last = null;
         while (true)
         {
-            var attempt = calls.InvokeAsync(call, onProgress, ct);
+            var attempt = calls.InvokeAsync(call with { Waiting = GetWaiting() }, onProgress, ct);
             await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var error = attempt.Exception?.InnerException as JsonRpcException;
             if (FindKeyHolder(error) is { } holder)
@@ -113,6 +115,11 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             call = call with { ToolId = next.Id, MaxPrice = limit, Timeout = left, IdempotencyKey = key };
         }
 
+        CallWaiting GetWaiting() =>
+            tried.Count + 1 < MaxTries && others.Exists(tool => tool.Id != call.ToolId && IsUntried(tool))
+                ? CallWaiting.WhileBusy
+                : CallWaiting.WhileBusyOrAbsent;
+
         bool IsUntried(DiscoveredTool tool) => !tried.Contains(tool.Id.Value);
 
         async Task<Dto.ToolResult> ToResultAsync(Task<InvocationResult> final) => ApiResults.From(await final, call.Params) with { Tried = tried };
@@ -142,7 +149,8 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         var originalPeerId = idParts[0];
         var originalName = idParts[^1];
         var definition = other.Definition;
-        var isAsTrusted = GetTrust(other.PeerId) >= GetTrust(originalPeerId) && (other.IsTrusted || other.Reputation >= first?.Reputation);
+        var isAsTrusted =
+            GetTrust(other.PeerId) >= GetTrust(originalPeerId) && (other.IsTrusted || other.Reputation >= (first?.Reputation ?? NewcomerReputation));
         using var parameters = StrictJson.Parse(call.Params);
         if (!isAsTrusted || !SharesCircles(other.PeerId, originalPeerId) || !IsSameJob(other, first, originalName))
         {

@@ -70,7 +70,8 @@ internal static class ToolMethods
             ),
             ApiMethod.Create((Dto.ToolDiscover request, CancellationToken ct) => DiscoverAsync(request, actors, directory, ct)),
             ApiMethod.Create(
-                (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) => InvokeAsync(request, client, actors, system, directory, calls, ct)
+                (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) =>
+                    InvokeAsync(request, client, actors, system, directory, calls, cached, ct)
             ),
             ApiMethod.Create(
                 async (Dto.ToolCancel request, CancellationToken _) =>
@@ -150,6 +151,7 @@ internal static class ToolMethods
         ActorSystem system,
         IPeerDirectory directory,
         InterruptedCalls calls,
+        CachedTools cached,
         CancellationToken ct
     )
     {
@@ -172,7 +174,7 @@ internal static class ToolMethods
         var onProgress = ToolProgressObserver.Find(request.ProgressId, client);
         if (request.Fallback is { } query)
         {
-            var fallback = new ToolFallback(actors, directory, calls, system.GetClock());
+            var fallback = new ToolFallback(actors, directory, calls, cached, system.GetClock());
             return await fallback.InvokeAsync(invoke, query, onProgress, ct);
         }
 

@@ -20,8 +20,6 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
 {
     private const int DefaultConcurrency = 1;
 
-    // Applies to a worker that serves both strangers and circles.
-    private const int DefaultSharedConcurrency = 2;
     private static readonly TimeSpan RegistrationTimeout = TimeSpan.FromSeconds(30);
 
     private static string? TokenId => RequestScope.Caller.ProviderId;
@@ -60,8 +58,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, Message));
         }
 
-        var isShared = request.Audience == PeerDirectoryExtensions.PublicName && directory.Circles.Count > 0;
-        var concurrency = request.AtOnce ?? (isShared ? DefaultSharedConcurrency : DefaultConcurrency);
+        var concurrency = request.AtOnce ?? DefaultConcurrency;
         var serve = new WorkerCommands.Serve(request.TaskType, request.Description, (request.Price ?? 0).ToAmount(request.Currency), concurrency)
         {
             IsPriceOmitted = request.Price is null,

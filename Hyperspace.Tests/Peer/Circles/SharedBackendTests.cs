@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 
@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Circles;
 public sealed class SharedBackendTests : RealTimeTest
 {
     [Fact]
-    public async Task Members_call_overtakes_the_strangers_calls_that_wait_for_a_backend()
+    public async Task Strangers_use_an_idle_backend_and_a_members_call_overtakes_their_backlog()
     {
         var (arrived, release) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         await using var backend = await LoopbackSite.StartAsync(app => app.MapPost("/", async (Call call) =>
@@ -36,9 +36,9 @@ public sealed class SharedBackendTests : RealTimeTest
             await Eventually.TrueAsync(async () => (await buyer.CallAsync("tool.discover", new { query = "slow" })).ToJsonString().Contains(toolId));
         }
 
-        var flood = Task.WhenAll(Enumerable.Range(0, 12).Select(_ => InvokeAsync(stranger, waits: true)));
-        await Eventually.TrueAsync(() => Volatile.Read(ref arrived) >= StrangerLimits.MaxRunsPerBackend);
-        Assert.Equal($"{StrangerLimits.MaxRunsPerBackend + 1}", await InvokeAsync(member, waits: false));
+        var flood = Task.WhenAll(Enumerable.Range(0, ToolLimits.SharedRunsPerServer + 8).Select(_ => InvokeAsync(stranger, waits: true)));
+        await Eventually.TrueAsync(() => Volatile.Read(ref arrived) >= ToolLimits.SharedRunsPerServer);
+        Assert.Equal($"{ToolLimits.SharedRunsPerServer + 1}", await InvokeAsync(member, waits: false));
         release.SetResult();
         Assert.Distinct(await flood);
 

@@ -7,17 +7,16 @@ using Akka.DistributedData;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
-using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
-using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests two real replicas. A peer removes a member that is cut off for five seconds, so these nodes tolerate a longer partition.</summary>
 [ThoroughClass]
-public sealed class SharedSalesTests : RealTimeTest
+public sealed class SharedSalesTests
 {
     private const string Settings = """
         akka { loglevel = error, stdout-loglevel = off, loggers = [] }
@@ -33,14 +32,12 @@ public sealed class SharedSalesTests : RealTimeTest
     [Fact]
     public async Task Writes_on_both_sides_of_a_partition_merge_when_it_heals()
     {
-        var peer = await Network.StartAsync("peer");
-        await Network.CreateCircleAsync([peer]);
         using var left = Create();
         using var right = CreateMisordered(left);
         var errors = new ConcurrentQueue<Error>();
         left.EventStream.Subscribe(left.ActorOf(actor => actor.Receive<Error>((error, _) => errors.Enqueue(error))), typeof(Error));
         var (a, b) = (await JoinAsync(left, left), await JoinAsync(right, left));
-        var (queuesA, queuesB) = (new BackendQueues(peer.Get<IPeerDirectory>(), a), new BackendQueues(peer.Get<IPeerDirectory>(), b));
+        var (queuesA, queuesB) = (new ToolSlots(TimeProvider.System, a), new ToolSlots(TimeProvider.System, b));
         a.AddFailure("search", 3);
         a.AddRefund("buyer search");
         await Eventually.TrueAsync(() => (b.CountFailures("search"), b.CountRefunds("buyer search")) == (1, 1));
@@ -52,19 +49,19 @@ public sealed class SharedSalesTests : RealTimeTest
         b.ClearFailures("search");
         b.AddFailure("orders", 3);
         b.AddRefund("buyer search");
-        var heldByA = new[] { await EnterAsync(queuesA), await EnterAsync(queuesA), await EnterAsync(queuesA) };
+        var heldByA = await Task.WhenAll(Enumerable.Range(1, ToolLimits.SharedRunsPerServer - 1).Select(_ => EnterAsync(queuesA)));
         using var heldByB = await EnterAsync(queuesB);
         await Eventually.TrueAsync(() => Read(a) == (2, 1, 2) && Read(b) == (0, 1, 2));
 
         // The success removes only the failure that it had seen, and neither side's counts are lost.
         await ThrottleAsync(Unthrottled.Instance);
-        await Eventually.TrueAsync(() => Read(a) == (1, 2, 3) && Read(b) == (1, 2, 3) && CountOthers(a) == 1 && CountOthers(b) == 3);
+        await Eventually.TrueAsync(() => Read(a) == (1, 2, 3) && Read(b) == (1, 2, 3) && CountOthers(a) == 1 && CountOthers(b) == heldByA.Length);
 
-        // Strangers have four slots in the whole cluster.
-        var fifth = EnterAsync(queuesB);
-        Assert.False(fifth.IsCompleted);
+        // The whole cluster shares the server's slots.
+        var waiting = EnterAsync(queuesB);
+        Assert.False(waiting.IsCompleted);
         heldByA[0]!.Dispose();
-        using var freed = await fifth.WaitAsync(HangGuard.Timeout);
+        using var freed = await waiting.WaitAsync(HangGuard.Timeout);
         await Eventually.TrueAsync(() => CountOthers(a) == 2);
         Assert.Empty(errors);
         await Cluster.Get(right).LeaveAsync();
@@ -72,7 +69,7 @@ public sealed class SharedSalesTests : RealTimeTest
 
         static (int, int, long) Read(SharedSales sales) => (sales.CountFailures("search"), sales.CountFailures("orders"), sales.CountRefunds("buyer search"));
         static int CountOthers(SharedSales sales) => sales.ListOtherCalls("backend.example").Sum(calls => calls.Count);
-        static Task<IDisposable?> EnterAsync(BackendQueues queues) => queues.EnterAsync(Backend, $"{Guid.NewGuid()}", default).AsTask();
+        static Task<IDisposable?> EnterAsync(ToolSlots slots) => slots.Find("search", Backend)!.Queue.EnterAsync("buyer", isStranger: true, default).AsTask();
 
         async Task ThrottleAsync(ThrottleMode mode)
         {

@@ -3,10 +3,12 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
@@ -197,7 +199,7 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
     }
 
     [Fact]
-    public async Task Full_queue_is_rejected_with_429()
+    public async Task Burst_waits_at_the_buyer_for_the_only_slot()
     {
         await _seller.AskModelsAsync(new ModelCommands.Sell(_backend.Url, [], default(ModelPrice), new(Audience.Public)) { Concurrency = 1 });
         await Eventually.PollAsync(
@@ -205,13 +207,13 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
             listed => listed.Count == 2 && listed.All(model => model.Price.IsZero)
         );
         using var cancel = new CancellationTokenSource();
-        var requests = Enumerable
-            .Range(0, ModelRequestLimits.MaxQueued + 2)
-            .Select(_ => _buyer.Get<IInference>().ChatAsync(TestModels.Chat("m", "0 hang"), new(), cancel.Token).FirstAsync().AsTask())
-            .ToList();
-        Assert.Equal(429, Assert.IsType<ChatEvent.Failed>(await await Task.WhenAny(requests)).Error.Status);
+        _ = _buyer.Get<IInference>().ChatAsync(TestModels.Chat("m", "0 hang"), new(), cancel.Token).FirstAsync().AsTask();
         await Eventually.TrueAsync(() => _backend.Hanging == 1);
+        var burst = Task.WhenAll(Enumerable.Range(0, 100).Select(_ => ChatAsync("1 stop")));
+        await Eventually.TrueAsync(() => _seller.Get<NetworkProtocols>().Rpc.InboundCalls > QueueLimits.MaxSlotRequests);
+        Assert.Single(_backend.Requests);
         await cancel.CancelAsync();
+        Assert.All(await burst, events => Assert.IsType<ChatEvent.Finished>(events[^1]));
         await Eventually.TrueAsync(() => _backend.Hanging == 0);
     }
 

@@ -1,6 +1,7 @@
 using FsCheck.Xunit;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -28,22 +29,10 @@ public partial class TaskExecutionDecisionTests
     private static readonly TaskSettlement Settlement = new(Amount.MicroUsdc(1), IsPrivate: false);
 
     [Fact]
-    public void Backoff_doubles_up_to_30_seconds_while_workers_are_busy()
+    public void Wait_that_a_shutdown_cancels_does_not_fail_the_step()
     {
-        var task = Driver.Funded();
-        var delays = Enumerable.Range(0, 8).Select(_ => task.Route(Error(ErrorCodes.RateLimited)).Single<TaskEffects.ScheduleRetry>().Delay.TotalSeconds);
-        Assert.Equal([0.5, 1, 2, 4, 8, 16, 30, 30], delays.ToList());
-    }
-
-    [Theory]
-    [InlineData(false, 8)]
-    [InlineData(true, 60)]
-    public void Worker_search_fails_the_task_after_its_timeout(bool isRetry, int seconds)
-    {
-        var task = isRetry ? Driver.Funded().Route(First).Reply(Error(ErrorCodes.ToolFailed)) : Driver.Funded();
-        task.Route(Error(ErrorCodes.NotFound)).Wait(seconds - 1).Route(Error(ErrorCodes.NotFound)).Single<TaskEffects.ScheduleRetry>();
-        task.Wait(1).Route(Error(ErrorCodes.NotFound));
-        Assert.Equal(Error(ErrorCodes.NotFound), task.State.Ended?.Error);
+        Assert.Null(Driver.Funded().Route(CallQueue.Canceled).State.Ended);
+        Assert.Equal(CallQueue.Standstill, Driver.Funded().Route(CallQueue.Standstill).State.Ended?.Error);
     }
 
     [Fact]
@@ -91,12 +80,14 @@ public partial class TaskExecutionDecisionTests
         Assert.Equal(WorkStatus.Completed, task.State.Ended?.Status);
     }
 
-    [Fact]
-    public void Unsent_call_searches_for_a_replacement_immediately_and_is_retried_without_one()
+    [Theory]
+    [InlineData(ErrorCodes.PeerUnreachable)]
+    [InlineData(ErrorCodes.RateLimited)]
+    public void Step_that_never_ran_waits_again_and_counts_against_nobody(string code)
     {
-        var task = Driver.Funded().Route(First).Reply(Error(ErrorCodes.PeerUnreachable) with { IsUnsent = true });
-        var search = task.Single<TaskEffects.RouteReplacement>();
-        task.Do(t => t.OnReplacementRouted(search, Error(ErrorCodes.NotFound), task.Now)).Single<TaskEffects.ScheduleRetry>();
+        var task = Driver.Funded().Route(First).Reply(Error(code) with { IsUnsent = true });
+        Assert.Empty(Assert.IsType<TaskEffects.Route>(Assert.Single(task.Effects)).Excluded);
+        Assert.Equal((0, 0), (task.State.GetStep(Step).Failures, task.State.GetStep(Step).Outcomes.Count));
     }
 
     [Fact]
@@ -110,7 +101,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Declined_step_excludes_the_worker_without_counting_a_failure()
     {
-        var route = Driver.Funded().Route(First).Reply(Error(ErrorCodes.PriceChanged)).Single<TaskEffects.Route>();
+        var route = Driver.Funded().Route(First).Reply(Error(ErrorCodes.StrangerQuotaExceeded)).Single<TaskEffects.Route>();
         Assert.Equal((First.Worker, 0), (Assert.Single(route.Excluded), route.Step.Failures));
     }
 
@@ -266,7 +257,11 @@ public partial class TaskExecutionDecisionTests
                 effect switch
                 {
                     TaskEffects.Fund => t.OnFunded(error, hasRunCallers: false, task.Now),
-                    TaskEffects.Route route => t.OnRouted(route.Step.Step.Id, Found(First), task.Now),
+                    TaskEffects.Route route => t.OnRouted(
+                        route.Step.Step.Id,
+                        error is null or { Code: ErrorCodes.ToolFailed } ? Found(First) : CallQueue.Canceled,
+                        task.Now
+                    ),
                     TaskEffects.RouteReplacement search => t.OnReplacementRouted(search, Found(Second), task.Now),
                     TaskEffects.CallTool call => t.OnToolReplied(call.Step.Step.Id, call.Step.Attempt, error is null ? Success : error, task.Now),
                     TaskEffects.EndCall end => t.OnCallEnded(end.Step.Step.Id, end.Step.Attempt, error is null ? Success : error, task.Now),

@@ -19,7 +19,9 @@ public class WorkersActorTests : LongTimeoutTestKit
         registry.Register<ActorKeys.Tools>(tools);
         registry.Register<ActorKeys.Gossip>(CreateTestProbe());
         var workers = Sys.ActorOf(
-            ActorProps.Create(() => new WorkersActor(new TaskServices(registry, null!, TimeProvider.System, null!), null!, new Random(1)))
+            ActorProps.Create(() =>
+                new WorkersActor(new TaskServices(registry, null!, TimeProvider.System, null!), null!, () => new(TimeProvider.System, null), new Random(1))
+            )
         );
         workers.Tell(new WorkerCommands.Serve("review", "Reviews code.", Amount.MicroUsdc(0), 1), TestActor);
         var definition = (await tools.ExpectMsgAsync<ToolCommands.Register>()).Definition;

@@ -5,7 +5,7 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Tools.Inference.Selling;
-using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -154,10 +154,13 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
     [Fact]
     public async Task Strangers_leave_model_slots_and_response_memory_for_members()
     {
-        var queue = ModelHost.CreateQueue(concurrency: 2);
+        var queue = ModelHost.CreateSlots(concurrency: 2, TimeProvider.System).Queue;
         var responses = new UnsentResponseLimiter { IsStranger = caller => caller != "member" };
         using var stop = new CancellationTokenSource();
-        var entered = Enumerable.Range(0, StrangerFlood.Identities).Select(i => queue.EnterAsync($"s{i}", isStranger: true, stop.Token).AsTask()).ToList();
+        var entered = Enumerable
+            .Range(0, QueueLimits.MaxQueuedPerBackend)
+            .Select(i => queue.EnterAsync($"s{i}", isStranger: true, stop.Token).AsTask())
+            .ToList();
         Assert.All(Enumerable.Range(0, StrangerFlood.Identities), i => Assert.NotNull(responses.Track($"s{i}", 4_000_000)));
 
         Assert.NotNull(await entered[0]);

@@ -1,19 +1,24 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Akka.Event;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Selling;
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Tools.Inference.Buying;
 
-/// <summary>Routes each request to the best seller, and fails over to the next one until the first output. Later, text would repeat or change.</summary>
+/// <summary>
+/// Sends each request to the best seller when it has a slot, and fails over to the next one until the first output. Later, text would repeat or change.
+/// </summary>
 internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, ScopedTokens tokens, ITrust trust, TimeProvider time) : IInference
 {
     private readonly ModelRouter _router = new(trust.GetReputation, time);
@@ -109,58 +114,27 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 
     private async IAsyncEnumerable<ChatEvent> RunAsync(ModelJob job, InferenceOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var tools = await runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
-        var failures = new List<(ModelSeller Seller, ModelError Error, bool MayRetry)>();
-        while (failures.Count < ModelRequestLimits.MaxAttempts)
+        var request = new Request(await runtime.WaitAsync(cancellationToken).ConfigureAwait(false), job, options);
+        while (
+            request.Failures.Count < ModelRequestLimits.MaxAttempts
+            && await WaitForSellerAsync(request, cancellationToken).ConfigureAwait(false) is var (seller, turn)
+        )
         {
-            var (sellers, notFound) = await FindSellersAsync(tools, job, options, cancellationToken).ConfigureAwait(false);
-            if (ChooseSeller(sellers, job, failures) is not { } seller)
-            {
-                yield return new ChatEvent.Failed(notFound is null || failures.Count > 0 ? failures[^1].Error : notFound);
-                yield break;
-            }
-
-            WarnIfUnpriced(seller, options, tools.System.Log);
-            var call = new ModelCall(tools, tokens, options, seller, job);
-            var started = time.GetTimestamp();
-            TimeSpan? firstOutput = null;
-            if (seller.Record is { } record && seller.Offer.Audience.IsPublic)
-            {
-                tools.Follower.OnUsed(record);
-            }
-
+            WarnIfUnpriced(seller, options, request.Tools.System.Log);
+            var call = new ModelCall(request.Tools, tokens, options, seller, job);
+            var publicRecord = seller.Offer.Audience.IsPublic ? seller.Record : null;
             _router.AddLoad(seller, 1);
             try
             {
-                var events = seller.Record is null ? call.RunOwnAsync(host, cancellationToken) : call.BuyAsync(cancellationToken);
-                await foreach (var evt in events.ConfigureAwait(false))
+                if (publicRecord is not null)
                 {
-                    if (evt is ChatEvent.Failed { Error: var error })
-                    {
-                        if (!call.IsDenied && (error.Status >= 500 || error.Status is 402 or 429))
-                        {
-                            _router.OnFailed(seller);
-                        }
+                    request.Tools.Follower.OnUsed(publicRecord);
+                }
 
-                        if (firstOutput is null && !call.IsDenied && MayFailOver(error))
-                        {
-                            failures.Add((seller, error, MayRetry(error) && !call.IsSellerLost));
-                            break;
-                        }
-                    }
-                    else if (firstOutput is null)
-                    {
-                        firstOutput = time.GetElapsedTime(started);
-                        yield return new ChatEvent.Started(seller.Offer.Name, seller.Id) { IgnoresToolChoice = seller.Offer.IgnoresToolChoice };
-                    }
-
-                    if (evt is ChatEvent.Finished finished)
-                    {
-                        _router.OnFinished(seller, job, firstOutput!.Value, time.GetElapsedTime(started) - firstOutput.Value, finished.Usage.Output);
-                    }
-
+                await foreach (var evt in TryAsync(request, seller, call, cancellationToken).ConfigureAwait(false))
+                {
                     yield return evt;
-                    if (evt is not ChatEvent.Output)
+                    if (evt is not (ChatEvent.Output or ChatEvent.Started))
                     {
                         yield break;
                     }
@@ -169,15 +143,109 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
             finally
             {
                 _router.AddLoad(seller, -1);
+                turn.End(call.Deferral ?? (call.IsDenied ? TurnOutcome.Unused : TurnOutcome.Served));
             }
 
-            if (seller is { Record: { } outdated, Offer.Audience.IsPublic: true } && failures[^1].Error.Code is "price_changed" or "not_found")
+            if (publicRecord is not null && request.Error?.Code is "price_changed" or "not_found")
             {
-                await tools.Fetcher.FetchAsync(outdated.Peer, cancellationToken).ConfigureAwait(false);
+                await request.Tools.Fetcher.FetchAsync(publicRecord.Peer, cancellationToken).ConfigureAwait(false);
             }
         }
 
-        yield return new ChatEvent.Failed(failures[^1].Error);
+        yield return new ChatEvent.Failed(request.Error!);
+    }
+
+    /// <summary>Streams the events of one attempt. Streams nothing if the request must wait again or fail over.</summary>
+    private async IAsyncEnumerable<ChatEvent> TryAsync(
+        Request request,
+        ModelSeller seller,
+        ModelCall call,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var started = time.GetTimestamp();
+        TimeSpan? firstOutput = null;
+        var events = seller.Record is null ? call.RunOwnAsync(host, cancellationToken) : call.BuyAsync(cancellationToken);
+        await foreach (var evt in events.ConfigureAwait(false))
+        {
+            if (evt is ChatEvent.Failed { Error: var error })
+            {
+                request.Error = error;
+                if (firstOutput is null && call.Deferral is not null)
+                {
+                    yield break;
+                }
+
+                if (!call.IsDenied && (error.Status >= 500 || error.Status is 402 or 429))
+                {
+                    _router.OnFailed(seller);
+                }
+
+                if (firstOutput is null && !call.IsDenied && MayFailOver(error))
+                {
+                    request.Failures = request.Failures.Add((seller, MayRetry(error) && !call.IsSellerLost));
+                    yield break;
+                }
+            }
+            else if (firstOutput is null)
+            {
+                firstOutput = time.GetElapsedTime(started);
+                yield return new ChatEvent.Started(seller.Offer.Name, seller.Id) { IgnoresToolChoice = seller.Offer.IgnoresToolChoice };
+            }
+
+            if (evt is ChatEvent.Finished finished)
+            {
+                _router.OnFinished(seller, request.Job, firstOutput!.Value, time.GetElapsedTime(started) - firstOutput.Value, finished.Usage.Output);
+            }
+
+            yield return evt;
+        }
+    }
+
+    /// <summary>Waits for a request's turn at a seller. Returns null, and sets the request's error, if no seller is left.</summary>
+    private async Task<(ModelSeller Seller, Turn Turn)?> WaitForSellerAsync(Request request, CancellationToken cancellationToken)
+    {
+        // The line can outlive this request, whose later failures must not affect its search.
+        var terms = request with { };
+        var (sellers, notFound) = await RankAsync(request, cancellationToken).ConfigureAwait(false);
+        object line = (request.Job.Model, request.Options.Scope.Audience, string.Join('\n', _router.ToCandidates(sellers, request.Job)));
+        while (sellers is [var best, ..])
+        {
+            var hasWaited = false;
+            var work = new QueuedWork(line, request.Options.TokenId ?? request.Options.SessionId ?? "", _router.ToCandidates(sellers, request.Job))
+            {
+                IsRepeat = request.Error is not null,
+                AbsenceTimeout = request.Failures.Count == 0 ? QueueLimits.RestartTimeout : TimeSpan.Zero,
+                EndsAtStandstill = true,
+                SearchAsync = SearchAsync,
+                OnWaiting = _ => hasWaited = true,
+            };
+            _router.AddLoad(best, 1);
+            var entered = await request.Tools.Services.Queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
+            _router.AddLoad(best, -1);
+            if (entered.Value is not { } turn)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                request.Error = entered.Refusal == CallQueue.Absent && request.Error is { Status: not 429 } cause ? cause : ModelError.From(entered.Refusal!);
+                return null;
+            }
+
+            // The line may have found a seller that must not see this request, and prices and members change during a wait.
+            (sellers, notFound) = hasWaited ? await RankAsync(request, CancellationToken.None).ConfigureAwait(false) : (sellers, notFound);
+            if (sellers.Find(seller => seller.Target == turn.Provider.Target) is { } chosen)
+            {
+                return (chosen, turn);
+            }
+
+            turn.Dispose();
+            line = new object();
+        }
+
+        request.Error ??= notFound;
+        return null;
+
+        async Task<Reply<IReadOnlyList<Candidate>>> SearchAsync() =>
+            _router.ToCandidates((await RankAsync(terms, CancellationToken.None).ConfigureAwait(false)).Sellers, request.Job);
     }
 
     // An own model can be a paid provider's, whose cost the peer cannot know.
@@ -198,11 +266,22 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         }
     }
 
-    /// <summary>Returns the best seller that was not tried yet, or else the best one whose only failure may be temporary.</summary>
-    private ModelSeller? ChooseSeller(List<ModelSeller> sellers, ModelJob job, List<(ModelSeller Seller, ModelError Error, bool MayRetry)> failures)
+    /// <summary>Returns the sellers that were not tried yet, or else those whose only failure may be temporary, best first.</summary>
+    private async Task<(List<ModelSeller> Sellers, ModelError? Error)> RankAsync(Request request, CancellationToken cancellationToken)
     {
-        var ranked = _router.Rank(sellers, job);
-        return ranked.Find(seller => !failures.Exists(failure => failure.Seller.Key == seller.Key))
-            ?? ranked.Find(seller => failures.FindAll(failure => failure.Seller.Key == seller.Key) is [{ MayRetry: true }]);
+        var (sellers, error) = await FindSellersAsync(request.Tools, request.Job, request.Options, cancellationToken).ConfigureAwait(false);
+        var ranked = _router.Rank(sellers, request.Job);
+        var untried = ranked.FindAll(seller => !request.Failures.Exists(failure => failure.Seller.Key == seller.Key));
+        return (untried.Count > 0 ? untried : ranked.FindAll(MayBeRetried), error);
+
+        bool MayBeRetried(ModelSeller seller) => request.Failures.FindAll(failure => failure.Seller.Key == seller.Key) is [{ MayRetry: true }];
+    }
+
+    private sealed record Request(ToolComponents Tools, ModelJob Job, InferenceOptions Options)
+    {
+        public ImmutableList<(ModelSeller Seller, bool MayRetry)> Failures { get; set; } = [];
+
+        /// <summary>The error of the latest attempt, or null before the first.</summary>
+        public ModelError? Error { get; set; }
     }
 }

@@ -9,11 +9,11 @@ using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
@@ -29,7 +29,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     // Leaves room for the voucher and the channel opening.
     private const int MaxInputBytes = RpcLimits.MaxRequestBytes - 4096;
 
-    // Longer than a seller waits for its queue and then for its backend.
+    // Longer than a seller waits for its backend.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(18);
 
     private readonly Reservation _reservation = CreateReservation(tools.Services, options, seller, job);
@@ -48,6 +48,9 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     /// <inheritdoc cref="Purchase.IsSellerLost"/>
     public bool IsSellerLost { get; private set; }
 
+    /// <summary>The reason that the attempt neither ran nor paid, if waiting can help. Otherwise null.</summary>
+    public TurnOutcome? Deferral { get; private set; }
+
     private ModelPrice Price => seller.BudgetPrice;
 
     private Amount HardBound => Price.GetCost(job.GetMaxUsage(seller.Offer));
@@ -58,9 +61,27 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     public async IAsyncEnumerable<ChatEvent> RunOwnAsync(ModelHost host, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var model = host.Find(seller.Offer.Name);
-        var isBilled = model?.Backend.ApiKey is not null;
-        ChatEvent? last = model is null ? new ChatEvent.Failed(new(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'.")) : null;
-        last ??= isBilled ? await ReserveHighestCostAsync().ConfigureAwait(false) : null;
+        var taken = model is null ? default : host.GetSlots(model).Take(seller.Id, isStranger: false);
+        using var slot = taken.Value;
+        if (model is null || taken.IsRefused)
+        {
+            Deferral = CallQueue.Classify(taken.Refusal?.Code);
+            yield return taken.IsRefused
+                ? Fail(taken.Refusal)
+                : new(new ModelError(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'."));
+            yield break;
+        }
+
+        await foreach (var evt in RunOwnAsync(host, model, cancellationToken).ConfigureAwait(false))
+        {
+            yield return evt;
+        }
+    }
+
+    private async IAsyncEnumerable<ChatEvent> RunOwnAsync(ModelHost host, SoldModel model, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var isBilled = model.Backend.ApiKey is not null;
+        ChatEvent? last = isBilled ? await ReserveHighestCostAsync().ConfigureAwait(false) : null;
         last ??= await ReserveAsync(isBilled ? HardBound : GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
         if (last is not null)
         {
@@ -70,7 +91,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
         try
         {
-            await foreach (var evt in host.RunAsync(model!, job with { TokenId = options.TokenId }, buyer: null, cancellationToken).ConfigureAwait(false))
+            await foreach (var evt in host.RunAsync(model, job, buyer: null, cancellationToken).ConfigureAwait(false))
             {
                 last = evt is ChatEvent.Output output ? await OnOwnOutputAsync(output).ConfigureAwait(false) : evt;
                 yield return last;
@@ -194,6 +215,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             if (refusal is not null)
             {
                 failed = Fail(refusal);
+                Deferral = CallQueue.Classify(refusal.Code);
                 await CommitAsync(Amount.MicroUsdc(0), failed).ConfigureAwait(false);
             }
         }
@@ -342,7 +364,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         }
 
         var error = ModelFrames.FromWire(ended.Failure);
-        _isSellerAtFault |= error is { Status: >= 500, Code: not "channel_not_found" };
+        Deferral = ended.Declined && _usage == default ? CallQueue.Classify(error.Code.ToUpperInvariant()) : null;
+        _isSellerAtFault |= Deferral is null && error is { Status: >= 500, Code: not "channel_not_found" };
         return new ChatEvent.Failed(error);
     }
 
@@ -350,7 +373,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     {
         var failure = purchase.Failure;
         IsSellerLost = purchase.IsSellerLost;
-        _isSellerAtFault = Purchase.IsSellersFault(failure);
+        Deferral = failure.IsUnsent && !purchase.IsCapped ? CallQueue.Classify(failure.Code) : null;
+        _isSellerAtFault = Deferral is null && Purchase.IsSellersFault(failure);
         _costMicro = failure.IsUnsent ? 0 : null;
         return Fail(failure.IsUnsent ? failure with { Message = $"{failure.Message} Nothing was charged. Retry later." } : failure);
     }
@@ -394,9 +418,14 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         await CommitAsync(payment.Cost, last).ConfigureAwait(false);
     }
 
-    private Task<SessionView?> CommitAsync(Amount cost, ChatEvent? last)
+    private Task CommitAsync(Amount cost, ChatEvent? last)
     {
         ChargeToken(cost);
+        if (Deferral is not null && cost.IsZero)
+        {
+            return _reservation.WithdrawAsync();
+        }
+
         if (options.SessionId is null && seller.Record is not null && !cost.IsZero)
         {
             tools.System.Report(new MoneySpent(cost));

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 
@@ -14,6 +15,8 @@ namespace Hyperspace.Actors.Tools.Inference.Buying;
 internal sealed record ModelSeller(string Id, SellerRelation Relation, ModelOffer Offer, PeerCapabilities? Record)
 {
     public (string Seller, string Model) Key => (Id, Offer.Name);
+
+    public SlotTarget Target => new(Id, Offer.Name, IsModel: true);
 
     /// <summary>The price that counts against budgets. This peer's own model counts at the price for which it is sold.</summary>
     public ModelPrice BudgetPrice { get; init; } = Offer.Price;

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Tools.Inference.Buying;
@@ -33,11 +34,28 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
             var fastest = sellers.Min(seller => _statistics.GetValueOrDefault(seller.Key)?.GetSeconds()) ?? 1;
             var previous = job is ChatJob chat ? _conversations.GetValueOrDefault((job.Model, chat.Request.PrefixHash)) : default;
             var ranked = sellers
-                .OrderBy(seller => !SellerFilter.CanServe(seller.Offer, job))
-                .ThenBy(seller => HasFailedRecently(seller, now))
-                .ThenBy(seller => seller.Relation == SellerRelation.Stranger)
+                .OrderBy(seller => GetClass(seller, job, now))
                 .ThenBy(seller => GetCost(seller, job, fastest, hasConversation: seller.Key == previous));
             return [.. ranked];
+        }
+    }
+
+    /// <summary>Returns when each of some ranked sellers gets a job. A busy seller's work overflows only to equals that cost no more.</summary>
+    public List<Candidate> ToCandidates(List<ModelSeller> ranked, ModelJob job)
+    {
+        lock (_gate)
+        {
+            var now = time.GetUtcNow();
+            return ranked.ConvertAll(seller => new Candidate(
+                seller.Target,
+                seller switch
+                {
+                    _ when seller.Key == ranked[0].Key => Preference.Preferred,
+                    _ when GetClass(seller, job, now) == GetClass(ranked[0], job, now) && GetPrice(seller, job) <= GetPrice(ranked[0], job) =>
+                        Preference.Overflow,
+                    _ => Preference.Standby,
+                }
+            ));
         }
     }
 
@@ -58,7 +76,7 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
         }
     }
 
-    /// <summary>Records that a seller failed or was busy.</summary>
+    /// <summary>Records that a seller failed.</summary>
     public void OnFailed(ModelSeller seller) => Update(seller, statistics => statistics with { FailedAt = time.GetUtcNow() });
 
     /// <summary>Records a complete response.</summary>
@@ -82,13 +100,18 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
         }
     }
 
+    private static ulong GetPrice(ModelSeller seller, ModelJob job) =>
+        seller.Offer.Price.GetCost(new TokenUsage(job.EstimatedInputTokens, 0, job is ChatJob ? ModelRequestLimits.BatchTokens : 0)).MicroUnits;
+
+    private (bool IsUnfit, bool HasFailed, bool IsStranger) GetClass(ModelSeller seller, ModelJob job, DateTimeOffset now) =>
+        (!SellerFilter.CanServe(seller.Offer, job), HasFailedRecently(seller, now), seller.Relation == SellerRelation.Stranger);
+
     private bool HasFailedRecently(ModelSeller seller, DateTimeOffset now) =>
         _statistics.GetValueOrDefault(seller.Key)?.FailedAt is { } failedAt && now - failedAt < ModelRequestLimits.FailureCooldown;
 
     private double GetCost(ModelSeller seller, ModelJob job, double unmeasuredSeconds, bool hasConversation)
     {
-        var usage = new TokenUsage(job.EstimatedInputTokens, 0, job is ChatJob ? ModelRequestLimits.BatchTokens : 0);
-        var price = 1.0 + seller.Offer.Price.GetCost(usage).MicroUnits;
+        var price = 1.0 + GetPrice(seller, job);
 
         var idleSeconds = _statistics.GetValueOrDefault(seller.Key)?.GetSeconds() ?? unmeasuredSeconds;
         var seconds = idleSeconds * (1 + _inFlight.GetValueOrDefault(seller.Id));

@@ -18,9 +18,6 @@ internal sealed record EmbeddingVector(float[] Values) : ChatEvent.Output;
 /// <param name="MaxInputTokens">The maximum number of input tokens that a buyer pays for.</param>
 internal abstract record ModelJob(string Model, ModelFeatures Needs, long EstimatedInputTokens, long MaxInputTokens)
 {
-    /// <summary>The scoped token that sent the job to this peer's own model, or null. Tokens take turns in the backend's queue.</summary>
-    public string? TokenId { get; init; }
-
     /// <summary>Returns the job of an untrusted request, or the reason that the request is invalid.</summary>
     public static (ModelJob? Job, ModelError? Error) FromWire(ModelRequest wire)
     {

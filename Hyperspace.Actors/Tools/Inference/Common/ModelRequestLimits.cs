@@ -12,9 +12,6 @@ internal static class ModelRequestLimits
     /// <summary>The maximum number of concurrent requests to a backend.</summary>
     public const int MaxConcurrency = 256;
 
-    /// <summary>The maximum number of requests that wait for one backend. Further requests fail with status 429.</summary>
-    public const int MaxQueued = 64;
-
     /// <summary>The maximum number of texts in a request for embeddings.</summary>
     public const int MaxEmbeddingInputs = 2048;
 
@@ -26,9 +23,6 @@ internal static class ModelRequestLimits
 
     /// <summary>The maximum number of sellers' measurements, and of conversations, that the router remembers.</summary>
     public const int MaxRouterEntries = 4096;
-
-    /// <summary>The maximum time that a request waits for a backend. It then fails with status 429.</summary>
-    public static readonly TimeSpan QueueTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>The time after a failure during which a seller is ranked last.</summary>
     public static readonly TimeSpan FailureCooldown = TimeSpan.FromSeconds(30);

@@ -7,7 +7,6 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Selling;
-using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -42,14 +41,19 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
         );
         var refusal = scope is null ? Seller.ShuttingDown : Validate(stream.Payer, model, request);
         var (job, error) = refusal is null ? ModelJob.FromWire(request) : default;
-        refusal ??= job is null ? null : await AdmitAsync(model!.Offer.Price, job, request, stream).ConfigureAwait(false);
+        var taken = job is null ? default : host.GetSlots(model!).Take(stream.Account, seller.IsStranger(stream.Account));
+        using var slot = taken.Value;
+        refusal ??= job is null ? null : taken.Refusal ?? await AdmitAsync(model!.Offer.Price, job, request, stream).ConfigureAwait(false);
         if (refusal is not null || job is null)
         {
             stream.Dispose();
-            yield return new ModelFrame { Ended = ModelFrames.ToEnded(new ChatEvent.Failed(error ?? ModelError.From(refusal!))) }.ToByteArray();
+            slot?.Dispose();
+            var ended = ModelFrames.ToEnded(new ChatEvent.Failed(error ?? ModelError.From(refusal!)));
+            yield return new ModelFrame { Ended = new(ended) { Declined = true } }.ToByteArray();
             yield break;
         }
 
+        slot!.MarkUsed();
         stream.MaxRefundMicro = model!.Offer.Price.GetCost(new TokenUsage(job.EstimatedInputTokens, 0, ChannelLimits.MaxRefundedTokens)).MicroUnits;
         var meter = new Meter(stream, model.Offer.Price.GetCost, ModelSales.CreateReport(seller, model.Offer, job, stream))
         {
@@ -67,6 +71,13 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
                     Ended = new(ModelFrames.ToEnded(next)) { CostMicro = ToolRpc.GetFinalCost(stream), ServiceReceipt = stream.CreateReceipt() },
                 },
             };
+
+            // The buyer's next request can arrive before this handler resumes.
+            if (frame.Ended is not null)
+            {
+                slot.Dispose();
+            }
+
             yield return frame.ToByteArray();
         }
     }

@@ -2,16 +2,13 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Selling;
-using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -226,7 +223,7 @@ public sealed class ModelSales
             // The backend starts only after the prompt is authorized.
             using var stop = new TimedCancellation(maxDuration, _time, cancellationToken);
             var prompt = payment.RaiseAsync(meter.GetRequired(default, 1), meter.GetRequired(default, ModelRequestLimits.BatchTokens), stop.Token);
-            var output = _host.RunAsync(quote.Model, quote.Job, payment.Payer.Value, stop.Token);
+            var output = RunInSlotAsync(seller, quote, payment, stop.Token);
             await using var events = meter.RunAsync(prompt.Concat(output), stop.Token).GetAsyncEnumerator(stop.Token);
             var next = await ReadAsync(events, stop).ConfigureAwait(false);
             while (next is not (ChatEvent.Finished or ChatEvent.Failed))
@@ -237,6 +234,20 @@ public sealed class ModelSales
 
             // The receipt precedes the final event, because clients stop reading there.
             yield return createReceipt();
+            yield return next;
+        }
+    }
+
+    // Only delivered output is charged, so the wait is unpaid.
+    private async IAsyncEnumerable<ChatEvent> RunInSlotAsync(Seller seller, Quote quote, Payment payment, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var taken = await seller.WaitForSlotAsync(_host.GetSlots(quote.Model), payment, stop).ConfigureAwait(false);
+        using var slot = taken.Value;
+        var events = taken.IsRefused
+            ? AsyncEnumerable.Repeat<ChatEvent>(new ChatEvent.Failed(ModelError.From(taken.Refusal)), 1)
+            : _host.RunAsync(quote.Model, quote.Job, payment.Payer.Value, stop);
+        await foreach (var next in events.ConfigureAwait(false))
+        {
             yield return next;
         }
     }

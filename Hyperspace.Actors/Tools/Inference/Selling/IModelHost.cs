@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Tools.Inference.Selling;
@@ -12,8 +13,11 @@ internal interface IModelHost
     /// <summary>Returns the model with a name, or null. The caller must check the model's audience.</summary>
     SoldModel? Find(string name);
 
+    /// <summary>Returns the slots of a model's backend.</summary>
+    SlotPool GetSlots(SoldModel model);
+
     /// <summary>
-    /// Waits for a free slot, and streams output events and one final event. A full queue fails with status 429. The backend receives the limit of
+    /// Streams output events and one final event. The caller holds a slot. The backend receives the limit of
     /// <see cref="ModelOffer.GetMaxTokens"/>, and the reported usage never exceeds that limit or <see cref="ChatRequest.MaxInputTokens"/>.
     /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>

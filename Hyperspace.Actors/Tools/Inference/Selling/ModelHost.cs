@@ -1,12 +1,10 @@
 using System.Runtime.CompilerServices;
-using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Backends;
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Inference.Selling;
 
@@ -14,15 +12,17 @@ namespace Hyperspace.Actors.Tools.Inference.Selling;
 internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRunner.Connector? connect = null) : IModelHost, IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<(BackendAddress Address, int Concurrency), (IModelBackend Backend, FairQueue Slots)> _queues = [];
+    private readonly Dictionary<(BackendAddress Address, int Concurrency), (IModelBackend Backend, SlotPool Slots)> _queues = [];
 
     public IEnumerable<SoldModel> Models => runtime.Components.Services.Catalog.State.Models.Values;
 
     public SoldModel? Find(string name) => runtime.Components.Services.Catalog.State.Models.GetValueOrDefault(name);
 
-    /// <summary>Creates the queue of a backend. Strangers can fill half of its slots.</summary>
-    public static FairQueue CreateQueue(int concurrency) =>
-        new(used => used.Total < concurrency && !(used.Strangers >= StrangerLimits.GetSlots(concurrency, isStranger: true)), ModelRequestLimits.MaxQueued);
+    /// <summary>Creates the slots of a backend. A stranger can stall its stream, so a trusted caller gets one more slot if strangers hold all.</summary>
+    public static SlotPool CreateSlots(int concurrency, TimeProvider time) =>
+        new(used => used.Own + Math.Max(concurrency - used.Total, used is { Strangers: null, Trusted: 0 } ? 1 : 0), time);
+
+    public SlotPool GetSlots(SoldModel model) => GetOrCreateQueue(model).Slots;
 
     public async IAsyncEnumerable<ChatEvent> RunAsync(
         SoldModel model,
@@ -31,14 +31,8 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var (backend, slots) = GetOrCreateQueue(model);
+        var backend = GetOrCreateQueue(model).Backend;
         var offer = model.Offer;
-        using var slot = await EnterAsync(slots, buyer, job.TokenId, cancellationToken).ConfigureAwait(false);
-        if (slot is null)
-        {
-            yield return new ChatEvent.Failed(ModelError.From(new Refusal(ErrorCodes.RateLimited, "The model is busy. Nothing was paid. Retry later.")));
-            yield break;
-        }
 
         var events = job is ChatJob { Request: var chat }
             ? backend.ChatAsync(chat with { Model = offer.Name, MaxTokens = offer.GetMaxTokens(chat) }, cancellationToken)
@@ -94,21 +88,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         return [.. vectors, new ChatEvent.Finished("stop", usage)];
     }
 
-    private async Task<IDisposable?> EnterAsync(FairQueue slots, string? buyer, string? tokenId, CancellationToken cancellationToken)
-    {
-        using var timeout = new TimedCancellation(ModelRequestLimits.QueueTimeout, time, cancellationToken);
-        try
-        {
-            var isStranger = buyer is not null && runtime.Components.Seller.IsStranger(buyer);
-            return await slots.EnterAsync(buyer ?? tokenId ?? "", isStranger, timeout.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return null;
-        }
-    }
-
-    private (IModelBackend Backend, FairQueue Slots) GetOrCreateQueue(SoldModel model)
+    private (IModelBackend Backend, SlotPool Slots) GetOrCreateQueue(SoldModel model)
     {
         lock (_gate)
         {
@@ -118,7 +98,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
             }
 
             RemoveUnsoldQueues();
-            queue = (new HttpModelBackend(model.Backend, time, connect), CreateQueue(model.Concurrency));
+            queue = (new HttpModelBackend(model.Backend, time, connect), CreateSlots(model.Concurrency, time));
             _queues[(model.Backend, model.Concurrency)] = queue;
             return queue;
         }
@@ -128,7 +108,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
     {
         foreach (var (key, queue) in _queues.ToList())
         {
-            if (queue.Slots.IsIdle && !Models.Any(sold => (sold.Backend, sold.Concurrency) == key))
+            if (queue.Slots.Queue.IsIdle && !Models.Any(sold => (sold.Backend, sold.Concurrency) == key))
             {
                 _queues.Remove(key);
                 queue.Backend.Dispose();

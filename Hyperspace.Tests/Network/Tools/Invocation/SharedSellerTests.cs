@@ -19,10 +19,10 @@ public sealed class SharedSellerTests : VirtualTimeTest
         await seller.TrustAsync(other.Id);
         var site = await Network.StartSiteAsync(app => app.MapPost("/", ServeAsync));
         var tool = await seller.OfferAsync(new(site.Urls.First()), "slow", 0);
-        var flood = Enumerable.Range(0, ToolLimits.MaxRunsPerCaller + 8).Select(_ => CallAsync(flooder)).ToList();
-        await Network.UntilAsync(() => Volatile.Read(ref arrived) >= ToolLimits.MaxRunsPerCaller);
+        var flood = Enumerable.Range(0, ToolLimits.SharedRunsPerServer + 8).Select(_ => CallAsync(flooder)).ToList();
+        await Network.UntilAsync(() => Volatile.Read(ref arrived) >= ToolLimits.SharedRunsPerServer);
 
-        Assert.Equal($"{ToolLimits.MaxRunsPerCaller + 1}", (await CallAsync(other)).Content);
+        Assert.Equal($"{ToolLimits.SharedRunsPerServer + 1}", (await CallAsync(other)).Content);
         release.SetResult();
         Assert.All(await Task.WhenAll(flood), result => Assert.Null(result.Error));
 
@@ -32,7 +32,7 @@ public sealed class SharedSellerTests : VirtualTimeTest
         async Task<string> ServeAsync()
         {
             var position = Interlocked.Increment(ref arrived);
-            await (position <= ToolLimits.MaxRunsPerCaller ? release.Task : Task.CompletedTask);
+            await (position <= ToolLimits.SharedRunsPerServer ? release.Task : Task.CompletedTask);
             return $"{position}";
         }
     }

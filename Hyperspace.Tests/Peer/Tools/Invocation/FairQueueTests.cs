@@ -1,16 +1,16 @@
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Tools.Inference.Common;
-using Hyperspace.Actors.Tools.Inference.Selling;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests how a seller's slots are shared between callers.</summary>
 public class FairQueueTests
 {
+    private const int MaxQueued = 64;
+
     [Fact]
-    public async Task Callers_take_turns_at_a_model_and_members_go_before_strangers()
+    public async Task Callers_take_turns_and_members_go_before_strangers()
     {
-        var (queue, order) = (ModelHost.CreateQueue(concurrency: 1), "");
+        var (queue, order) = (new FairQueue(used => used.Total == 0, MaxQueued), "");
         var waiting = "aaaasbbc".Select(async id => (Id: id, Slot: await queue.EnterAsync($"{id}", id == 's', default))).ToList();
         await foreach (var entered in Task.WhenEach(waiting))
         {
@@ -24,9 +24,9 @@ public class FairQueueTests
     [Fact]
     public async Task Full_queue_rejects_the_caller_that_filled_it_and_skips_canceled_requests()
     {
-        var queue = ModelHost.CreateQueue(concurrency: 1);
+        var queue = new FairQueue(used => used.Total == 0, MaxQueued);
         using var cancel = new CancellationTokenSource();
-        var flood = Enumerable.Range(0, ModelRequestLimits.MaxQueued + 1).Select(_ => queue.EnterAsync("a", false, cancel.Token).AsTask()).ToList();
+        var flood = Enumerable.Range(0, MaxQueued + 1).Select(_ => queue.EnterAsync("a", false, cancel.Token).AsTask()).ToList();
         var other = queue.EnterAsync("b", false, default);
         Assert.Null(await flood[^1]);
 

@@ -58,7 +58,7 @@ class ServeMixin:
         price: The price per task. If omitted, a new task type is free, and a type that already has a price on this peer is rejected.
         currency: The currency of price. Default: USDC.
         description: A description of the worker for other agents.
-        at_once: The maximum number of concurrent tasks. Default: 1, or 2 if strangers and a circle share the worker.
+        at_once: The maximum number of concurrent tasks. Default: 1. Further tasks wait, unpaid.
         audience: The peers that can send tasks: private, public or a circle's name. Default: your circle, or private.
         """
         check_handler(work)

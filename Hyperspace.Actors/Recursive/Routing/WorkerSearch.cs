@@ -1,0 +1,232 @@
+using Akka.Actor;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Recursive.Routing;
+
+/// <summary>A worker that can run a step.</summary>
+internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preference) : Candidate(new SlotTarget(Tool.PeerId, Tool.Definition.Name), Preference);
+
+/// <summary>A step's requirements for its worker.</summary>
+/// <param name="Step">The step.</param>
+/// <param name="Request">The task, whose audience or scope determines the peers that may receive the step.</param>
+/// <param name="MaxPrice">The maximum price.</param>
+/// <param name="Excluded">The workers that must not be selected.</param>
+internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount MaxPrice, IReadOnlySet<ToolId> Excluded)
+{
+    public bool CanAfford(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(MaxPrice));
+}
+
+/// <summary>Finds and ranks the workers for a step, busy or not. A waiting line repeats the search of its first step. This type is not thread-safe.</summary>
+internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, WorkerQuery query)
+{
+    private const int MaxCandidates = 100;
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
+
+    private IReadOnlyList<DiscoveredTool> _listed = [];
+    private IReadOnlyList<DiscoveredTool> _bidders = [];
+    private bool _hasOffered;
+    private bool _hasFoundWorkers;
+    private bool? _isPriceBinding;
+    private string? _kind;
+
+    /// <summary>
+    /// A key that is equal for the steps that the same workers may run. A price limit that excludes no worker is left out, because it changes with every
+    /// payment.
+    /// </summary>
+    public object Line =>
+        (
+            Step.Kind,
+            Step.Work,
+            Step.Work.Length > 0 ? null : _kind ?? Request.Input,
+            Request.Audience,
+            Request.Owner,
+            Scope.ToKey(),
+            _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
+            Join(query.Excluded),
+            Join(query.Step.FailedWorkers)
+        );
+
+    /// <summary>The tool or the task type, for messages.</summary>
+    public string Subject =>
+        Step switch
+        {
+            { Kind: StepKind.Tool } => $"the tool '{Step.Work}'",
+            { Work: "" } => "this task",
+            _ => $"task type '{Step.Work}'",
+        };
+
+    /// <summary>Whether the last search found workers that only the task's default audience excludes.</summary>
+    public bool HasOnlyStrangers => (Request.Audience is null || Step.Kind == StepKind.Tool) && _listed.Count > 0 && !_listed.Any(MayReceive);
+
+    private PlanStep Step => query.Step.Step;
+    private TaskRequest Request => query.Request;
+    private ProjectScope Scope => Request.Scope with { TokenId = Request.TokenId };
+    private List<DiscoveredTool> Allowed => [.. _listed.Concat(_bidders).DistinctBy(tool => tool.Id).Where(MayReceive)];
+
+    /// <summary>Returns the workers, best first. Returns a refusal if there are workers, but waiting for them cannot help.</summary>
+    public async Task<Reply<IReadOnlyList<Candidate>>> RunAsync()
+    {
+        if (await DiscoverAsync().ConfigureAwait(false) is { } invalid)
+        {
+            return invalid;
+        }
+
+        await OfferAsync().ConfigureAwait(false);
+        var allowed = Allowed;
+        _isPriceBinding ??= allowed.Count == 0 || !allowed.TrueForAll(query.CanAfford);
+        var usable = allowed.FindAll(IsUsable);
+        if (usable.Count == 0)
+        {
+            // A worker that has left may be restarting.
+            return allowed.Count == 0 || _hasFoundWorkers ? new List<Candidate>() : ExplainUnusable(allowed);
+        }
+
+        _hasFoundWorkers = true;
+        await services.Outcomes.WaitAsync().ConfigureAwait(false);
+        return Rank(usable);
+    }
+
+    /// <summary>Returns whether a worker is in the task's audience. A tool's name never selects a stranger.</summary>
+    public bool MayReceive(DiscoveredTool tool)
+    {
+        var isTrustedPeer = tool.Relation == PeerRelation.Trusted && services.Directory.IsTrusted(tool.PeerId);
+        var isInAudience =
+            services.Directory.IsInAudience(tool.PeerId, Request.Audience ?? Request.Owner)
+            || (Request.Audience is null && isTrustedPeer && !Request.Scope.IsPrivateProject);
+        return isInAudience && (Step.Kind != StepKind.Tool || tool.IsTrusted);
+    }
+
+    /// <summary>Returns the error for a step that has found no worker.</summary>
+    public Refusal ExplainNoWorker() =>
+        new(
+            ErrorCodes.NotFound,
+            (HasOnlyStrangers, Step.Kind) switch
+            {
+                (true, StepKind.Tool) => $"Only strangers offer {Subject}, and a name never selects a stranger. The step was not sent or paid. "
+                    + "Use the full ID from tool.discover, or trust the provider with trust.set.",
+                (true, _) => $"No trusted worker was found for {Subject}. Nothing was sent or paid for this step. Strangers offer {_listed.Count} public "
+                    + $"worker{(_listed.Count == 1 ? "" : "s")}. To use one, name it by its full ID, or set 'audience' to public in recursive.run.",
+                _ => $"No worker was found for {Subject}. Start a worker with recursive.serve, or specify another task type, a tool or a plan. "
+                    + "The workers of another circle are used only if 'audience' names that circle.",
+            }
+        );
+
+    private static string Join(IEnumerable<ToolId> workers) => string.Join(' ', workers.Select(worker => worker.Value).Order(StringComparer.Ordinal));
+
+    private static List<DiscoveredTool> Prefer(List<DiscoveredTool> workers, Predicate<DiscoveredTool> condition) =>
+        workers.FindAll(condition) is { Count: > 0 } preferred ? preferred : workers;
+
+    private bool IsUsable(DiscoveredTool tool) => (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id);
+
+    private async Task<Refusal?> DiscoverAsync()
+    {
+        var isTool = Step.Kind == StepKind.Tool;
+        string[] tags = Step switch
+        {
+            { Kind: StepKind.Tool } => [],
+            { Work: "" } => [WorkerTags.Agent],
+            _ => [WorkerTags.TypePrefix + Step.Work],
+        };
+        var discover = new ToolCommands.Discover(isTool ? Step.Work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0, Scope = Scope };
+        var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
+        if (found.IsRefused)
+        {
+            // After any other failure, the line keeps its workers and searches again.
+            return found.Refusal.Code == ErrorCodes.InvalidParams ? found.Refusal : null;
+        }
+
+        _listed = [.. found.Value.Tools.Where(tool => isTool ? tool.Definition.Name == Step.Work : WorkerInput.IsSupportedBy(tool.Definition.InputSchema))];
+        return null;
+    }
+
+    // Only a waiting line asks for bids, so that a burst sends one offer. Every peer can read an offer, which contains the task type.
+    private async Task OfferAsync()
+    {
+        var isPublic = Step is { Kind: StepKind.TaskType, Work.Length: > 0 } && Request.Audience is { IsPublic: true };
+        var known = Allowed;
+        var isRepeat = _isPriceBinding is not null;
+        var isWanted = known.Exists(IsUsable) ? isRepeat && !_hasOffered : isRepeat || known.Count > 0;
+        if (isPublic && isWanted)
+        {
+            _hasOffered = true;
+            _bidders = await network.OfferAsync(Step.Work, query.MaxPrice, known.Count).ConfigureAwait(false);
+        }
+    }
+
+    private List<Candidate> Rank(List<DiscoveredTool> usable)
+    {
+        var untried = Prefer(usable, tool => !query.Step.FailedWorkers.Contains(tool.Id));
+
+        // Trust comes first, so that a slow response of a trusted worker does not send the step to a stranger.
+        var favorites = Prefer(Prefer(untried, IsTrusted), IsResponsive);
+
+        // Without a task type, the description selects the kind of worker, and the outcomes select among the workers of that kind.
+        if (Step.Work.Length == 0 && new DiscoveredToolRanker(Request.Input, []).Rank(favorites) is [var match, ..])
+        {
+            _kind ??= match.Definition.Name;
+        }
+
+        var ofKind = usable.FindAll(IsOfKind);
+        if (ofKind.Count == 0)
+        {
+            return [];
+        }
+
+        var first = WorkerRanking.Choose(Prefer(ofKind, favorites.Contains), tool => Weigh(tool, countsErrors: true), random);
+        var present = Prefer(Prefer(ofKind, untried.Contains), tool => tool == first || (IsResponsive(tool) && !IsKnownBad(tool)));
+        var contenders = WorkerRanking.FindContenders(present, tool => Weigh(tool, countsErrors: false));
+        var ordered = ofKind.OrderBy(tool => (tool != first, !IsTrusted(tool), tool.Definition.Price.MicroUnits, -tool.Reputation));
+        return [.. ordered.Select(tool => new WorkerCandidate(tool, GetPreference(tool)))];
+
+        Preference GetPreference(DiscoveredTool tool)
+        {
+            if (!contenders.Contains(tool))
+            {
+                return Preference.Standby;
+            }
+
+            var isEqual = IsTrusted(tool) == IsTrusted(first) && tool.Definition.Price.MicroUnits <= first.Definition.Price.MicroUnits;
+            return isEqual ? Preference.Preferred : Preference.Overflow;
+        }
+    }
+
+    private bool IsOfKind(DiscoveredTool tool) => _kind is null || tool.Definition.Name == _kind;
+
+    private bool IsTrusted(DiscoveredTool tool) => services.Directory.In(Request.Scope).IsTrusted(tool.PeerId);
+
+    private bool IsResponsive(DiscoveredTool tool) => !network.IsUnresponsive(tool.PeerId);
+
+    private bool IsKnownBad(DiscoveredTool tool) => WorkerRanking.HasPoorReputation(tool) && Weigh(tool, countsErrors: true).Count == 0;
+
+    private (double Sum, double Count) Weigh(DiscoveredTool tool, bool countsErrors) =>
+        services.Outcomes.Weigh(OutcomeKind.Worker, tool.Id.Value, tool.PeerId, countsErrors);
+
+    private Refusal ExplainUnusable(List<DiscoveredTool> allowed)
+    {
+        if (allowed.Exists(query.CanAfford))
+        {
+            return query.Step.Error ?? new Refusal(ErrorCodes.NotFound, $"No other worker was found for {Subject}.");
+        }
+
+        var lowestPrice = allowed.Min(tool => tool.Definition.Price.MicroUnits) / (decimal)Amount.Scale;
+        return new Refusal(
+            ErrorCodes.BudgetExceeded,
+            $"The lowest price for {Subject} is {lowestPrice:0.######}, but only {query.MaxPrice} is available for the step."
+        );
+    }
+}

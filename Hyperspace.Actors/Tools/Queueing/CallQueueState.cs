@@ -1,0 +1,372 @@
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Queueing;
+
+/// <summary>An action that <see cref="CallQueueState"/> requests.</summary>
+internal abstract record QueueEffect
+{
+    /// <summary>Gives work its turn at a provider.</summary>
+    public sealed record Start(QueuedWork Work, Candidate Candidate, bool IsGranted) : QueueEffect;
+
+    /// <summary>Ends the wait of work that never ran.</summary>
+    public sealed record Refuse(QueuedWork Work, Refusal Refusal) : QueueEffect;
+
+    /// <summary>Reports why work is waiting.</summary>
+    public sealed record Report(QueuedWork Work, WaitReason Reason) : QueueEffect;
+
+    /// <summary>Opens a slot request.</summary>
+    public sealed record Request(long Id, SlotTarget Target) : QueueEffect;
+
+    /// <summary>Cancels a slot request.</summary>
+    public sealed record Withdraw(long Id) : QueueEffect;
+
+    /// <summary>Searches for a line's providers.</summary>
+    public sealed record Search(WaitingLine Line) : QueueEffect;
+}
+
+/// <summary>
+/// The state machine that decides when and where this peer's calls, steps and model requests start. It does no I/O. Call <see cref="Advance"/> after each
+/// input. Times are durations since the queue started.
+/// </summary>
+/// <remarks>
+/// Work goes straight to a provider that probably has a slot. Any other work waits in a line, which keeps slot requests open at its acceptable providers.
+/// The first grant starts the line's next item. The queue needs no storage, because waiting work has paid nothing, and a task persists its own steps.
+/// </remarks>
+/// <param name="self">This peer's ID.</param>
+internal sealed class CallQueueState(string self)
+{
+    private static readonly Refusal Full = new(
+        ErrorCodes.RateLimited,
+        $"{QueueLimits.MaxWaiting} calls and steps are already waiting at this peer. Nothing was paid. Try again when some have finished."
+    );
+
+    private static readonly TimeSpan MinSearchInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxSearchInterval = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<(object, int, TimeSpan?, bool), WaitingLine> _lines = [];
+    private readonly Dictionary<QueuedWork, WaitingLine> _waiting = [];
+    private readonly Dictionary<QueuedWork, (TargetState State, bool IsGranted)> _running = [];
+    private readonly Dictionary<SlotTarget, TargetState> _targets = [];
+    private readonly Dictionary<string, int> _runningByPeer = [];
+    private readonly HashSet<TargetState> _requested = [];
+    private readonly List<QueuedWork> _arrived = [];
+    private List<QueueEffect> _effects = [];
+    private long _sequence;
+
+    /// <summary>The time at which <see cref="Advance"/> must be called without an input, or null.</summary>
+    public TimeSpan? WakeAt { get; private set; }
+
+    /// <summary>Adds work to its line.</summary>
+    public void Enter(QueuedWork work, TimeSpan now)
+    {
+        if (_waiting.Count >= QueueLimits.MaxWaiting)
+        {
+            _effects.Add(new QueueEffect.Refuse(work, Full));
+            return;
+        }
+
+        var providers = Resolve(work.Candidates);
+        foreach (var (_, state) in providers)
+        {
+            if (!work.IsRepeat && IsUnused(state) && (providers.Count == 1 || state.PausedUntil <= now))
+            {
+                state.AssumeIdle(now);
+            }
+        }
+
+        var line = _lines.GetValueOrDefault(GetKey(work)) ?? new WaitingLine(work, now);
+        _lines[GetKey(work)] = line;
+        line.Providers = providers.Count > 0 ? providers : line.Providers;
+        line.Add(work, now);
+        _waiting[work] = line;
+        _arrived.Add(work);
+    }
+
+    /// <summary>Removes work that is waiting, or ends its turn. Unknown work is ignored.</summary>
+    public void Leave(QueuedWork work, TurnOutcome outcome, TimeSpan now)
+    {
+        if (!_running.Remove(work, out var turn))
+        {
+            StopWaiting(work);
+            return;
+        }
+
+        AddRunning(turn.State, -1);
+        var areRequestsUseful = turn.State.End(outcome, turn.IsGranted, now);
+        while (!areRequestsUseful && turn.State.Requests.Count > 0)
+        {
+            _effects.Add(new QueueEffect.Withdraw(turn.State.Withdraw()));
+        }
+    }
+
+    /// <summary>Applies a frame of a slot request.</summary>
+    public void OnStatus(QueueEffect.Request request, SlotStatus status, TimeSpan now)
+    {
+        if (FindOpen(request) is { } state)
+        {
+            state.OnStatus(request.Id, status, now);
+            if (!state.Requests.ContainsKey(request.Id))
+            {
+                _effects.Add(new QueueEffect.Withdraw(request.Id));
+            }
+        }
+    }
+
+    /// <summary>Applies the end of a slot request.</summary>
+    public void OnEnded(QueueEffect.Request request, bool isUnreachable, TimeSpan now) => FindOpen(request)?.OnEnded(request.Id, isUnreachable, now);
+
+    /// <summary>Records that a peer has connected.</summary>
+    public void OnConnected(string peer, TimeSpan now)
+    {
+        foreach (var state in _targets.Values.Where(state => state.Target.Peer == peer))
+        {
+            state.OnConnected(now);
+        }
+    }
+
+    /// <summary>Records that a provider may have appeared or left.</summary>
+    public void OnProvidersChanged()
+    {
+        foreach (var line in _lines.Values)
+        {
+            line.IsOutdated = true;
+        }
+    }
+
+    /// <summary>Applies the result of a search.</summary>
+    public void OnSearched(WaitingLine line, Reply<IReadOnlyList<Candidate>> found, TimeSpan now)
+    {
+        line.IsSearching = false;
+        line.SearchedAt = now;
+        if (found.IsRefused)
+        {
+            RefuseAll(line, found.Refusal);
+        }
+        else
+        {
+            line.Providers = Resolve(found.Value);
+        }
+    }
+
+    /// <summary>Starts all work that can start, and returns the actions to perform.</summary>
+    public List<QueueEffect> Advance(TimeSpan now)
+    {
+        WakeAt = null;
+        while (FindNext(now) is var (line, candidate, state))
+        {
+            var work = line.Next();
+            var isGranted = state.Start();
+            StopWaiting(work);
+            AddRunning(state, 1);
+            line.LastTurn = ++_sequence;
+            _running[work] = (state, isGranted);
+            _effects.Add(new QueueEffect.Start(work, candidate, isGranted));
+        }
+
+        foreach (var line in _lines.Values.ToList())
+        {
+            Expire(line, now);
+            SearchIfDue(line, now);
+            ReportReason(line);
+        }
+
+        _arrived.Clear();
+        UpdateRequests(now);
+        var effects = _effects;
+        _effects = [];
+        return effects;
+    }
+
+    private static (object, int, TimeSpan?, bool) GetKey(QueuedWork work) => (work.Line, work.Depth, work.AbsenceTimeout, work.EndsAtStandstill);
+
+    private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
+
+    private (WaitingLine, Candidate, TargetState)? FindNext(TimeSpan now)
+    {
+        foreach (var line in _lines.Values.OrderBy(line => (-line.Terms.Depth, line.LastTurn)))
+        {
+            var isTrial = line.Count == 1 && line.Providers.TrueForAll(provider => provider.State.IsIdle);
+            foreach (var (candidate, state) in line.Providers.Take(isTrial ? 1 : 0).Concat(GetAcceptable(line, now)))
+            {
+                if (state.HasSlot && !IsAtLimit(state, line))
+                {
+                    return (line, candidate, state);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private List<(Candidate Candidate, TargetState State)> GetAcceptable(WaitingLine line, TimeSpan now)
+    {
+        var lowest = Preference.Standby;
+        foreach (var provider in line.Providers.Where(provider => !provider.State.IsAbsent && GetPreference(provider) != Preference.Standby))
+        {
+            if (GetPreference(provider) == Preference.Preferred && !provider.State.IsFull && !IsAtLimit(provider.State, line))
+            {
+                lowest = Preference.Preferred;
+                break;
+            }
+
+            lowest = Preference.Overflow;
+        }
+
+        return line.Providers.FindAll(provider => GetPreference(provider) <= lowest);
+
+        Preference GetPreference((Candidate Candidate, TargetState State) provider) =>
+            IsDue(provider.State.StandbyUntil, now) ? provider.Candidate.Preference : Preference.Standby;
+    }
+
+    // The first call to a tool has the room of one more level, so that long calls to a peer's other tools cannot block it.
+    private bool IsAtLimit(TargetState state, WaitingLine line)
+    {
+        var extra = QueueLimits.CallsPerSubtaskLevel * (state.Running == 0 ? line.Terms.Depth + 1 : line.Terms.Depth);
+        return state.Target.Peer == self
+            ? state.Running >= QueueLimits.MaxLocalCalls + extra
+            : _runningByPeer.GetValueOrDefault(state.Target.Peer) >= QueueLimits.MaxCallsPerProvider + extra;
+    }
+
+    private void UpdateRequests(TimeSpan now)
+    {
+        var demand = _requested.ToDictionary(state => state, _ => 0);
+        foreach (var line in _lines.Values)
+        {
+            var providers = GetAcceptable(line, now).FindAll(provider => !IsAtLimit(provider.State, line));
+            foreach (var (_, state) in providers)
+            {
+                // With many providers, each gets few requests until it has shown that it has many slots.
+                var share = Math.Max(state.Running + 1, 4 * QueueLimits.MaxSlotRequests / providers.Count);
+                demand[state] = demand.GetValueOrDefault(state) + Math.Min(line.Count, share);
+            }
+        }
+
+        var targetsPerPeer = demand.Keys.CountBy(state => state.Target.Peer).ToDictionary();
+        foreach (var (state, count) in demand)
+        {
+            // Each request takes one of the streams that a peer allows.
+            var max = state.IsAbsent ? 1 : Math.Clamp(2 * QueueLimits.MaxSlotRequests / targetsPerPeer[state.Target.Peer], 1, QueueLimits.MaxSlotRequests);
+            SetRequests(state, Math.Min(count, max), now);
+        }
+    }
+
+    private void SetRequests(TargetState state, int count, TimeSpan now)
+    {
+        while (state.UnclaimedRequests > count)
+        {
+            _effects.Add(new QueueEffect.Withdraw(state.Withdraw()));
+        }
+
+        while (state.UnclaimedRequests < count && IsDue(state.PausedUntil, now))
+        {
+            state.Requests[++_sequence] = 0;
+            _effects.Add(new QueueEffect.Request(_sequence, state.Target));
+        }
+
+        _ = state.Requests.Count > 0 ? _requested.Add(state) : _requested.Remove(state);
+    }
+
+    private void Expire(WaitingLine line, TimeSpan now)
+    {
+        if (line.Terms.AbsenceTimeout is { } timeout && line.Reason != WaitReason.Busy)
+        {
+            var since = line.Providers.Max(provider => provider.State.TroubleSince) ?? Max(line.CreatedAt, line.AdvancedAt);
+            if (IsDue(since + timeout, now))
+            {
+                RefuseAll(line, CallQueue.Absent);
+            }
+        }
+
+        line.AdvancedAt = line.Providers.Aggregate(line.AdvancedAt, (latest, provider) => Max(latest, provider.State.ServedAt));
+
+        // Running work has its own timeout, so a long step does not fail the steps behind it.
+        var mayStandStill = line.Terms.EndsAtStandstill && line.Providers.TrueForAll(provider => provider.State.Running == 0);
+        while (mayStandStill && line.Count > 0 && IsDue(Max(line.Oldest.At, line.AdvancedAt) + QueueLimits.StandstillTimeout, now))
+        {
+            Refuse(line.Oldest.Work, CallQueue.Standstill);
+        }
+    }
+
+    // Neither the index nor a new rating notifies the queue, so a line also repeats its search, less often as it ages.
+    private void SearchIfDue(WaitingLine line, TimeSpan now)
+    {
+        var age = line.IsOutdated ? TimeSpan.Zero : line.SearchedAt - line.CreatedAt;
+        var interval = age < MaxSearchInterval ? Max(age, MinSearchInterval) : MaxSearchInterval;
+        if (line is { Count: > 0, IsSearching: false, Terms.SearchAsync: not null } && IsDue(line.SearchedAt + interval, now))
+        {
+            line.IsSearching = true;
+            line.IsOutdated = false;
+            _effects.Add(new QueueEffect.Search(line));
+        }
+    }
+
+    private void ReportReason(WaitingLine line)
+    {
+        var reason = line.Reason;
+        var uninformed = reason == line.ReportedReason ? _arrived.Where(work => _waiting.GetValueOrDefault(work) == line) : line.Items;
+        _effects.AddRange(uninformed.Select(work => new QueueEffect.Report(work, reason)));
+        line.ReportedReason = reason;
+    }
+
+    /// <summary>Returns whether a time has come. Otherwise the queue wakes at that time.</summary>
+    private bool IsDue(TimeSpan at, TimeSpan now)
+    {
+        if (at > now && (WakeAt is null || at < WakeAt))
+        {
+            WakeAt = at;
+        }
+
+        return at <= now;
+    }
+
+    private void RefuseAll(WaitingLine line, Refusal refusal) => line.Items.ToList().ForEach(work => Refuse(work, refusal));
+
+    private void Refuse(QueuedWork work, Refusal refusal)
+    {
+        StopWaiting(work);
+        _effects.Add(new QueueEffect.Refuse(work, refusal));
+    }
+
+    private void StopWaiting(QueuedWork work)
+    {
+        if (_waiting.Remove(work, out var line))
+        {
+            line.Remove(work);
+            if (line.Count == 0)
+            {
+                _lines.Remove(GetKey(work));
+            }
+        }
+    }
+
+    private void AddRunning(TargetState state, int change)
+    {
+        _runningByPeer.Remove(state.Target.Peer, out var count);
+        if (count + change > 0)
+        {
+            _runningByPeer[state.Target.Peer] = count + change;
+        }
+    }
+
+    private TargetState? FindOpen(QueueEffect.Request request) =>
+        _targets.GetValueOrDefault(request.Target) is { } state && state.Requests.ContainsKey(request.Id) ? state : null;
+
+    private bool IsUnused(TargetState state) => state.IsIdle && !_lines.Values.Any(line => line.Providers.Exists(provider => provider.State == state));
+
+    private List<(Candidate Candidate, TargetState State)> Resolve(IReadOnlyList<Candidate> candidates)
+    {
+        if (_targets.Count > QueueLimits.MaxRememberedTargets)
+        {
+            _targets.Values.Where(IsUnused).ToList().ForEach(state => _targets.Remove(state.Target));
+        }
+
+        foreach (var candidate in candidates.Where(candidate => !_targets.ContainsKey(candidate.Target)))
+        {
+            _targets[candidate.Target] = new TargetState(candidate.Target);
+        }
+
+        return [.. candidates.Select(candidate => (candidate, _targets[candidate.Target]))];
+    }
+}

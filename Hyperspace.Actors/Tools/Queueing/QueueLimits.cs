@@ -1,0 +1,44 @@
+namespace Hyperspace.Actors.Tools.Queueing;
+
+/// <summary>Limits on the work that waits for a slot of a tool, a worker or a model.</summary>
+internal static class QueueLimits
+{
+    /// <summary>The maximum number of calls, steps and model requests that wait at this peer. Further work fails with RATE_LIMITED.</summary>
+    public const int MaxWaiting = 65_536;
+
+    /// <summary>The maximum number of this peer's calls that run at one other peer. Further calls wait.</summary>
+    public const int MaxCallsPerProvider = 128;
+
+    /// <summary>The maximum number of this peer's calls that run on one of its own programs or models. Further calls wait.</summary>
+    public const int MaxLocalCalls = 256;
+
+    /// <summary>The further calls per provider for each level of subtasks, so that tasks never block the subtasks that they await.</summary>
+    public const int CallsPerSubtaskLevel = 16;
+
+    /// <summary>The maximum number of slot requests that this peer keeps open for one tool, worker or model.</summary>
+    public const int MaxSlotRequests = 16;
+
+    /// <summary>The maximum number of slot requests and HTTP buyers that wait for one backend. Strangers can fill half of them.</summary>
+    public const int MaxQueuedPerBackend = 512;
+
+    /// <summary>The maximum number of idle tools, workers and models whose number of slots this peer remembers.</summary>
+    public const int MaxRememberedTargets = 4096;
+
+    /// <summary>The number of consecutive failed steps after which a worker briefly gets steps only if no other worker is present.</summary>
+    public const int FailuresBeforeStandby = 5;
+
+    /// <summary>The share of a backend's time that all strangers together can hold with grants that they do not use.</summary>
+    public const double MaxUnusedGrantShare = 0.1;
+
+    /// <summary>The time for which a provider holds a granted slot.</summary>
+    public static readonly TimeSpan GrantLifetime = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time for which calls wait for a provider that is stopped or unreachable.</summary>
+    public static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The time after which waiting work without a deadline fails, if its providers have run none of this peer's work.</summary>
+    public static readonly TimeSpan StandstillTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>The maximum time that an HTTP buyer waits for a slot. Its request then fails with status 429, and nothing is charged.</summary>
+    public static readonly TimeSpan HttpWaitTimeout = TimeSpan.FromMinutes(2);
+}

@@ -1,0 +1,179 @@
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Queueing;
+
+/// <summary>The caller's knowledge of one provider's slots. Times are durations since the queue started.</summary>
+/// <remarks>A provider gives a caller's oldest grant to that caller's next call, so grants are counted instead of being assigned to calls.</remarks>
+internal sealed class TargetState(SlotTarget target)
+{
+    private const int TroubleToPauseRatio = 8;
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan StandbyPerFailure = TimeSpan.FromMilliseconds(500);
+
+    // The number of concurrent calls that need no grant, because the provider probably has slots for them.
+    private int _window = 1;
+
+    // The number of grants for which a call is on its way.
+    private int _claims;
+    private int _failures;
+
+    public SlotTarget Target => target;
+
+    public int Running { get; private set; }
+
+    /// <summary>The open slot requests, oldest first. A granted request has the number of calls that the provider then allowed, and any other 0.</summary>
+    public OrderedDictionary<long, int> Requests { get; } = [];
+
+    /// <summary>The number of open slot requests that no call has claimed.</summary>
+    public int UnclaimedRequests => Requests.Count - _claims;
+
+    public bool IsIdle => Running == 0 && Requests.Count == 0;
+
+    /// <summary>Whether the provider's last report was that it has no free slot.</summary>
+    public bool IsFull { get; private set; }
+
+    public bool IsAbsent { get; private set; }
+
+    /// <summary>The time since which the provider has neither run nor queued work, or null.</summary>
+    public TimeSpan? TroubleSince { get; private set; }
+
+    /// <summary>The time before which no slot request is sent.</summary>
+    public TimeSpan PausedUntil { get; private set; }
+
+    /// <summary>The time until which other providers are preferred, because this one keeps failing.</summary>
+    public TimeSpan StandbyUntil { get; private set; }
+
+    /// <summary>The time at which the provider last finished some of this peer's work.</summary>
+    public TimeSpan ServedAt { get; private set; }
+
+    public bool HasSlot => HasGrant || Running < _window;
+
+    private int Grants => Requests.Values.Count(allowed => allowed > 0);
+
+    // A request can overtake a call without a grant. That call takes the grant, which must therefore not start another.
+    private bool HasGrant => Requests.Count > 0 && Grants > _claims && Running < Requests.Values.Max();
+
+    /// <summary>Takes a slot. Returns whether the provider has granted it.</summary>
+    public bool Start()
+    {
+        var isGranted = HasGrant;
+        _claims += isGranted ? 1 : 0;
+        Running++;
+        return isGranted;
+    }
+
+    /// <summary>Assumes that an unused provider is idle again, so that its next call needs no slot request.</summary>
+    public void AssumeIdle(TimeSpan now)
+    {
+        _window = Math.Max(_window, 1);
+        IsFull = false;
+        IsAbsent = false;
+        if (now - PausedUntil > QueueLimits.RestartTimeout)
+        {
+            TroubleSince = null;
+        }
+    }
+
+    /// <summary>Ends a turn. Returns false if the open requests are useless, because the provider does not honor them.</summary>
+    public bool End(TurnOutcome outcome, bool wasGranted, TimeSpan now)
+    {
+        Running--;
+        var isGrantLeft = wasGranted && outcome == TurnOutcome.Unused;
+        _claims = Math.Clamp(isGrantLeft ? _claims - 1 : _claims, 0, Running);
+        switch (outcome)
+        {
+            case TurnOutcome.Served or TurnOutcome.Failed:
+                ServedAt = now;
+                TroubleSince = IsAbsent ? now : null;
+                _failures = outcome == TurnOutcome.Failed ? _failures + 1 : 0;
+                StandbyUntil = _failures < QueueLimits.FailuresBeforeStandby ? default : now + Clamp(StandbyPerFailure * _failures);
+                return true;
+            case TurnOutcome.Busy when !wasGranted:
+                SetFull(isAbsent: false);
+                return true;
+            case TurnOutcome.Busy or TurnOutcome.Absent:
+                Pause(outcome == TurnOutcome.Absent, now);
+                return false;
+            default:
+                return true;
+        }
+    }
+
+    /// <summary>Applies a frame of an open slot request.</summary>
+    public void OnStatus(long request, SlotStatus status, TimeSpan now)
+    {
+        if (status.State is not (SlotState.Granted or SlotState.Open))
+        {
+            SetFull(status.State == SlotState.Absent);
+            TroubleSince = IsAbsent ? TroubleSince ?? now : null;
+            return;
+        }
+
+        var allowed = (int)Math.Clamp((long)status.Held + status.Free, 1, int.MaxValue);
+        _window = status.Free > 0 ? allowed : 0;
+        IsFull &= status.Free == 0;
+        IsAbsent = false;
+        if (status.State == SlotState.Granted)
+        {
+            Requests[request] = allowed;
+        }
+        else
+        {
+            Remove(request);
+            PausedUntil = now + MinPause;
+        }
+    }
+
+    /// <summary>Applies the end of an open slot request.</summary>
+    public void OnEnded(long request, bool isUnreachable, TimeSpan now)
+    {
+        if (isUnreachable || Requests[request] == 0)
+        {
+            Pause(isUnreachable || IsAbsent, now);
+        }
+        else
+        {
+            _claims = Math.Max(0, _claims - 1);
+        }
+
+        Remove(request);
+    }
+
+    /// <summary>Ends the pause of a provider that has connected again.</summary>
+    public void OnConnected(TimeSpan now)
+    {
+        PausedUntil = now;
+        TroubleSince = IsAbsent ? now : null;
+    }
+
+    /// <summary>Removes and returns the newest request, preferably one without a grant.</summary>
+    public long Withdraw()
+    {
+        var request = Requests.MaxBy(open => (open.Value == 0, open.Key)).Key;
+        Remove(request);
+        return request;
+    }
+
+    private static TimeSpan Clamp(TimeSpan pause) => TimeSpan.FromTicks(Math.Clamp(pause.Ticks, MinPause.Ticks, QueueLimits.RestartTimeout.Ticks));
+
+    private void Remove(long request)
+    {
+        Requests.Remove(request);
+        _claims = Math.Min(_claims, Grants);
+    }
+
+    private void SetFull(bool isAbsent)
+    {
+        _window = 0;
+        IsFull = true;
+        IsAbsent = isAbsent;
+    }
+
+    // A provider that keeps no request cannot wake the queue, so it must be asked again.
+    private void Pause(bool isAbsent, TimeSpan now)
+    {
+        SetFull(isAbsent);
+        TroubleSince ??= now;
+        PausedUntil = now + Clamp((now - TroubleSince.Value) / TroubleToPauseRatio);
+    }
+}

@@ -1,0 +1,57 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>Serves <c>tool.slot</c> for other peers and for this peer's own queue.</summary>
+/// <param name="seller">The seller.</param>
+/// <param name="getModelSlots">Returns the slots of a model's backend.</param>
+internal sealed class SlotRpc(Seller seller, Func<SoldModel, SlotPool> getModelSlots)
+{
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var request = SlotRequest.Parser.ParsePayload(call.Payload.Span);
+
+        // A waiting request is no running call, so it must not delay a shutdown.
+        var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
+        scope?.Dispose();
+        if (scope is null && call.Caller != seller.Catalog.Self)
+        {
+            throw new RpcException(RpcStatus.Unavailable, Seller.ShuttingDown.Message);
+        }
+
+        if (FindPool(request, call) is not { } pool)
+        {
+            yield return SlotPool.Unlimited.ToByteArray();
+            yield break;
+        }
+
+        var caller = call.Caller.ToString();
+        await foreach (var status in pool.RequestAsync(caller, seller.IsStranger(caller), stop).ConfigureAwait(false))
+        {
+            yield return status.ToByteArray();
+        }
+    }
+
+    private SlotPool? FindPool(SlotRequest request, RpcCall call)
+    {
+        var isOwn = call.Caller == seller.Catalog.Self;
+        if (request.IsModel)
+        {
+            var model = seller.Catalog.State.Models.GetValueOrDefault(request.Name);
+            return model is not null && (isOwn || seller.Offers(model.Offer.Audience, call.Caller)) ? getModelSlots(model) : null;
+        }
+
+        if (seller.Catalog.State.Tools.GetValueOrDefault(request.Name) is not { } tool)
+        {
+            return seller.Slots.FindDeparted(request.Name) is var (pool, audience) && (isOwn || seller.Offers(audience, call.Caller)) ? pool : null;
+        }
+
+        var takesSlot = isOwn ? ToolSlots.IsProgram(tool.Provider) : seller.Offers(tool.Definition.Audience, call.Caller);
+        return takesSlot ? seller.Slots.Find(request.Name, tool.Provider) : null;
+    }
+}
