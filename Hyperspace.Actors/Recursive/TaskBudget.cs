@@ -131,7 +131,9 @@ internal sealed class TaskBudget(TaskServices services)
     public async Task<Reply<TaskSettlement>> ReadCostAsync(TaskId task)
     {
         var session = await services
-            .AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(task)) { Scope = ProjectScope.Unrestricted })
+            .AskSessionAsync<SessionView>(
+                new SessionCommands.Get(TaskServices.GetSessionId(task), SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted }
+            )
             .ConfigureAwait(false);
         return session.IsRefused ? session.Refusal : ToSettlement(session.Value);
     }
@@ -181,7 +183,7 @@ internal sealed class TaskBudget(TaskServices services)
     {
         var session = TaskServices.GetSessionId(task.Id);
         var ended = await PollUntilAsync(
-                new SessionCommands.End(session, null) { Scope = ProjectScope.Unrestricted },
+                new SessionCommands.End(session, null, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted },
                 reply => reply.Refusal is null or { Code: ErrorCodes.SessionNotFound },
                 onDelayed,
                 stopping
@@ -197,7 +199,7 @@ internal sealed class TaskBudget(TaskServices services)
             return ToSettlement(ended.Value);
         }
 
-        var query = new SessionCommands.Get(session) { Scope = ProjectScope.Unrestricted };
+        var query = new SessionCommands.Get(session, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
         var settled = await PollUntilAsync(query, IsSettled, onDelayed, stopping).ConfigureAwait(false);
         return ToSettlement(settled.Value!);
 

@@ -1,7 +1,10 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Akka.Actor;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Client;
 using Hyperspace.Client.Remoting;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
@@ -93,6 +96,11 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
             return frame;
         }
 
+        if (ShortenTrace(frame.Body) is { } shortened)
+        {
+            return new(frame.Kind, _id, shortened);
+        }
+
         // Akka would drop the frame without a response.
         var message = $"The request ran, but its result has {frame.Body.Length} bytes; the maximum is {ApiLimits.MaxRemoteMessageBytes}. Use the HTTP API.";
         return Refuse(_id, new(ErrorCodes.TooLarge, message));
@@ -103,6 +111,23 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
     {
         _closed.Cancel();
         _closed.Dispose();
+    }
+
+    /// <summary>Fits a session into one message by leaving out its oldest steps, which "steps" still counts. Returns null for any other result.</summary>
+    private static byte[]? ShortenTrace(ReadOnlyMemory<byte> body)
+    {
+        var response = JsonSerializer.Deserialize<JsonNode>(body.Span, ApiJson.Options) as JsonObject;
+        var trace = (response?["result"] as JsonObject)?["trace"] as JsonArray;
+        while (trace is { Count: > 1 })
+        {
+            trace.RemoveRange(0, (trace.Count + 3) / 4);
+            if (JsonSerializer.SerializeToUtf8Bytes(response, ApiJson.Options) is { Length: <= ApiLimits.MaxRemoteMessageBytes } json)
+            {
+                return json;
+            }
+        }
+
+        return null;
     }
 
     private async Task<Frame?> ReadNotificationAsync(Channel<byte[]> queue) =>

@@ -134,6 +134,20 @@ public sealed class AkkaProviderTests : RealTimeTest
     }
 
     [Fact]
+    public async Task Session_with_a_full_trace_ends_with_its_newest_steps()
+    {
+        const int Calls = 140;
+        var text = new string('x', 16_000);
+        var offer = await _app.Peer.OfferAsync<GetQuote>(_app.Spawn<GetQuote>((get, sender) => sender.Tell(get.Sku)), "echo", "Returns its input.");
+        var session = await _app.CallAsync(new StateBegin(1m));
+        await Parallel.ForAsync(0, Calls, async (_, _) => await _app.CallAsync(new ToolInvoke(offer.ToolId, session.Id, ToJson(new { sku = text }))));
+
+        var ended = await _app.CallAsync(new StateEnd(session.Id));
+        Assert.InRange(ended.Trace.Count, Calls / 2, Calls - 1);
+        Assert.Equal((Calls, Calls - 1, text), (ended.Steps, ended.Trace[^1].Index, ended.Trace[^1].Output?.GetString()));
+    }
+
+    [Fact]
     public async Task Worker_reports_progress_completes_a_task_and_learns_of_a_cancellation()
     {
         var offer = await _app.Peer.ServeAsync(_actor, new RecursiveServe("pack", "Packs a box.", Price));
