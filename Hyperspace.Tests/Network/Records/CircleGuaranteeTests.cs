@@ -120,9 +120,9 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
     [Fact]
     public async Task Forgotten_note_continues_a_list_after_a_restart()
     {
-        foreach (var audience in new[] { "private", "private", Team })
+        foreach (var (index, audience) in new[] { "private", "private", Team }.Index())
         {
-            await _ada.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Ferry"), Audience: audience));
+            await _ada.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement($"Ferry {index}"), Audience: audience));
             await SettleAsync();
         }
 
