@@ -28,8 +28,16 @@ internal sealed class StepAttempts
         }
     }
 
-    /// <summary>Returns the turn of a step's current attempt. An answer, and an attempt from before a restart, have none.</summary>
-    public Turn? FindTurn(StepState step) => _open.GetValueOrDefault((step.Step.Id, step.Attempt)).Turn;
+    /// <summary>Removes and returns the turn for the first call of a step's attempt. An answer, and an attempt from before a restart, have none.</summary>
+    public Turn? RemoveTurn(StepState step)
+    {
+        if (_open.TryGetValue((step.Step.Id, step.Attempt), out var open))
+        {
+            _open[(step.Step.Id, step.Attempt)] = (open.Stop, null);
+        }
+
+        return open.Turn;
+    }
 
     /// <summary>Ends the attempts that a journal write has ended, and the waits for their replacements.</summary>
     public void Apply(TaskEffects.Persist write)

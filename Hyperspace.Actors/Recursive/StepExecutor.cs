@@ -82,7 +82,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var limit = GetCostLimit(state, search.Step);
         var available = session.Value.Budget.Remaining;
         var query = new WorkerQuery(search.Step, state.Begun.Request, available < limit ? available : limit, search.Excluded);
-        var turn = await workers.WaitAsync(state.Begun.Id, query, _ => { }, cancellationToken).ConfigureAwait(false);
+        var turn = await WaitForReplacementAsync(state.Begun.Id, query, cancellationToken).ConfigureAwait(false);
         if (turn.IsRefused)
         {
             return turn.Refusal;
@@ -185,6 +185,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var remaining = GetTimeToDeadline(state);
         var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
+        using var held = turn ?? await workers.ResumeAsync(worker).ConfigureAwait(false);
         using var progressSubscription = workers.SubscribeToProgress(state.Begun.Id, worker);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), timeout)
         {
@@ -198,10 +199,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
         };
         var reply = await services.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + GracePeriod).ConfigureAwait(false);
-        if (StepRetryPolicy.GetTurnOutcome(reply) is { } outcome)
-        {
-            turn?.End(outcome);
-        }
+        held?.End(StepRetryPolicy.GetTurnOutcome(reply));
 
         return reply;
     }
@@ -284,6 +282,25 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         return default;
 
         Task<Reply<TaskView>> GetAsync(TaskId task) => services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(task), GracePeriod);
+    }
+
+    // The lost worker keeps its step if it responds again before another worker has a slot.
+    private async Task<Reply<Turn>> WaitForReplacementAsync(TaskId task, WorkerQuery query, CancellationToken cancellationToken)
+    {
+        // The turn uses this source after the method has returned. The attempt's own source releases it.
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var waiting = workers.WaitAsync(task, query, _ => { }, stop.Token);
+        while (!waiting.IsCompleted)
+        {
+            var heartbeat = network.Heartbeats.IsAliveAsync(GetRemotePeer(query.Step.Worker!.Value)!, TimeSpan.Zero, CancellationToken.None);
+            if (await Task.WhenAny(waiting, heartbeat).ConfigureAwait(false) == heartbeat && await heartbeat.ConfigureAwait(false))
+            {
+                await stop.CancelAsync().ConfigureAwait(false);
+                return CallQueue.Canceled;
+            }
+        }
+
+        return await waiting.ConfigureAwait(false);
     }
 
     // The input is resolved only now, so that waiting steps hold no copies of large outputs.

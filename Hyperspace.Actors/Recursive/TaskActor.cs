@@ -61,7 +61,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
         Command<TaskCommands.Run>(Run);
         Command<TaskCommands.Get>(_ => Sender.Tell(CreateReply()));
-        Command<TaskCommands.Wait>(_ => _subscribers.AddWaiter(Sender, _execution.State, state => !state.Questions.IsEmpty));
+        Command<TaskCommands.Wait>(_ => Wait());
         Command<TaskMessages.WaitForQuestions>(m => _subscribers.AddWaiter(Sender, _execution.State, state => state.QuestionsVersion > m.Version));
         Command<TaskCommands.Answer>(m => Execute(_execution.Answer(m.StepId, m.Input, Now, m.CanApprove), Sender));
         Command<SubtaskAnswered>(m => Execute(_execution.OnSubtaskAnswered(m.Forward, m.Reply, Now), Sender));
@@ -218,7 +218,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 _executor.ReportUnresponsive(_id, worker);
                 break;
             case TaskEffects.CallTool(var step, var worker):
-                PipeToSelf(_executor.CallToolAsync(state, step, worker, _attempts.FindTurn(step)), reply => new ToolReplied(step.Step.Id, step.Attempt, reply));
+                PipeToSelf(_executor.CallToolAsync(state, step, worker, _attempts.RemoveTurn(step)), reply => new ToolReplied(
+                    step.Step.Id,
+                    step.Attempt,
+                    reply
+                ));
                 break;
             case TaskEffects.EndCall(var step, var worker):
                 PipeToSelf(_executor.EndCallAsync(state, step, worker), reply => new CallEnded(step.Step.Id, step.Attempt, reply));
@@ -382,6 +386,18 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         _isAwaited = false;
         SetAwaited(true);
         Execute(_execution.Run(run.Request, run.EarlierSteps));
+    }
+
+    // After a restart, a handler may only wait for the subtask that it had started.
+    private void Wait()
+    {
+        if (!_mayBeAwaited)
+        {
+            _mayBeAwaited = true;
+            SetAwaited(true);
+        }
+
+        _subscribers.AddWaiter(Sender, _execution.State, state => !state.Questions.IsEmpty);
     }
 
     // The handler's slot is freed only after this task has joined the queue, so that the slot goes to a subtask instead of another parent.

@@ -74,8 +74,9 @@ internal sealed class ToolsActor : HandlerActor
             Abort(new ToolCommands.Abort(invoke.SessionId, key));
         }
 
+        // The queue has already limited a task's calls, and waiting calls must not block their own cancellation.
         var created =
-            _calls.Count < ToolLimits.MaxCalls
+            invoke.Waiting == CallWaiting.Never || _calls.Count < (invoke.CancelsEarlierCall ? 2 : 1) * ToolLimits.MaxCalls
                 ? ToolCall.Create(_services, invoke, reader)
                 : new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.MaxCalls}. Try again when a call has finished.");
         if (created.Value is not { } call)

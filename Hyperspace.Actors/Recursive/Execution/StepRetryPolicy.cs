@@ -78,13 +78,12 @@ internal static class StepRetryPolicy
     /// <summary>Returns whether a step may wait for a worker that has declined it, because the worker was busy or absent, or its record was outdated.</summary>
     public static bool MayWait(StepState step, string code) => CallQueue.Classify(code) is not null || (IsOutdated(code) && !step.IsPinned);
 
-    /// <summary>Returns the outcome of a step's turn after a call, or null if the worker may still be running the step.</summary>
-    public static TurnOutcome? GetTurnOutcome(Reply<InvocationResult> reply) =>
+    /// <summary>Returns the outcome of a step's turn after a call.</summary>
+    public static TurnOutcome GetTurnOutcome(Reply<InvocationResult> reply) =>
         reply switch
         {
-            { Refusal.Code: ErrorCodes.Timeout } => null,
             { Refusal.Code: var code } => IsOutdated(code) ? TurnOutcome.Absent : CallQueue.Classify(code) ?? TurnOutcome.Unused,
-            { Value: { IsLost: true, Error: var error } } => ErrorText.HasCode(error, ErrorCodes.Timeout) ? null : TurnOutcome.Unused,
+            { Value.IsLost: true } => TurnOutcome.Unused,
             { Value.Ok: true } => TurnOutcome.Served,
             _ => TurnOutcome.Failed,
         };

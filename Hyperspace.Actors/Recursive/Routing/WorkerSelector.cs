@@ -81,6 +81,18 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         return await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>Returns a turn immediately, for a call that continues a step. The steps behind it then know that their line is not at a standstill.</summary>
+    public async Task<Turn?> ResumeAsync(ToolId worker)
+    {
+        if (ToolDefinitionValidation.ParseId(worker) is not var (provider, name))
+        {
+            return null;
+        }
+
+        var work = new QueuedWork(worker, job: "", [new Candidate(new SlotTarget(provider.ToString(), name))]) { IsRunning = true };
+        return (await getQueue().EnterAsync(work, CancellationToken.None).ConfigureAwait(false)).Value;
+    }
+
     /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
     public async Task CancelAsync(ToolId worker, string workId)
     {

@@ -31,6 +31,9 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private const int MaxConcurrency = 100;
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RegisterTimeout = TimeSpan.FromSeconds(20);
+
+    // Ends before the callers' wait, so that they receive TOOL_NOT_FOUND.
+    private static readonly TimeSpan DepartureTimeout = QueueLimits.RestartTimeout - TimeSpan.FromSeconds(1);
     private static readonly ProviderFilter Connected = new(IsConnected: true);
     private readonly TaskServices _services;
     private readonly TaskNetwork _network;
@@ -479,7 +482,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 
         var name = WorkerQueues.GetToolName(taskType);
         _log.Info("Withdrawing '{0}', because no connected program serves it.", name);
-        Timers.StartSingleTimer(taskType, new ReconnectTimedOut(taskType), QueueLimits.RestartTimeout);
+        Timers.StartSingleTimer(taskType, new ReconnectTimedOut(taskType), DepartureTimeout);
 
         _services
             .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(name, Connected), RegisterTimeout)

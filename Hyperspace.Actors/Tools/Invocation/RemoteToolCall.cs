@@ -56,6 +56,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     private Offer? _challenge;
     private bool _expectsRefunds;
     private bool _isListed;
+    private bool _wasTrusted;
     private PaymentAccepted? _receipt;
     private Task<PaymentStatus?>? _settlement;
 
@@ -190,9 +191,9 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             case null or { Refused: not null } when !CanFetchLater(purchase) && earlier is { Result: null, Cost.IsZero: false }:
                 Services.TellSession(new SessionCommands.Abandon(Command.SessionId, Command.IdempotencyKey!));
                 return new Refusal(ErrorCodes.AlreadyServed, $"The call's result was lost. A refund of {earlier.Cost} was requested.");
-            case null:
+            case null when purchase.Failure.Code != ErrorCodes.RateLimited || purchase.IsCapped:
                 return Append(Explain(purchase.Failure) with { IsUnsent = false }, RetryAdvice);
-            case { Refused.Code: ErrorCodes.RateLimited or ErrorCodes.PeerUnreachable }:
+            case null or { Refused.Code: ErrorCodes.RateLimited or ErrorCodes.PeerUnreachable }:
                 return new Refusal(ErrorCodes.Timeout, $"The provider is busy or shutting down. {RetryAdvice}");
             case { PaymentRequired: { } challenge } when earlier.ChannelKey is null:
                 // The earlier call ended before it learned the price, so nothing ran and its key can buy the call now.
@@ -249,9 +250,9 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             return invalid;
         }
 
-        var wasTrusted = IsTrusted();
+        _wasTrusted |= IsTrusted();
         var ended = _isListed ? await WaitForTurnAsync().ConfigureAwait(false) : null;
-        return ended is null && wasTrusted && !IsTrusted() ? LostTrust : ended;
+        return ended is null && _wasTrusted && !IsTrusted() ? LostTrust : ended;
 
         bool IsTrusted() => Services.Peer.Directory.IsTrusted(provider.ToString());
     }

@@ -334,7 +334,7 @@ internal abstract class ToolCall : IDisposable
             var found = await Reservation.LookUpAsync(RemainingTime + GracePeriod).ConfigureAwait(false);
             if (found.IsRefused)
             {
-                return found.Refusal.Code == ErrorCodes.PaymentPending
+                return found.Refusal.Code is ErrorCodes.PaymentPending or ErrorCodes.RateLimited
                     ? new(ErrorCodes.Timeout, $"The call is still in progress. {RetryAdvice}")
                     : found.Refusal;
             }

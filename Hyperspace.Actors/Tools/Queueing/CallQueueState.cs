@@ -68,6 +68,12 @@ internal sealed class CallQueueState(string self)
         }
 
         var providers = Resolve(work.Candidates);
+        if (work.IsRunning)
+        {
+            Start(work, providers[0].Candidate, providers[0].State);
+            return;
+        }
+
         foreach (var (_, state) in providers)
         {
             if (!work.IsRepeat && IsUnused(state) && (providers.Count == 1 || state.PausedUntil <= now))
@@ -79,7 +85,9 @@ internal sealed class CallQueueState(string self)
         var line = _lines.GetValueOrDefault(GetKey(work)) ?? new WaitingLine(work, now);
         _lines[GetKey(work)] = line;
         line.Providers = providers.Count > 0 ? providers : line.Providers;
-        line.Add(work, now);
+
+        // Work that providers keep refusing must still reach its standstill timeout.
+        line.Add(work, since: work.IsRepeat ? providers.Min(provider => provider.State.RefusingSince) ?? now : now);
         _waiting[work] = line;
         _arrived.Add(work);
     }
@@ -146,6 +154,7 @@ internal sealed class CallQueueState(string self)
         }
         else
         {
+            line.HadProvidersAt = line.Providers.Count > 0 ? now : line.HadProvidersAt;
             line.Providers = Resolve(found.Value);
         }
     }
@@ -157,12 +166,9 @@ internal sealed class CallQueueState(string self)
         while (FindNext(now) is var (line, candidate, state))
         {
             var work = line.Next();
-            var isGranted = state.Start();
             StopWaiting(work);
-            AddRunning(state, 1);
             line.LastTurn = ++_sequence;
-            _running[work] = (state, isGranted);
-            _effects.Add(new QueueEffect.Start(work, candidate, isGranted));
+            Start(work, candidate, state);
         }
 
         foreach (var line in _lines.Values.ToList())
@@ -182,6 +188,14 @@ internal sealed class CallQueueState(string self)
     private static (object, int, TimeSpan?, bool) GetKey(QueuedWork work) => (work.Line, work.Depth, work.AbsenceTimeout, work.EndsAtStandstill);
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
+
+    private void Start(QueuedWork work, Candidate candidate, TargetState state)
+    {
+        var isGranted = state.Start(needsSlot: !work.IsRunning);
+        AddRunning(state, 1);
+        _running[work] = (state, isGranted);
+        _effects.Add(new QueueEffect.Start(work, candidate, isGranted));
+    }
 
     private (WaitingLine, Candidate, TargetState)? FindNext(TimeSpan now)
     {
@@ -272,7 +286,7 @@ internal sealed class CallQueueState(string self)
     {
         if (line.Terms.AbsenceTimeout is { } timeout && line.Reason != WaitReason.Busy)
         {
-            var since = line.Providers.Max(provider => provider.State.TroubleSince) ?? Max(line.CreatedAt, line.AdvancedAt);
+            var since = line.Providers.Max(provider => provider.State.TroubleSince) ?? line.HadProvidersAt;
             if (IsDue(since + timeout, now))
             {
                 RefuseAll(line, CallQueue.Absent);

@@ -32,7 +32,7 @@ internal enum WaitReason
 /// <summary>The outcome of a turn.</summary>
 internal enum TurnOutcome
 {
-    /// <summary>The work did not run, for a reason other than the provider's load.</summary>
+    /// <summary>The work was canceled, lost or rejected, which says nothing about the provider's load.</summary>
     Unused,
 
     /// <summary>The provider ran the work.</summary>
@@ -63,6 +63,9 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<Candidat
 
     /// <summary>Whether the work already had a turn that it could not use. It then goes before newer work.</summary>
     public bool IsRepeat { get; init; }
+
+    /// <summary>Whether the only candidate is already running the work, so that the queue merely counts it.</summary>
+    public bool IsRunning { get; init; }
 
     /// <summary>The time after which the work fails if all its providers are absent, or null to wait for another provider.</summary>
     public TimeSpan? AbsenceTimeout { get; init; }

@@ -7,6 +7,7 @@ namespace Hyperspace.Actors.Tools.Queueing;
 internal sealed class TargetState(SlotTarget target)
 {
     private const int TroubleToPauseRatio = 8;
+    private const int MaxBrokenOffers = 3;
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan StandbyPerFailure = TimeSpan.FromMilliseconds(500);
 
@@ -15,6 +16,12 @@ internal sealed class TargetState(SlotTarget target)
 
     // The number of grants for which a call is on its way.
     private int _claims;
+
+    // The number of calls that can still have taken a grant, with or without a claim.
+    private int _unmatchedCalls;
+
+    // The number of times that the provider has refused calls after offering slots, since it last ran one.
+    private int _brokenOffers;
     private int _failures;
 
     public SlotTarget Target => target;
@@ -43,10 +50,14 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>The time until which other providers are preferred, because this one keeps failing.</summary>
     public TimeSpan StandbyUntil { get; private set; }
 
-    /// <summary>The time at which the provider last finished some of this peer's work.</summary>
+    /// <summary>The time at which the provider last had some of this peer's work.</summary>
     public TimeSpan ServedAt { get; private set; }
 
-    public bool HasSlot => HasGrant || Running < _window;
+    /// <summary>The time of the first refusal since the provider last ran some work, or null.</summary>
+    public TimeSpan? RefusingSince { get; private set; }
+
+    // Each refused call has signed a voucher, so a provider that keeps breaking its offers gets one call at a time.
+    public bool HasSlot => (HasGrant || Running < _window) && (Running == 0 || _brokenOffers < MaxBrokenOffers);
 
     private int Grants => Requests.Values.Count(allowed => allowed > 0);
 
@@ -54,9 +65,10 @@ internal sealed class TargetState(SlotTarget target)
     private bool HasGrant => Requests.Count > 0 && Grants > _claims && Running < Requests.Values.Max();
 
     /// <summary>Takes a slot. Returns whether the provider has granted it.</summary>
-    public bool Start()
+    public bool Start(bool needsSlot)
     {
-        var isGranted = HasGrant;
+        var isGranted = needsSlot && HasGrant;
+        _unmatchedCalls = Math.Min(_unmatchedCalls + 1, QueueLimits.MaxLocalCalls);
         _claims += isGranted ? 1 : 0;
         Running++;
         return isGranted;
@@ -71,6 +83,7 @@ internal sealed class TargetState(SlotTarget target)
         if (now - PausedUntil > QueueLimits.RestartTimeout)
         {
             TroubleSince = null;
+            RefusingSince = null;
         }
     }
 
@@ -80,23 +93,22 @@ internal sealed class TargetState(SlotTarget target)
         Running--;
         var isGrantLeft = wasGranted && outcome == TurnOutcome.Unused;
         _claims = Math.Clamp(isGrantLeft ? _claims - 1 : _claims, 0, Running);
-        switch (outcome)
+        if (outcome is TurnOutcome.Busy or TurnOutcome.Absent)
         {
-            case TurnOutcome.Served or TurnOutcome.Failed:
-                ServedAt = now;
-                TroubleSince = IsAbsent ? now : null;
-                _failures = outcome == TurnOutcome.Failed ? _failures + 1 : 0;
-                StandbyUntil = _failures < QueueLimits.FailuresBeforeStandby ? default : now + Clamp(StandbyPerFailure * _failures);
-                return true;
-            case TurnOutcome.Busy when !wasGranted:
-                SetFull(isAbsent: false);
-                return true;
-            case TurnOutcome.Busy or TurnOutcome.Absent:
-                Pause(outcome == TurnOutcome.Absent, now);
-                return false;
-            default:
-                return true;
+            return OnRefused(outcome == TurnOutcome.Absent, wasGranted, now);
         }
+
+        ServedAt = now;
+        if (outcome != TurnOutcome.Unused)
+        {
+            _brokenOffers = 0;
+            RefusingSince = null;
+            TroubleSince = IsAbsent ? now : null;
+            _failures = outcome == TurnOutcome.Failed ? _failures + 1 : 0;
+            StandbyUntil = _failures < QueueLimits.FailuresBeforeStandby ? default : now + Clamp(StandbyPerFailure * _failures);
+        }
+
+        return true;
     }
 
     /// <summary>Applies a frame of an open slot request.</summary>
@@ -104,7 +116,7 @@ internal sealed class TargetState(SlotTarget target)
     {
         if (status.State is not (SlotState.Granted or SlotState.Open))
         {
-            SetFull(status.State == SlotState.Absent);
+            SetFull(status.State == SlotState.Absent, now);
             TroubleSince = IsAbsent ? TroubleSince ?? now : null;
             return;
         }
@@ -127,12 +139,13 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>Applies the end of an open slot request.</summary>
     public void OnEnded(long request, bool isUnreachable, TimeSpan now)
     {
-        if (isUnreachable || Requests[request] == 0)
+        if (isUnreachable || Requests[request] == 0 || _unmatchedCalls == 0)
         {
             Pause(isUnreachable || IsAbsent, now);
         }
         else
         {
+            _unmatchedCalls--;
             _claims = Math.Max(0, _claims - 1);
         }
 
@@ -156,14 +169,35 @@ internal sealed class TargetState(SlotTarget target)
 
     private static TimeSpan Clamp(TimeSpan pause) => TimeSpan.FromTicks(Math.Clamp(pause.Ticks, MinPause.Ticks, QueueLimits.RestartTimeout.Ticks));
 
+    private bool OnRefused(bool isAbsent, bool wasGranted, TimeSpan now)
+    {
+        // Calls that were sent together count as one broken offer.
+        _brokenOffers += _window > 0 || (wasGranted && PausedUntil <= now) ? 1 : 0;
+        RefusingSince ??= now;
+        if (!isAbsent && !wasGranted && _brokenOffers < MaxBrokenOffers)
+        {
+            SetFull(isAbsent: false, now);
+            return true;
+        }
+
+        Pause(isAbsent, now);
+        return false;
+    }
+
     private void Remove(long request)
     {
         Requests.Remove(request);
         _claims = Math.Min(_claims, Grants);
     }
 
-    private void SetFull(bool isAbsent)
+    private void SetFull(bool isAbsent, TimeSpan now)
     {
+        // A provider that has been back for a while begins a new outage.
+        if (!IsAbsent && now - PausedUntil > QueueLimits.GrantLifetime)
+        {
+            TroubleSince = null;
+        }
+
         _window = 0;
         IsFull = true;
         IsAbsent = isAbsent;
@@ -172,8 +206,8 @@ internal sealed class TargetState(SlotTarget target)
     // A provider that keeps no request cannot wake the queue, so it must be asked again.
     private void Pause(bool isAbsent, TimeSpan now)
     {
-        SetFull(isAbsent);
+        SetFull(isAbsent, now);
         TroubleSince ??= now;
-        PausedUntil = now + Clamp((now - TroubleSince.Value) / TroubleToPauseRatio);
+        PausedUntil = now + Clamp(((now - TroubleSince.Value) / TroubleToPauseRatio) + (MinPause * _brokenOffers));
     }
 }

@@ -30,6 +30,7 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
     /// <summary>The time at which a provider of this line last ran some of this peer's work.</summary>
     public TimeSpan AdvancedAt { get; set; }
 
+    public TimeSpan HadProvidersAt { get; set; } = createdAt;
     public WaitReason? ReportedReason { get; set; }
     public bool IsSearching { get; set; }
     public TimeSpan SearchedAt { get; set; } = createdAt;
@@ -45,7 +46,7 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
             _ => WaitReason.Busy,
         };
 
-    public void Add(QueuedWork work, TimeSpan now)
+    public void Add(QueuedWork work, TimeSpan since)
     {
         var (lastRound, count) = _jobs.GetValueOrDefault(work.Job);
         var round = work.IsRepeat ? _round : Math.Max(_round, lastRound) + 1;
@@ -53,7 +54,7 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
         _jobs[work.Job] = (Math.Max(round, lastRound), count + 1);
         _positions[work] = (round, _arrivals);
         _byTurn[(round, _arrivals)] = work;
-        _byAge[_arrivals] = (work, now);
+        _byAge[_arrivals] = (work, since);
     }
 
     /// <summary>Returns the item whose turn it is, and begins its round.</summary>

@@ -35,6 +35,12 @@ internal sealed class SlotRpc(Seller seller, Func<SoldModel, SlotPool> getModelS
         {
             yield return status.ToByteArray();
         }
+
+        // The program has not returned, so the waiting calls can learn that the tool is gone.
+        if (FindPool(request, call) is null)
+        {
+            yield return SlotPool.Unlimited.ToByteArray();
+        }
     }
 
     private SlotPool? FindPool(SlotRequest request, RpcCall call)

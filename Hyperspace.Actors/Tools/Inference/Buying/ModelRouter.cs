@@ -40,7 +40,10 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
         }
     }
 
-    /// <summary>Returns when each of some ranked sellers gets a job. A busy seller's work overflows only to equals that cost no more.</summary>
+    /// <summary>
+    /// Returns when each of some ranked sellers gets a job. A trusted seller's work overflows only to equals that cost no more. A stranger's also
+    /// overflows to more expensive strangers, because a free identity could otherwise block a model with a low price.
+    /// </summary>
     public List<Candidate> ToCandidates(List<ModelSeller> ranked, ModelJob job)
     {
         lock (_gate)
@@ -51,8 +54,8 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
                 seller switch
                 {
                     _ when seller.Key == ranked[0].Key => Preference.Preferred,
-                    _ when GetClass(seller, job, now) == GetClass(ranked[0], job, now) && GetPrice(seller, job) <= GetPrice(ranked[0], job) =>
-                        Preference.Overflow,
+                    _ when GetClass(seller, job, now) == GetClass(ranked[0], job, now)
+                            && (seller.Relation == SellerRelation.Stranger || GetPrice(seller, job) <= GetPrice(ranked[0], job)) => Preference.Overflow,
                     _ => Preference.Standby,
                 }
             ));
