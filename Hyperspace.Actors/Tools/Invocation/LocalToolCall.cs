@@ -18,6 +18,14 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     protected override async Task<Reply<InvocationResult>> ExecuteAsync()
     {
         var catalog = Services.Catalog;
+
+        // A client's retry can reach a restarted peer before its registry is loaded.
+        await catalog.Loaded.WaitAsync(Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!catalog.Loaded.IsCompleted)
+        {
+            return TimedOut();
+        }
+
         var kind = reader is null ? "non-streaming" : "streaming";
         var tool = catalog.FindForLocalCall(Name);
         if (tool is null && Services.Slots.FindDeparted(Name) is { } departed && Command.Scope.CanCall(departed.Audience))
