@@ -467,7 +467,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
-            ResultTag = ResultTag,
+            HasAlternative = Command.Waiting == CallWaiting.WhileBusy,
+ResultTag = ResultTag,
             WantsProgress = OnProgress is not null,
         };
 

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
@@ -120,6 +121,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
             return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}") with
             {
                 Backend = BackendStatus.Down,
+IsUnsent = e is HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
             };
         }
     }

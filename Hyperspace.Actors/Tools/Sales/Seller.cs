@@ -52,7 +52,8 @@ internal sealed class Seller(
     public DailyQuotas Quotas => quotas;
     public BackendHealth Backends { get; } = new(peer, catalog, cluster);
     public ToolSlots Slots { get; } = new(peer.Time, cluster);
-    public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
+    public ServerRestarts Restarts { get; } = new(peer.Time);
+public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
     public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);
     public UnsentResponseLimiter Responses { get; } = new() { IsStranger = caller => !peer.Directory.IsTrusted(caller) };
 
