@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Recursive;
 /// <summary>The lifetimes of a task's attempts. An attempt's wait, turn and heartbeats end with it. Only the task's actor uses an instance.</summary>
 internal sealed class StepAttempts
 {
-    private readonly Dictionary<(string StepId, int Attempt), (CancellationTokenSource Stop, Turn? Turn)> _open = [];
+    private readonly Dictionary<(string StepId, int Attempt), (CancellationTokenSource Stop, QueueTurn? Turn)> _open = [];
 
     /// <summary>Returns a token that is canceled when an attempt ends, or can no longer start.</summary>
     public CancellationToken GetToken(string stepId, int attempt)
@@ -20,7 +20,7 @@ internal sealed class StepAttempts
     }
 
     /// <summary>Stores the turn for a step's next attempt.</summary>
-    public void SetNextTurn(StepState step, Turn? turn)
+    public void SetNextTurn(StepState step, QueueTurn? turn)
     {
         if (turn is not null && _open.TryGetValue((step.Step.Id, step.Attempt + 1), out var next))
         {
@@ -29,7 +29,7 @@ internal sealed class StepAttempts
     }
 
     /// <summary>Removes and returns the turn for the first call of a step's attempt. An answer, and an attempt from before a restart, have none.</summary>
-    public Turn? RemoveTurn(StepState step)
+    public QueueTurn? RemoveTurn(StepState step)
     {
         if (_open.TryGetValue((step.Step.Id, step.Attempt), out var open))
         {

@@ -20,7 +20,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>A step's worker and input, and its turn at that worker. A nested plan or an approval has no turn.</summary>
-internal sealed record Assignment(StepRouted Route, Turn? Turn = null);
+internal sealed record Assignment(StepRouted Route, QueueTurn? Turn = null);
 
 /// <summary>
 /// Executes the steps of a task. For each attempt at a step, the executor selects a worker and calls it. The call has an idempotency key that is unique to the
@@ -72,7 +72,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         // The price of a lost worker counts against the budget until that worker refunds it.
         var session = await services
-            .AskSessionAsync<SessionView>(new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id)) { Scope = ProjectScope.Unrestricted })
+            .AskSessionAsync<SessionView>(
+                new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id), SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted }
+            )
             .ConfigureAwait(false);
         if (session.IsRefused)
         {
@@ -180,7 +182,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
-    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, Turn? turn)
+    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, QueueTurn? turn)
     {
         var remaining = GetTimeToDeadline(state);
         var limit = GetCostLimit(state, step);
@@ -285,7 +287,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     // The lost worker keeps its step if it responds again before another worker has a slot.
-    private async Task<Reply<Turn>> WaitForReplacementAsync(TaskId task, WorkerQuery query, CancellationToken cancellationToken)
+    private async Task<Reply<QueueTurn>> WaitForReplacementAsync(TaskId task, WorkerQuery query, CancellationToken cancellationToken)
     {
         // The turn uses this source after the method has returned. The attempt's own source releases it.
         var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -304,7 +306,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     // The input is resolved only now, so that waiting steps hold no copies of large outputs.
-    private Reply<Assignment> Assign(TaskState state, StepState step, Turn? turn)
+    private Reply<Assignment> Assign(TaskState state, StepState step, QueueTurn? turn)
     {
         if (step.Question is not null)
         {

@@ -19,7 +19,6 @@ using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
-using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
@@ -203,7 +202,7 @@ public static class ToolsExtensions
         system.CloseAfterTermination(prices.Dispose);
         resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices);
         var seller = Seller.Create(system, resolver, peer, catalog);
-        var slots = new SlotRpc(seller, model => resolver.GetService<ModelHost>().GetSlots(model));
+        var slots = new SlotRpc(seller);
         var queue = new CallQueue(system.StartChild(Component.Tools, ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync)), "queue"));
         store.Changed += queue.OnProvidersChanged;
         catalog.Changed += queue.OnProvidersChanged;

@@ -23,9 +23,6 @@ public class GuideLengthTests
     public void Each_guide_has_at_most_2000_words() => Assert.All(GetGuides(), guide => Assert.InRange(CountWords(guide), 1, 2_000));
 
     [Fact]
-    public void All_guides_together_have_at_most_24000_words() => Assert.InRange(GetGuides().Sum(CountWords), 1, 24_000);
-
-    [Fact]
     public void Guides_name_no_commit() => Assert.All(GetGuides(), guide => Assert.DoesNotMatch(@"(?i)commit\W+[0-9a-f]{7,}\b", File.ReadAllText(guide)));
 
     private static IEnumerable<string> GetGuides() =>

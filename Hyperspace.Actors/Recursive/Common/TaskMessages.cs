@@ -21,6 +21,6 @@ internal static class TaskMessages
     /// <param name="Progress">A short description of the progress.</param>
     public sealed record Progressed(TaskId TaskId, string StepId, string Peer, string Progress) : ITaskMessage;
 
-    /// <summary>Reports to the workers' actor whether a task is running in a session, so that a handler with that session frees its slot. No reply is sent.</summary>
+    /// <summary>Reports whether a task is running in a session, so that a handler with that session frees its slot. No reply is sent.</summary>
     public sealed record Awaited(SessionId Session, TaskId Task, bool IsRunning);
 }

@@ -19,7 +19,7 @@ internal static class WorkerRanking
     // One answer that is rated 0 puts a worker behind an untried one, and ten ratings tolerate a difference of 0.2.
     private const double RatingMargin = 0.65;
 
-    /// <summary>Returns the workers whose ratings do not show that another is better. Errors do not count, because a crash says nothing about quality.</summary>
+    /// <summary>Returns the workers whose ratings do not show that another is better. Errors say nothing about quality, and do not count.</summary>
     /// <param name="workers">The candidates, at least one.</param>
     /// <param name="weigh">Returns the sum of the recent ratings of a worker's answers, and their number.</param>
     public static List<DiscoveredTool> FindContenders(List<DiscoveredTool> workers, Func<DiscoveredTool, (double Sum, double Count)> weigh)

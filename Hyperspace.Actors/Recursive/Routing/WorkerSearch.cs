@@ -18,7 +18,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Recursive.Routing;
 
 /// <summary>A worker that can run a step.</summary>
-internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preference) : Candidate(new SlotTarget(Tool.PeerId, Tool.Definition.Name), Preference);
+internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preference)
+    : QueueCandidate(new SlotTarget(Tool.PeerId, Tool.Definition.Name), Preference);
 
 /// <summary>A step's requirements for its worker.</summary>
 /// <param name="Step">The step.</param>
@@ -31,7 +32,7 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
 }
 
 /// <summary>Finds and ranks the workers for a step, busy or not. A waiting line repeats the search of its first step. This type is not thread-safe.</summary>
-internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, WorkerQuery query)
+internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, Predicate<ToolId> wasTried, WorkerQuery query)
 {
     private const int MaxCandidates = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
@@ -79,7 +80,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     private List<DiscoveredTool> Allowed => [.. _listed.Concat(_bidders).DistinctBy(tool => tool.Id).Where(MayReceive)];
 
     /// <summary>Returns the workers, best first. Returns a refusal if there are workers, but waiting for them cannot help.</summary>
-    public async Task<Reply<IReadOnlyList<Candidate>>> RunAsync()
+    public async Task<Reply<IReadOnlyList<QueueCandidate>>> RunAsync()
     {
         if (await DiscoverAsync().ConfigureAwait(false) is { } invalid)
         {
@@ -93,7 +94,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         if (usable.Count == 0)
         {
             // A worker that has left may be restarting.
-            return allowed.Count == 0 || _hasFoundWorkers ? new List<Candidate>() : ExplainUnusable(allowed);
+            return allowed.Count == 0 || _hasFoundWorkers ? new List<QueueCandidate>() : ExplainUnusable(allowed);
         }
 
         _hasFoundWorkers = true;
@@ -168,7 +169,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         }
     }
 
-    private List<Candidate> Rank(List<DiscoveredTool> usable)
+    private List<QueueCandidate> Rank(List<DiscoveredTool> usable)
     {
         var untried = Prefer(usable, tool => !query.Step.FailedWorkers.Contains(tool.Id));
 
@@ -211,7 +212,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     private bool IsResponsive(DiscoveredTool tool) => !network.IsUnresponsive(tool.PeerId);
 
-    private bool IsKnownBad(DiscoveredTool tool) => WorkerRanking.HasPoorReputation(tool) && Weigh(tool, countsErrors: true).Count == 0;
+    // A crash during this peer's own job also lowers a reputation, and must not exclude the worker from the rest of the job.
+    private bool IsKnownBad(DiscoveredTool tool) => !wasTried(tool.Id) && WorkerRanking.HasPoorReputation(tool) && Weigh(tool, countsErrors: true).Count == 0;
 
     private (double Sum, double Count) Weigh(DiscoveredTool tool, bool countsErrors) =>
         services.Outcomes.Weigh(OutcomeKind.Worker, tool.Id.Value, tool.PeerId, countsErrors);

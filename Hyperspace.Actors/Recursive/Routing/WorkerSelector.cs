@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
@@ -22,6 +23,8 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <summary>The tag that marks a tool as a worker.</summary>
     public const string AgentTag = WorkerTags.Agent;
 
+    private readonly ConcurrentDictionary<ToolId, bool> _tried = new();
+
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => network.LocalPeerId;
 
@@ -35,11 +38,11 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <param name="query">The step and its requirements.</param>
     /// <param name="onWaiting">Receives a description of what the step waits for.</param>
     /// <param name="cancellationToken">Ends the wait or the turn.</param>
-    public async Task<Reply<Turn>> WaitAsync(TaskId task, WorkerQuery query, Action<string> onWaiting, CancellationToken cancellationToken)
+    public async Task<Reply<QueueTurn>> WaitAsync(TaskId task, WorkerQuery query, Action<string> onWaiting, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var search = new WorkerSearch(services, network, random, query);
+            var search = new WorkerSearch(services, network, random, _tried.ContainsKey, query);
             var found = await search.RunAsync().ConfigureAwait(false);
             if (found.IsRefused)
             {
@@ -61,6 +64,11 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             // Prices and members can change during a wait.
             if (query.CanAfford(worker) && search.MayReceive(worker))
             {
+                if (_tried.TryAdd(worker.Id, true) && _tried.Count > QueueLimits.MaxRememberedTargets)
+                {
+                    _tried.Clear();
+                }
+
                 return turn;
             }
 
@@ -69,7 +77,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     }
 
     /// <summary>Waits for a step's turn at the only tool that can run it.</summary>
-    public async Task<Reply<Turn>> WaitAsync(TaskId task, WorkerQuery query, ToolId tool, Action<string> onWaiting, CancellationToken cancellationToken)
+    public async Task<Reply<QueueTurn>> WaitAsync(TaskId task, WorkerQuery query, ToolId tool, Action<string> onWaiting, CancellationToken cancellationToken)
     {
         if (ToolDefinitionValidation.ParseId(tool) is not var (provider, name))
         {
@@ -77,19 +85,19 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         }
 
         var target = new SlotTarget(provider.ToString(), name);
-        var work = CreateWork(task, query, target, [new Candidate(target)], search: null, reason => onWaiting(Describe(reason)));
+        var work = CreateWork(task, query, target, [new QueueCandidate(target)], search: null, reason => onWaiting(Describe(reason)));
         return await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns a turn immediately, for a call that continues a step. The steps behind it then know that their line is not at a standstill.</summary>
-    public async Task<Turn?> ResumeAsync(ToolId worker)
+    public async Task<QueueTurn?> ResumeAsync(ToolId worker)
     {
         if (ToolDefinitionValidation.ParseId(worker) is not var (provider, name))
         {
             return null;
         }
 
-        var work = new QueuedWork(worker, job: "", [new Candidate(new SlotTarget(provider.ToString(), name))]) { IsRunning = true };
+        var work = new QueuedWork(worker, job: "", [new QueueCandidate(new SlotTarget(provider.ToString(), name))]) { IsRunning = true };
         return (await getQueue().EnterAsync(work, CancellationToken.None).ConfigureAwait(false)).Value;
     }
 
@@ -114,7 +122,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         TaskId task,
         WorkerQuery query,
         object line,
-        IReadOnlyList<Candidate> workers,
+        IReadOnlyList<QueueCandidate> workers,
         WorkerSearch? search,
         Action<WaitReason> onWaiting
     ) =>

@@ -437,7 +437,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     {
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(session), ActorRefs.NoSender);
         _services
-            .AskSessionAsync<SessionView>(new SessionCommands.End(session, null) { Scope = ProjectScope.Unrestricted })
+            .AskSessionAsync<SessionView>(new SessionCommands.End(session, null, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted })
             .PipeTo(Self, success: _ => new IgnoredReply());
     }
 

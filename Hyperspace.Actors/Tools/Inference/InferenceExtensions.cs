@@ -39,6 +39,7 @@ internal static class InferenceExtensions
                 var tools = registry.Get<ActorKeys.Tools>();
                 var time = resolver.GetService<TimeProvider>();
                 registry.Register<ActorKeys.Models>(system.StartChild(Component.Models, ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
+                resolver.GetService<ToolsRuntime>().Components.Seller.Slots.FindForModel = model => resolver.GetService<ModelHost>().GetSlots(model);
                 var handler = new Lazy<ModelRpc>(() => new(resolver.GetService<ToolsRuntime>().Components.Seller, resolver.GetService<ModelHost>()));
                 resolver.GetService<IRpc>().Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
             }

@@ -468,7 +468,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
             HasAlternative = Command.Waiting == CallWaiting.WhileBusy,
-ResultTag = ResultTag,
+            ResultTag = ResultTag,
             WantsProgress = OnProgress is not null,
         };
 

@@ -79,7 +79,7 @@ internal abstract class ToolCall : IDisposable
     protected bool IsCutShort => Command is { Scope.TokenId: not null, Timeout.TotalMinutes: < 1 } && RemainingTime < Elapsed;
 
     /// <summary>The call's turn at its provider, or null if it has none.</summary>
-    protected Turn? Turn { get; private set; }
+    protected QueueTurn? Turn { get; private set; }
 
     /// <summary>Whether the last try found the provider busy or absent, so that the call waits and is tried again.</summary>
     protected bool IsDeferred { get; private set; }
@@ -187,7 +187,7 @@ internal abstract class ToolCall : IDisposable
 
         var target = new SlotTarget(Command.ToolId.Value[..^(Name.Length + 1)], Name);
         var reason = WaitReason.Busy;
-        var work = new QueuedWork(target, Command.SessionId.Value, [new Candidate(target)])
+        var work = new QueuedWork(target, Command.SessionId.Value, [new QueueCandidate(target)])
         {
             IsRepeat = _lastDeferral is not null,
             AbsenceTimeout = Command.Waiting == CallWaiting.WhileBusy ? TimeSpan.Zero : QueueLimits.RestartTimeout,

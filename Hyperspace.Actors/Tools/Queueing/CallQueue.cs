@@ -33,7 +33,7 @@ internal sealed class CallQueue(IActorRef actor)
         };
 
     /// <summary>Waits until it is the work's turn at one of its providers. The turn lasts until it is ended or the token is canceled.</summary>
-    public async Task<Reply<Turn>> EnterAsync(QueuedWork work, CancellationToken cancellationToken)
+    public async Task<Reply<QueueTurn>> EnterAsync(QueuedWork work, CancellationToken cancellationToken)
     {
         var turn = new TaskCompletionSource<Reply<QueueEffect.Start>>(TaskCreationOptions.RunContinuationsAsynchronously);
         actor.Tell(new CallQueueActor.Enter(work, turn), ActorRefs.NoSender);
@@ -49,7 +49,7 @@ internal sealed class CallQueue(IActorRef actor)
             return start.Refusal;
         }
 
-        return new Turn(actor, start.Value, canceling);
+        return new QueueTurn(actor, start.Value, canceling);
     }
 
     /// <summary>Makes the waiting work search again, because a provider may have appeared or left.</summary>
@@ -57,11 +57,11 @@ internal sealed class CallQueue(IActorRef actor)
 }
 
 /// <summary>The permission to send one piece of work to a provider.</summary>
-internal sealed class Turn(IActorRef queue, QueueEffect.Start start, CancellationTokenRegistration canceling) : IDisposable
+internal sealed class QueueTurn(IActorRef queue, QueueEffect.Start start, CancellationTokenRegistration canceling) : IDisposable
 {
     private bool _hasEnded;
 
-    public Candidate Provider => start.Candidate;
+    public QueueCandidate Provider => start.Candidate;
 
     /// <summary>Whether the provider holds a slot for the work.</summary>
     public bool IsGranted => start.IsGranted;

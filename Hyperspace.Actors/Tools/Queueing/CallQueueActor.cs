@@ -183,7 +183,7 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
 
     private sealed record RequestEnded(QueueEffect.Request Request, bool IsUnreachable) : IDeadLetterSuppression;
 
-    private sealed record Searched(WaitingLine Line, Reply<IReadOnlyList<Candidate>> Found);
+    private sealed record Searched(WaitingLine Line, Reply<IReadOnlyList<QueueCandidate>> Found);
 
     private sealed record Connected(string Peer);
 

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Tools.Queueing;
 internal abstract record QueueEffect
 {
     /// <summary>Gives work its turn at a provider.</summary>
-    public sealed record Start(QueuedWork Work, Candidate Candidate, bool IsGranted) : QueueEffect;
+    public sealed record Start(QueuedWork Work, QueueCandidate Candidate, bool IsGranted) : QueueEffect;
 
     /// <summary>Ends the wait of work that never ran.</summary>
     public sealed record Refuse(QueuedWork Work, Refusal Refusal) : QueueEffect;
@@ -131,6 +131,7 @@ internal sealed class CallQueueState(string self)
         foreach (var state in _targets.Values.Where(state => state.Target.Peer == peer))
         {
             state.OnConnected(now);
+            OnProvidersChanged();
         }
     }
 
@@ -144,7 +145,7 @@ internal sealed class CallQueueState(string self)
     }
 
     /// <summary>Applies the result of a search.</summary>
-    public void OnSearched(WaitingLine line, Reply<IReadOnlyList<Candidate>> found, TimeSpan now)
+    public void OnSearched(WaitingLine line, Reply<IReadOnlyList<QueueCandidate>> found, TimeSpan now)
     {
         line.IsSearching = false;
         line.SearchedAt = now;
@@ -189,7 +190,7 @@ internal sealed class CallQueueState(string self)
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
-    private void Start(QueuedWork work, Candidate candidate, TargetState state)
+    private void Start(QueuedWork work, QueueCandidate candidate, TargetState state)
     {
         var isGranted = state.Start(needsSlot: !work.IsRunning);
         AddRunning(state, 1);
@@ -197,7 +198,7 @@ internal sealed class CallQueueState(string self)
         _effects.Add(new QueueEffect.Start(work, candidate, isGranted));
     }
 
-    private (WaitingLine, Candidate, TargetState)? FindNext(TimeSpan now)
+    private (WaitingLine, QueueCandidate, TargetState)? FindNext(TimeSpan now)
     {
         foreach (var line in _lines.Values.OrderBy(line => (-line.Terms.Depth, line.LastTurn)))
         {
@@ -214,7 +215,7 @@ internal sealed class CallQueueState(string self)
         return null;
     }
 
-    private List<(Candidate Candidate, TargetState State)> GetAcceptable(WaitingLine line, TimeSpan now)
+    private List<(QueueCandidate Candidate, TargetState State)> GetAcceptable(WaitingLine line, TimeSpan now)
     {
         var lowest = Preference.Standby;
         foreach (var provider in line.Providers.Where(provider => !provider.State.IsAbsent && GetPreference(provider) != Preference.Standby))
@@ -230,7 +231,7 @@ internal sealed class CallQueueState(string self)
 
         return line.Providers.FindAll(provider => GetPreference(provider) <= lowest);
 
-        Preference GetPreference((Candidate Candidate, TargetState State) provider) =>
+        Preference GetPreference((QueueCandidate Candidate, TargetState State) provider) =>
             IsDue(provider.State.StandbyUntil, now) ? provider.Candidate.Preference : Preference.Standby;
     }
 
@@ -369,7 +370,7 @@ internal sealed class CallQueueState(string self)
 
     private bool IsUnused(TargetState state) => state.IsIdle && !_lines.Values.Any(line => line.Providers.Exists(provider => provider.State == state));
 
-    private List<(Candidate Candidate, TargetState State)> Resolve(IReadOnlyList<Candidate> candidates)
+    private List<(QueueCandidate Candidate, TargetState State)> Resolve(IReadOnlyList<QueueCandidate> candidates)
     {
         if (_targets.Count > QueueLimits.MaxRememberedTargets)
         {

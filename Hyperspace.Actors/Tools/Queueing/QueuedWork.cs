@@ -19,7 +19,7 @@ internal enum Preference
 }
 
 /// <summary>A provider that can run some work.</summary>
-internal record Candidate(SlotTarget Target, Preference Preference = Preference.Preferred);
+internal record QueueCandidate(SlotTarget Target, Preference Preference = Preference.Preferred);
 
 /// <summary>The reason that work is waiting.</summary>
 internal enum WaitReason
@@ -52,11 +52,11 @@ internal enum TurnOutcome
 /// <param name="line">A key that is equal for all work that the same providers may run.</param>
 /// <param name="job">The session or task to which the work belongs. The jobs of a line take turns.</param>
 /// <param name="candidates">The known providers, best first.</param>
-internal sealed class QueuedWork(object line, string job, IReadOnlyList<Candidate> candidates)
+internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCandidate> candidates)
 {
     public object Line => line;
     public string Job => job;
-    public IReadOnlyList<Candidate> Candidates => candidates;
+    public IReadOnlyList<QueueCandidate> Candidates => candidates;
 
     /// <summary>The number of tasks that await this work through subtasks. Deeper work goes first.</summary>
     public int Depth { get; init; }
@@ -74,7 +74,7 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<Candidat
     public bool EndsAtStandstill { get; init; }
 
     /// <summary>Finds the current providers of the work's line, or is null if they are fixed. A refusal ends all work in the line.</summary>
-    public Func<Task<Reply<IReadOnlyList<Candidate>>>>? SearchAsync { get; init; }
+    public Func<Task<Reply<IReadOnlyList<QueueCandidate>>>>? SearchAsync { get; init; }
 
     /// <summary>Called when the work starts to wait, and when the reason changes. It must not block.</summary>
     public Action<WaitReason>? OnWaiting { get; init; }

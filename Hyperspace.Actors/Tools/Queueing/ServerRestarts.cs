@@ -19,27 +19,30 @@ internal sealed class ServerRestarts(TimeProvider time)
     {
         var run = await call().ConfigureAwait(false);
         var isWaiting = false;
-try
-{
-while (run.IsUnsent && MayBeRestarting(server))
-{
-isWaiting = true;
-server.Update(isAbsent: true);
-await Task.Delay(ConnectInterval, time, cancellationToken).ConfigureAwait(false);
-var repeated = call();
+        try
+        {
+            while (run.IsUnsent && MayBeRestarting(server))
+            {
+                isWaiting = true;
+                server.Update(isAbsent: true);
+                await Task.Delay(ConnectInterval, time, cancellationToken).ConfigureAwait(false);
+                var repeated = call();
 
-// A call that is not refused promptly has connected, and the others must not wait for its result.
-await ((Task)repeated).WaitAsync(ConnectInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-server.Update(isAbsent: repeated.IsCompleted);
-run = await repeated.ConfigureAwait(false);
-}
-}
-finally
-{
-if (isWaiting) { server.Update(isAbsent: false); }
-}
+                // A call that is not refused promptly has connected, and the others must not wait for its result.
+                await ((Task)repeated).WaitAsync(ConnectInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                server.Update(isAbsent: repeated.IsCompleted);
+                run = await repeated.ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            if (isWaiting)
+            {
+                server.Update(isAbsent: false);
+            }
+        }
 
-if (!run.IsUnsent)
+        if (!run.IsUnsent)
         {
             _outages.GetOrCreateValue(server).Value = 0;
         }

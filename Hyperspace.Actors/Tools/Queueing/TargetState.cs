@@ -17,6 +17,9 @@ internal sealed class TargetState(SlotTarget target)
     // The number of grants for which a call is on its way.
     private int _claims;
 
+    // The number of running calls that began before an outage, and may have lost their slots.
+    private int _interrupted;
+
     // The number of calls that can still have taken a grant, with or without a claim.
     private int _unmatchedCalls;
 
@@ -62,7 +65,7 @@ internal sealed class TargetState(SlotTarget target)
     private int Grants => Requests.Values.Count(allowed => allowed > 0);
 
     // A request can overtake a call without a grant. That call takes the grant, which must therefore not start another.
-    private bool HasGrant => Requests.Count > 0 && Grants > _claims && Running < Requests.Values.Max();
+    private bool HasGrant => Requests.Count > 0 && Grants > _claims && Running - _interrupted < Requests.Values.Max();
 
     /// <summary>Takes a slot. Returns whether the provider has granted it.</summary>
     public bool Start(bool needsSlot)
@@ -91,6 +94,7 @@ internal sealed class TargetState(SlotTarget target)
     public bool End(TurnOutcome outcome, bool wasGranted, TimeSpan now)
     {
         Running--;
+        _interrupted = Math.Max(0, _interrupted - 1);
         var isGrantLeft = wasGranted && outcome == TurnOutcome.Unused;
         _claims = Math.Clamp(isGrantLeft ? _claims - 1 : _claims, 0, Running);
         if (outcome is TurnOutcome.Busy or TurnOutcome.Absent)
@@ -155,6 +159,7 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>Ends the pause of a provider that has connected again.</summary>
     public void OnConnected(TimeSpan now)
     {
+        _interrupted = Running;
         PausedUntil = now;
         TroubleSince = IsAbsent ? now : null;
     }
@@ -201,6 +206,7 @@ internal sealed class TargetState(SlotTarget target)
         _window = 0;
         IsFull = true;
         IsAbsent = isAbsent;
+        _interrupted = isAbsent ? Running : _interrupted;
     }
 
     // A provider that keeps no request cannot wake the queue, so it must be asked again.

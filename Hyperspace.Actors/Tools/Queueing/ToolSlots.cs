@@ -5,6 +5,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Queueing;
@@ -27,6 +28,9 @@ internal sealed class ToolSlots
         cluster?.ListOwnCalls = ListHttpCalls;
         cluster?.CallsChanged += () => _servers.Values.ToList().ForEach(pool => pool.Queue.StartWaiting());
     }
+
+    /// <summary>Returns the slots of a model's backend, or null until the models have started.</summary>
+    public Func<SoldModel, SlotPool?> FindForModel { get; set; } = _ => null;
 
     /// <summary>Returns whether programs serve a tool over their connections to this peer.</summary>
     public static bool IsProgram(ToolProvider provider) => provider.Type is ToolProvider.AgentType or ToolProvider.ConnectionType;

@@ -22,7 +22,7 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
     public (QueuedWork Work, TimeSpan At) Oldest => _byAge.First().Value;
 
     /// <summary>The providers, best first.</summary>
-    public List<(Candidate Candidate, TargetState State)> Providers { get; set; } = [];
+    public List<(QueueCandidate Candidate, TargetState State)> Providers { get; set; } = [];
 
     /// <summary>The number of the line's latest turn among all lines.</summary>
     public long LastTurn { get; set; }

@@ -34,8 +34,8 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <summary>Whether the backend reported that it rejected the arguments.</summary>
     public bool IsRejected { get; init; }
 
-/// <summary>Whether the tool's server refused the connection, so that the tool has certainly not run.</summary>
-public bool IsUnsent { get; init; }
+    /// <summary>Whether the tool's server refused the connection, so that the tool has certainly not run.</summary>
+    public bool IsUnsent { get; init; }
 
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];

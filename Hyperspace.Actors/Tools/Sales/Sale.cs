@@ -414,11 +414,12 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
         var server = order.HasAlternative ? null : seller.Slots.Find(order.Name, Tool.Provider);
-var run = await (server is null ? RunToolAsync() : seller.Restarts.RunAsync(server, RunToolAsync, stop)).ConfigureAwait(false);
-await ObserveBackendAsync(run.Backend, run.Error).ConfigureAwait(false);
-return run;
+        var run = await (server is null ? RunToolAsync() : seller.Restarts.RunAsync(server, RunToolAsync, stop)).ConfigureAwait(false);
+        await ObserveBackendAsync(run.Backend, run.Error).ConfigureAwait(false);
+        return run;
 
-Task<ToolRunResult> RunToolAsync() => runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, runner.WithCaller(Parameters, order.Caller), call, stop);
+        Task<ToolRunResult> RunToolAsync() =>
+            runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, runner.WithCaller(Parameters, order.Caller), call, stop);
     }
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)

@@ -53,7 +53,7 @@ internal sealed class Seller(
     public BackendHealth Backends { get; } = new(peer, catalog, cluster);
     public ToolSlots Slots { get; } = new(peer.Time, cluster);
     public ServerRestarts Restarts { get; } = new(peer.Time);
-public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
+    public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
     public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);
     public UnsentResponseLimiter Responses { get; } = new() { IsStranger = caller => !peer.Directory.IsTrusted(caller) };
 

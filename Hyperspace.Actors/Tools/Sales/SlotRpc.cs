@@ -1,16 +1,13 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Tools.Queueing;
-using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>Serves <c>tool.slot</c> for other peers and for this peer's own queue.</summary>
-/// <param name="seller">The seller.</param>
-/// <param name="getModelSlots">Returns the slots of a model's backend.</param>
-internal sealed class SlotRpc(Seller seller, Func<SoldModel, SlotPool> getModelSlots)
+internal sealed class SlotRpc(Seller seller)
 {
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
     {
@@ -49,7 +46,7 @@ internal sealed class SlotRpc(Seller seller, Func<SoldModel, SlotPool> getModelS
         if (request.IsModel)
         {
             var model = seller.Catalog.State.Models.GetValueOrDefault(request.Name);
-            return model is not null && (isOwn || seller.Offers(model.Offer.Audience, call.Caller)) ? getModelSlots(model) : null;
+            return model is not null && (isOwn || seller.Offers(model.Offer.Audience, call.Caller)) ? seller.Slots.FindForModel(model) : null;
         }
 
         if (seller.Catalog.State.Tools.GetValueOrDefault(request.Name) is not { } tool)

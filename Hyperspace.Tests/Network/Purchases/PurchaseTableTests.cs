@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
@@ -100,7 +101,7 @@ public sealed class PurchaseTableTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Call_to_a_lost_seller_fails_within_14_round_trips()
+    public async Task Call_to_a_lost_seller_fails_within_the_time_of_a_restart_and_14_round_trips()
     {
         var market = await StartAsync(isRelayed: false);
         (market.Result, market.Link.Delay) = ("r", TimeSpan.FromMilliseconds(160));
@@ -116,7 +117,7 @@ public sealed class PurchaseTableTests : VirtualTimeTest
 
         var orders = await Task.WhenAll(Enum.GetValues<Product>().Except([Product.TaskStep]).Select(product => market.BuyAsync(product)));
 
-        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 0, 14 * 0.4);
+        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 0, QueueLimits.RestartTimeout.TotalSeconds + (14 * 0.4));
         market.Link.Reset();
         market.Link.Heal();
         await AssertSettledAsync(market, [first, .. orders]);

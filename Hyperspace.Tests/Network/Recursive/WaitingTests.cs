@@ -184,7 +184,10 @@ public sealed class WaitingTests : VirtualTimeTest
                 var views = _running < slots.Sum() ? await Task.WhenAll(tasks.TakeLast(17).Select(id => GetAsync(Caller, id))) : [];
                 var isWaiting = views.Any(task => $"{task["status"]} {task["steps"]![0]!["status"]} {task["steps"]![0]!["attempts"]}" == "working waiting 0");
                 idle = isWaiting ? idle + 1 : 0;
-                Assert.True(idle <= 10, $"A slot idles while a step waits.\n{Network.History}");
+                Assert.True(
+                    idle <= 10,
+                    $"A slot idles while a step waits.\n{string.Join('\n', views.Select(task => task["steps"]!.ToJsonString()))}\n{Network.History}"
+                );
                 Assert.InRange(await GetCommittedAsync(sessions[^1]), 0, Budget);
             }
         }

@@ -1,4 +1,8 @@
+using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Client.Api;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 
@@ -58,6 +62,33 @@ public sealed class SharedBackendTests : RealTimeTest
                     )
                 )["content"];
         }
+    }
+
+    [Fact]
+    public async Task Calls_wait_for_an_HTTP_server_that_restarts()
+    {
+        var peers = await Network.StartStrangersAsync(2);
+        var (buyer, seller) = (peers[0], peers[1]);
+        await using var old = await LoopbackSite.StartAsync(app => app.MapPost("/", () => "old"));
+        var url = old.Urls.First();
+        var tool = await seller.OfferAsync(new(url), "version", 0.001m);
+        await buyer.DiscoverAsync(tool);
+        var call = new ToolInvoke(tool, (await buyer.CallAsync(new StateBegin(1))).Id);
+        await buyer.CallAsync(call);
+
+        await old.StopAsync();
+        var calls = Task.WhenAll(Enumerable.Range(0, 5).Select(_ => buyer.CallAsync(call)));
+        var sales = seller.Get<ToolsRuntime>().Components.Seller;
+        var slots = sales.Slots.Find("version", sales.Catalog.State.Tools["version"].Provider)!;
+        await Network.UntilAsync(async () => (await slots.RequestAsync("probe", false, default).FirstAsync()).State == Contracts.Wire.SlotState.Absent);
+        await using var restarted = await LoopbackSite.StartAsync(app =>
+        {
+            app.Urls.Add(url);
+            app.MapPost("/", () => "new");
+        });
+
+        Assert.All(await calls, result => Assert.Equal("new", result.Content));
+        Assert.Equal(0.006m, (await buyer.CallAsync(new StateGet(call.SessionId))).Budget.Spent);
     }
 
     private sealed record Call(bool Waits);

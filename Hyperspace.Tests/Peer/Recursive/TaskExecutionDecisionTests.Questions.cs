@@ -126,7 +126,7 @@ public partial class TaskExecutionDecisionTests
         var task = Driver.Funded().Route(Second).Reply(busy).Route(First).Reply(Error(ErrorCodes.ToolFailed)).Route(Second).Reply(busy).Route(Second);
         (ToolId?, bool, string?)[] expected = [(First.Worker, true, "TOOL_FAILED: Injected failure."), (Second.Worker, false, null)];
         Assert.Equal(expected, task.Execution.GetView()!.Steps[0].Attempts.Select(attempt => (attempt.Worker, attempt.EndedAt is not null, attempt.Error)));
-        Assert.Equal(4, task.Execution.GetView()!.Steps[0].Attempt);
+        Assert.Equal(2, task.Execution.GetView()!.Steps[0].Attempt);
     }
 
     [Theory]

@@ -41,6 +41,7 @@ public class SessionJournalTests
     {
         ["session-begun:1"] = new SessionEvents.Begun(new SessionId("s-1"), "agent", Micro(100), "{}", Start),
         ["session-reserved:1"] = new SessionEvents.AmountReserved("r-1", Micro(30), "peer/search", "peer:USDC", "h", Start),
+        ["session-resized:1"] = new SessionEvents.Resized("r-1", Micro(3000)),
         ["session-committed:1"] = new SessionEvents.Committed("r-1", Full),
         ["session-refund-claimed:1"] = new SessionEvents.RefundClaimed("k"),
         ["session-refunded:1"] = new SessionEvents.Refunded("r-1", Micro(3000)),
@@ -59,6 +60,7 @@ public class SessionJournalTests
         "0a03722d3112420a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a0908b8171204555344433a0e544f4f4c5f4641494c4544206e6f42027b7d4a00"
     )]
     [InlineData("session-released:1", "0a03722d3112290a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a06120455534443")]
+    [InlineData("session-resized:1", "0a03722d31120908b817120455534443")]
     [InlineData("session-refund-claimed:1", "0a016b")]
     [InlineData("session-refunded:1", "0a03722d31120908b817120455534443")]
     [InlineData("session-usage-reported:1", "0a016d120908b8171204555344431807")]

@@ -1634,7 +1634,7 @@ export interface RecursiveServeParams {
   price?: number | string | null | undefined
   /** The currency of the price. Default: "USDC". */
   currency?: string | null | undefined
-  /** The maximum number of tasks that you work on concurrently. Defaults to 1, or to 2 for a public worker of a peer in a circle, because strangers get half. */
+  /** The maximum number of tasks that you work on concurrently. Defaults to 1. Further tasks wait, unpaid. A task that awaits a subtask does not count. */
   atOnce?: number | null | undefined
   /** The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
@@ -2046,7 +2046,7 @@ export interface ToolServeParams {
   price?: number | string | null | undefined
   /** The currency of the price. Default: "USDC". */
   currency?: string | null | undefined
-  /** The maximum number of concurrent calls on this connection. Strangers get half. Default: 100. */
+  /** The maximum number of concurrent calls on this connection. Further calls wait, unpaid. Default: 100. */
   atOnce?: number | null | undefined
   /** The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined

@@ -203,7 +203,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     }
 
     /// <summary>Waits for a request's turn at a seller. Returns null, and sets the request's error, if no seller is left.</summary>
-    private async Task<(ModelSeller Seller, Turn Turn)?> WaitForSellerAsync(Request request, CancellationToken cancellationToken)
+    private async Task<(ModelSeller Seller, QueueTurn Turn)?> WaitForSellerAsync(Request request, CancellationToken cancellationToken)
     {
         // The line can outlive this request, whose later failures must not affect its search.
         var terms = request with { };
@@ -244,7 +244,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         request.Error ??= notFound;
         return null;
 
-        async Task<Reply<IReadOnlyList<Candidate>>> SearchAsync() =>
+        async Task<Reply<IReadOnlyList<QueueCandidate>>> SearchAsync() =>
             _router.ToCandidates((await RankAsync(terms, CancellationToken.None).ConfigureAwait(false)).Sellers, request.Job);
     }
 

@@ -44,12 +44,12 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
     /// Returns when each of some ranked sellers gets a job. A trusted seller's work overflows only to equals that cost no more. A stranger's also
     /// overflows to more expensive strangers, because a free identity could otherwise block a model with a low price.
     /// </summary>
-    public List<Candidate> ToCandidates(List<ModelSeller> ranked, ModelJob job)
+    public List<QueueCandidate> ToCandidates(List<ModelSeller> ranked, ModelJob job)
     {
         lock (_gate)
         {
             var now = time.GetUtcNow();
-            return ranked.ConvertAll(seller => new Candidate(
+            return ranked.ConvertAll(seller => new QueueCandidate(
                 seller.Target,
                 seller switch
                 {

@@ -118,6 +118,29 @@ public sealed class FallbackTests : VirtualTimeTest
         Assert.Equal(("PEER_UNREACHABLE", 0), (await Buyer.CallAsync(call).ErrorCodeAsync(), tool.Served));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Burst_goes_to_the_second_stranger_without_waiting_for_one_that_withdrew_or_stopped(bool withdraws)
+    {
+        await Buyer.CallAsync("trust.set", new { peerId = First.Id, relation = "stranger" });
+        var tool = await CountingTool.StartAsync(Network);
+        var call = await CreateCallAsync(await OfferAsync(First, tool.Url, Price));
+        await OfferAsync(Second, tool.Url, Price);
+        await (withdraws ? First.CallAsync(new ToolUnregister("count")) : First.StopAsync());
+        await Network.PassAsync(TimeSpan.FromSeconds(2));
+        var started = Network.Time.GetTimestamp();
+
+        var results = await Task.WhenAll(
+            Enumerable
+                .Range(0, 80)
+                .Select(i => Buyer.CallAsync(call with { IdempotencyKey = $"k{i}", Params = JsonSerializer.SerializeToElement(new { number = i }) }))
+        );
+
+        Assert.Equal((80, 80), (results.Count(result => result.Ok), tool.Served));
+        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 0, 5);
+    }
+
     private async Task<ToolInvoke> CreateCallAsync(string id) =>
         new(id, (await Buyer.CallAsync(new StateBegin(1))).Id, JsonSerializer.SerializeToElement(new { number = 1 }), IdempotencyKey: "k", Fallback: "count");
 

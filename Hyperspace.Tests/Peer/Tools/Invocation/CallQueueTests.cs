@@ -8,9 +8,9 @@ namespace Hyperspace.Tests.Tools.Invocation;
 /// <summary>Tests the caller's queue and the provider's slots without a network.</summary>
 public class CallQueueTests
 {
-    private static readonly Candidate First = new(new SlotTarget("first", "work"));
-    private static readonly Candidate Second = new(new SlotTarget("second", "work"), Preference.Overflow);
-    private static readonly Candidate Third = new(new SlotTarget("third", "work"), Preference.Standby);
+    private static readonly QueueCandidate First = new(new SlotTarget("first", "work"));
+    private static readonly QueueCandidate Second = new(new SlotTarget("second", "work"), Preference.Overflow);
+    private static readonly QueueCandidate Third = new(new SlotTarget("third", "work"), Preference.Standby);
 
     [Fact]
     public void Calls_to_an_idle_provider_need_no_slot_request()
@@ -110,7 +110,7 @@ public class CallQueueTests
         Assert.Equal(SlotState.Granted, (await pool.RequestAsync("member", isStranger: false, default).FirstAsync()).State);
     }
 
-    private static QueuedWork CreateWork(params Candidate[] providers) => new("line", "job", providers);
+    private static QueuedWork CreateWork(params QueueCandidate[] providers) => new("line", "job", providers);
 
     /// <summary>A queue and its providers, whose messages arrive in any order.</summary>
     private sealed class World(int capacity)

@@ -32,7 +32,7 @@ class SyncHAPClient(Api):
         token: Optional[str] = None,
         autostart: Union[bool, Sequence[str]] = False,
         command: Union[str, Sequence[str]] = "hyperspace",
-        retries: int = 4,
+        retries: int = 5,
         timeout: float = 660.0,
         folder: Union[str, "os.PathLike[str]", None] = None,
         budget: Budget = 1,
