@@ -112,6 +112,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             Project = command.Project ?? "",
             Origin = GetOrigin(command),
             TenantId = command.Scope.TenantId,
+            Dated = command.At is not null,
         };
         var limited = command.Scope.Limit(audience, content.Origin);
         if (limited != audience)
@@ -140,25 +141,40 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             .Where(copy => copy.Session == note.Session && copy.Project == note.Project && (command.At is null || copy.WallMs == note.WallMs))
             .ToList();
         var target = notes.Find(decision.Records.OfType<ReplacementRecord>().FirstOrDefault()?.ReplacedId);
-        List<NoteInfo> replaced = target is null || copies.Contains(target) ? [] : [target];
+        List<NoteInfo> replaced = target is null ? [] : [target];
         if (copies.Find(copy => IsUnchanged(copy, note, target)) is { } existing)
         {
             var id = NoteId.Format(existing.Route, existing.Scope, existing.Id);
-            return decision with { Records = [.. replaced.Except(notes.GetReplacedBy(existing)).Select(old => MarkReplaced(old, id))], Existing = existing };
+            return decision with
+            {
+                Records = [.. replaced.Except([.. copies, .. notes.GetReplacedBy(existing)]).Select(old => MarkReplaced(old, id))],
+                Existing = existing,
+            };
         }
 
         var item = (ItemRecord)decision.Records[0];
-        var outdated = copies.FindAll(copy => copy.IsChangeableIn(command.Scope));
-        var marks = replaced.Union(outdated.SelectMany(notes.GetReplacedBy)).Select(old => MarkReplaced(old, item.NoteId));
-        return decision with { Records = [item, .. marks, .. Forget(outdated, isWholeScope: false)], Forgotten = outdated };
+        var outdated = copies.FindAll(copy => copy.IsChangeableIn(command.Scope) && (command.At is not null || !copy.IsDated));
+        var marks = replaced.Except(outdated).Union(outdated.SelectMany(notes.GetReplacedBy)).Select(old => MarkReplaced(old, item.NoteId));
+        if (copies is [var newest, ..] && notes.GetReplacementId(newest) is { } correction && !IsRestored(newest, target))
+        {
+            marks = marks.Append(MarkReplaced(note, correction));
+        }
+
+        return decision with
+        {
+            Records = [item, .. marks, .. Forget(outdated, isWholeScope: false)],
+            Forgotten = outdated,
+        };
     }
 
+    private bool IsUnchanged(NoteInfo copy, NoteInfo note, NoteInfo? target) =>
+        !IsRestored(copy, target) && copy.ExpiresMs == note.ExpiresMs && copy.Tags.ToHashSet().SetEquals(note.Tags);
+
     // A repeated import must not undo a correction. A replaced text becomes current again only by replacing another note, or once its replacement is deleted.
-    private bool IsUnchanged(NoteInfo copy, NoteInfo note, NoteInfo? target)
+    private bool IsRestored(NoteInfo copy, NoteInfo? target)
     {
         var isRepeat = target is null || notes.GetReplacedBy(copy).Contains(target);
-        var isRestored = notes.GetReplacementId(copy) is { } newer && (!isRepeat || notes.Find(NoteId.GetEnvelopeId(newer)) is null);
-        return !isRestored && copy.ExpiresMs == note.ExpiresMs && copy.Tags.ToHashSet().SetEquals(note.Tags);
+        return notes.GetReplacementId(copy) is { } newer && (!isRepeat || notes.Find(NoteId.GetEnvelopeId(newer)) is null);
     }
 
     private MemoryRecord MarkReplaced(NoteInfo old, string noteId)

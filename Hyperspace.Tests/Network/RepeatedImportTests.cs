@@ -35,6 +35,23 @@ public sealed class RepeatedImportTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Import_with_other_tags_keeps_corrections_and_dated_notes()
+    {
+        var peer = await Network.StartAsync("alice");
+        var monday = await StoreAsync(peer, Monday with { Replaces = await StoreAsync(peer, Sunday) });
+        var sunday = await StoreAsync(peer, Sunday with { Tags = ["ops"] });
+        var listed = await peer.CallAsync(new MemoryList());
+        Assert.Equal([(sunday, monday), (monday, null)], listed.Select(note => (note.Id, note.ReplacedBy)));
+
+        var entry = Sunday with { SessionId = "diary" };
+        await StoreAsync(peer, entry with { At = DateTimeOffset.UnixEpoch.AddYears(30) });
+        await StoreAsync(peer, entry with { At = Network.Time.GetUtcNow().AddSeconds(-1) });
+        await StoreAsync(peer, entry with { Tags = ["draft"] });
+        await StoreAsync(peer, entry with { Tags = ["final"] });
+        Assert.Equal(3, (await peer.CallAsync(new MemoryList(SessionId: "diary"))).Count);
+    }
+
+    [Fact]
     public async Task Correction_survives_a_repeated_import_and_an_update_until_it_is_reverted_or_deleted()
     {
         var peer = await Network.StartAsync("alice");

@@ -339,6 +339,9 @@ internal sealed record NoteInfo
     /// <summary>Whether this peer can read the note's content.</summary>
     public bool IsReadable { get; init; }
 
+    /// <summary>Whether the caller chose the note's time.</summary>
+    public bool IsDated { get; init; }
+
     /// <summary>Whether the note is held, or is shared with an outside origin.</summary>
     public bool IsUnapproved { get; init; }
 
@@ -360,6 +363,9 @@ internal sealed record NoteInfo
             Id = record.Id,
             Scope = record.Scope,
             Seq = record.Item.Seq,
+
+            // Older notes lack the flag, but a sequence number is about the time of writing.
+            IsDated = content?.Dated == true || record.Envelope.Time.WallMs + TimeSpan.MillisecondsPerMinute < record.Item.Seq,
             IsUnapproved = content?.HasHeldFor == true || record.Item.Open?.Origin >= TextOrigin.Web,
             WallMs = record.Envelope.Time.WallMs,
             ExpiresMs = record.Item.ExpiresMs,
