@@ -272,7 +272,7 @@ internal static partial class ContextRules
     private static partial Regex LabelEnd { get; }
 
     // A document, an anchor, or a path of words.
-    [GeneratedRegex(@"^( [\w./-]+\.(html?|mdx?|rst|pdf)(\#|$) | ([a-z-]*[/\#])+([a-z]+[0-9]{0,2}([-_/\#]|$))+$ )", Options)]
+    [GeneratedRegex(@"^( [\w./-]+\.(html?|mdx?|rst|pdf)(\#|$) | (\#|([a-z-]*/)+\#?)([a-z]+[0-9]{0,2}([-_/\#]|$))+$ )", Options)]
     private static partial Regex LinkTarget { get; }
 
     // The words that follow "password" or an option in a sentence about it.
