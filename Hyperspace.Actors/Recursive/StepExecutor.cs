@@ -97,7 +97,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             || await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false)
         )
         {
-            return Assign(state, search.Step, turn.Value);
+            return await AssignIfPayableAsync(state, search.Step, turn.Value).ConfigureAwait(false);
         }
 
         turn.Value.End(TurnOutcome.Absent);
@@ -303,6 +303,23 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
 
         return await waiting.ConfigureAwait(false);
+    }
+
+    // Other tasks may have used the budget on which this task draws.
+    private async Task<Reply<Assignment>> AssignIfPayableAsync(TaskState state, StepState step, QueueTurn turn)
+    {
+        if (turn.Provider is WorkerCandidate { Tool: { Definition.Price: { IsZero: false } price } tool })
+        {
+            var check = new SessionCommands.Check(TaskServices.GetSessionId(state.Begun.Id), tool.Id.Value, price);
+            var verdict = await services.AskSessionAsync<GuardVerdict>(check).ConfigureAwait(false);
+            if (verdict.Value is not { Allowed: true })
+            {
+                turn.Dispose();
+                return verdict.Refusal ?? new Refusal(ErrorCodes.BudgetExceeded, "The session cannot pay another worker.");
+            }
+        }
+
+        return Assign(state, step, turn);
     }
 
     // The input is resolved only now, so that waiting steps hold no copies of large outputs.

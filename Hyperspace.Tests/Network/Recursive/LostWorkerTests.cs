@@ -1,4 +1,6 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Recursive;
@@ -45,5 +47,24 @@ public sealed class LostWorkerTests : VirtualTimeTest
 
         // Otherwise free identities could make the agent work without limit.
         Assert.Equal(isCircle ? 0m : 0.01m, (await first.CallAsync("ledger.today"))!["strangerCreditUsed"]!.GetValue<decimal>());
+    }
+
+    [Fact]
+    public async Task Lost_worker_keeps_its_step_if_a_sibling_task_has_spent_the_price_of_a_replacement()
+    {
+        var peers = await Network.StartCircleAsync(3);
+        var (caller, first, second) = (peers[0], peers[1], peers[2]);
+        await using var lost = await TaskAgent.ServeAsync(first, "sum", (_, _) => Task.FromResult<JsonNode?>(null), price: 0.01);
+        var session = await caller.CallAsync(new StateBegin(0.02m));
+        var run = new RecursiveRun(JsonSerializer.SerializeToElement("x"), "sum", SessionId: session.Id);
+        var task = await caller.CallAsync(run with { Wait = false });
+        await Network.UntilAsync(() => !lost.Tasks.IsEmpty);
+        await using var idle = await TaskAgent.ServeAsync(second, "sum", (_, _) => Task.FromResult<JsonNode?>("second"), price: 0.01);
+        Assert.Equal(0.01m, (await caller.CallAsync(run)).Spent);
+
+        Network.Partition(first);
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+        task = await caller.CallAsync(new RecursiveGet(task.TaskId));
+        Assert.Equal((null, 1), (task.Error, task.Steps[0].Attempts));
     }
 }
