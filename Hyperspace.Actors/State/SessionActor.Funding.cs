@@ -13,6 +13,7 @@ namespace Hyperspace.Actors.State;
 internal sealed partial class SessionActor
 {
     private static readonly TimeSpan DrawTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DrawRetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly Queue<(ISessionMessage Command, IActorRef Caller)> _unfunded = new();
     private SessionFunding _funding = SessionFunding.Initial;
@@ -58,6 +59,8 @@ internal sealed partial class SessionActor
         _draw = null;
         if (done.Reply.Value is { } drawn)
             _funding = _funding.OnDrawn(drawn);
+        else if (done.Reply.Refusal is { Code: not (ErrorCodes.SessionEnded or ErrorCodes.SessionNotFound) })
+            Timers.StartSingleTimer(typeof(RetryDraw), new RetryDraw(), DrawRetryDelay);
         for (var i = 0; _unfunded.TryPeek(out var next); i++)
         {
             var isCovered = _funding.Covers(_state, next.Command);
@@ -75,6 +78,17 @@ internal sealed partial class SessionActor
         _dequeuedCaller = null;
         DrawIfNeeded();
     }
+
+    // After a failed draw, the parent may hold more than this session uses.
+    private void OnRetryDraw()
+    {
+        if (_draw is not null)
+            return;
+        _funding = _funding with { Expected = null };
+        DrawIfNeeded();
+    }
+
+    private sealed record RetryDraw;
 
     private sealed record DrawCompleted(SessionCommands.Draw Request, int Commands, Reply<Drawn> Reply);
 }

@@ -80,6 +80,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         );
         Command<ISessionMessage>(ExecuteWhenFunded);
         Command<DrawCompleted>(OnDrawCompleted);
+        Command<RetryDraw>(_ => OnRetryDraw());
         Command<PollPayment>(OnPollPayment);
         Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(_state!.Begun.Id, missed.Key), ActorRefs.Nobody));
         Command<PaymentStatus>(payment =>
@@ -370,7 +371,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void PassivateIfIdle()
     {
-        if (_state is null || (_state.Open.IsEmpty && !MayReceiveRefund(_state)))
+        var isDrawing = _state is { Ended: null } && (_draw is not null || Timers.IsTimerActive(typeof(RetryDraw)));
+        if (_state is null || (_state.Open.IsEmpty && !isDrawing && !MayReceiveRefund(_state)))
             Context.Parent.Tell(new Passivate(StopEntity.Instance));
     }
 

@@ -39,6 +39,22 @@ public class SessionActorTests
     }
 
     [Fact]
+    public async Task Task_returns_its_surplus_to_the_parent_after_a_failed_draw()
+    {
+        await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
+        var child = new SessionId("ses_task_1");
+        await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
+        await Ask<Reserved>(engine, Reserve("task_1", 0));
+        await Ask<SessionView>(engine, new SessionCommands.Begin(child, null, Micro(100), null) { Parent = Id });
+        await Ask<Reserved>(engine, Reserve("r", 30) with { SessionId = child });
+
+        var sessions = engine.Get<ActorKeys.Sessions>();
+        ActorRegistry.For(engine.System).Register<ActorKeys.Sessions>(engine.System.ActorOf(Props.Create(() => new FirstDrawFails(sessions))), overwrite: true);
+        await Ask<SessionView>(engine, new SessionCommands.Commit(child, "r", Micro(10), Work()));
+        Assert.Equal(Micro(10), (await EventuallyView(engine, view => view.Budget.Reserved != Micro(30))).Budget.Reserved);
+    }
+
+    [Fact]
     public async Task Unknown_session_returns_session_not_found()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
@@ -382,6 +398,19 @@ public class SessionActorTests
                 queries.Enqueue(resolve.RequestId);
                 Sender.Tell(outcomes[resolve.RequestId]);
             });
+    }
+
+    private sealed class FirstDrawFails : ReceiveActor
+    {
+        public FirstDrawFails(IActorRef sessions)
+        {
+            Receive<SessionCommands.Draw>(_ =>
+            {
+                Sender.Tell(new Refusal(ErrorCodes.JournalFailed, "The disk is full."));
+                Become(() => ReceiveAny(sessions.Forward));
+            });
+            ReceiveAny(sessions.Forward);
+        }
     }
 
     private sealed class Watcher : ReceiveActor
