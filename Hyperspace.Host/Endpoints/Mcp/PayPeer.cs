@@ -72,6 +72,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         }
 
         var channel = await run.Api.CallAsync(new MicropaymentsChannelGet(payment.ChannelId), cancellationToken);
+        await CloseHandleAsync(run, payment.ChannelId, cancellationToken);
         run.RemoveIdempotencyKey(call);
         var creditNote = channel.OnChain ? "" : " on credit. The user now owes this amount";
         return TextResult($"Paid {payment.Cost} USDC to {payee}{creditNote}.");
@@ -128,9 +129,18 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         {
             // The payment was rejected and nothing was paid, so the next identical call is a new payment.
             run.RemoveIdempotencyKey(call);
+            if (e.Code != ErrorCodes.ChannelNotFound)
+            {
+                await CloseHandleAsync(run, payment.ChannelId.Value, cancellationToken);
+            }
+
             throw;
         }
     }
+
+    // A handle serves one payment. An ID without a handle names the shared channel, which stays open.
+    private static Task CloseHandleAsync(AgentRun run, string channelId, CancellationToken cancellationToken) =>
+        ChannelId.Split(channelId).Handle is null ? Task.CompletedTask : run.Api.CallAsync(new MicropaymentsChannelClose(channelId), cancellationToken);
 
     private sealed record Arguments(string To, decimal Amount, string Reason, string? Unfinished = null);
 

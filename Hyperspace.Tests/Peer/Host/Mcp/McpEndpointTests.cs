@@ -297,13 +297,13 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = _buyer.DataDirectory });
         using var others = new AgentRunCache(api, TimeProvider.System);
         var session = await others.GetOrCreate(_run, AgentRunCache.DefaultBudget).GetSessionIdAsync(default);
-        var channel = (await api.CallAsync(new Client.Api.MicropaymentsChannelList())).First(c =>
-            c is { Side: "payer", Phase: "open" } && c.PeerId == _seller.Id
-        );
+        var channel = await api.CallAsync(new Client.Api.MicropaymentsChannelOpen(_seller.Id, 0.1m));
         await api.CallAsync(new Client.Api.MicropaymentsChannelPay(channel.ChannelId!, 0.1m, "a review", "begun", session));
         var again = Payment(0.1m);
         again["unfinished"] = $"{session} {channel.ChannelId} begun";
         Assert.Equal($"Paid 0.1 USDC to {_seller.Id} on credit. The user now owes this amount.", await CallSuccessfullyAsync(client, "pay", again));
+        Assert.Equal("closed", (await api.CallAsync(new Client.Api.MicropaymentsChannelGet(channel.ChannelId!))).Phase);
+        await CallSuccessfullyAsync(client, "pay", again);
         Assert.Equal(before + 0.7m, await PaidAsync());
 
         Dictionary<string, object?> Payment(decimal amount) =>
