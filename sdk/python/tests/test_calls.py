@@ -114,6 +114,17 @@ class Calls(WithAsyncClient):
             self.assertEqual("completed", self.wait_for(self.client.recursive.run("x")).status)
         self.assertEqual(1, len({params["idempotencyKey"] for params in self.peer.params("recursive.run")}))
 
+    def test_task_without_a_worker_logs_one_warning(self) -> None:
+        waiting = result({"taskId": "task_1", "steps": [{"progress": "no worker is known for task type 'typo'"}]})
+        checked = Event()
+        self.peer.responses["recursive.run"] = lambda call, handler: (call["params"].get("wait") is False or checked.wait(10), waiting(call, handler))
+        self.peer.responses["recursive.get"] = in_sequence(waiting, lambda call, handler: (waiting(call, handler), checked.set()))
+        with mock.patch("hap_sdk._async.calls._PROGRESS_DELAYS", [0.01]), mock.patch("hap_sdk._sync.calls._PROGRESS_DELAYS", [0.01]):
+            with self.assertLogs("hap_sdk", "WARNING") as logs:
+                self.wait_for(self.client.recursive.run("x", plan={"steps": [{"id": "a", "taskType": "typo"}]}))
+        self.assertEqual(["WARNING:hap_sdk:Task task_1 is waiting: no worker is known for task type 'typo'."], logs.output)
+        self.assertEqual(1, len({params["idempotencyKey"] for params in self.peer.params("recursive.run")}))
+
     def test_client_waits_for_a_starting_peer(self) -> None:
         self.peer.responses["micropayments.channel.open"] = in_sequence(status(503), status(503), result(CHANNEL))
         self.assertEqual("0x1", self.wait_for(self.client.micropayments.channel.open("p", 5)).channel_id)

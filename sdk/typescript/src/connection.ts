@@ -1,5 +1,5 @@
 import { LocalTransport } from '#node'
-import { type CallOptions, type Method, type RecursiveRunParams, errorCodes, methods } from './api.js'
+import { type CallOptions, type Method, type RecursiveRunParams, type TaskResult, errorCodes, methods } from './api.js'
 import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
@@ -7,6 +7,8 @@ import { HttpsTransport, NoResponseError, type PeerOptions, ProofError, type Rep
 
 // The backoff before each retry, in milliseconds. The total covers a peer restart.
 const retryDelays = [100, 300, 1000, 3000, 3000]
+const firstProgressCheckMs = 2000
+const maxProgressCheckMs = 60_000
 const cancelTimeoutMs = 5000
 // These stay below the peer's limits of concurrent requests.
 const maxCallsPerTool = 512
@@ -34,6 +36,8 @@ export class Connection {
   readonly #transport: Transport
   readonly #limiter: Limiter
   readonly #remoteTasks = new Limiter(maxRemoteTasks)
+  readonly #watchedWork = new Set<string>()
+  readonly #warnings = new Set<string>()
 
   constructor(options: PeerOptions) {
     this.#transport = options.url && /^https:/i.test(options.url) ? new HttpsTransport(options.url, options.token) : new LocalTransport(options)
@@ -44,7 +48,7 @@ export class Connection {
   async call(method: Method, params: object = {}, options: CallOptions = {}): Promise<unknown> {
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
-    if (method === 'recursive.run') return this.#runTask(params, options, send)
+    if (method === 'recursive.run') return this.#runTask(params, options, () => this.#watchTask(call, params, send))
     if (method !== 'tool.invoke') return send()
     // Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
     return this.#limiter.run(this.#transport instanceof HttpsTransport ? '' : (params as { toolId: string }).toolId, options.signal, send)
@@ -54,6 +58,37 @@ export class Connection {
     // A subtask must not wait behind the task whose handler awaits it.
     if (!(this.#transport instanceof HttpsTransport)) return this.#limiter.run(`${taskType} ${sessionId} ${wait}`, signal, send)
     return /^ses_(task|work)_/.test(sessionId ?? '') ? send() : this.#remoteTasks.run('', signal, send)
+  }
+
+  /** Sends a task, and warns if it has no worker. One task is watched on behalf of all that need the same workers. */
+  async #watchTask(call: Call, params: Partial<RecursiveRunParams>, send: () => Promise<unknown>): Promise<unknown> {
+    const work = [params.taskType, ...new Set(JSON.stringify(params.plan)?.match(/"(taskType|tool)":"[^"]*"/g))].join()
+    if (params.wait === false || this.#watchedWork.has(work)) return send()
+    const ended = new AbortController()
+    this.#watchedWork.add(work)
+    // The task's own request reports any failure.
+    this.#warnOfMissingWorkers(call, ended.signal).catch(() => {})
+    try {
+      return await send()
+    } finally {
+      ended.abort()
+      this.#watchedWork.delete(work)
+    }
+  }
+
+  async #warnOfMissingWorkers(run: Call, signal: AbortSignal): Promise<void> {
+    let task: TaskResult | undefined
+    for (let ms = firstProgressCheckMs; ; ms = Math.min(2 * ms, maxProgressCheckMs)) {
+      await delay(ms, signal)
+      // The task's ID is unknown at first, but its idempotency key returns the same task.
+      const params = task ? { taskId: task.taskId } : { ...(JSON.parse(run.body) as { params: object }).params, wait: false }
+      task = (await this.#send(new Call(task ? 'recursive.get' : 'recursive.run', params), params, { signal })) as TaskResult
+      for (const { progress } of task.steps) {
+        if (!progress || !/^no (trusted )?worker is known/.test(progress) || this.#warnings.has(progress)) continue
+        this.#warnings.add(progress)
+        console.warn(`Hyperspace: task ${task.taskId} is waiting: ${progress}.`)
+      }
+    }
   }
 
   async #send(call: Call, params: object, options: CallOptions): Promise<unknown> {

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import logging
+import re
 import threading
 import time
 from typing import Any, Awaitable, Callable, Dict, Iterator, List, Mapping, Optional, Type, TypeVar, Union, cast
@@ -16,7 +17,7 @@ from .._http import Address, NoResponse
 from .._peer import PeerProcess
 from ..records import Record, read
 from .exchange import send_request
-from .io import BackgroundTask, CancelledError, Semaphore, sleep
+from .io import BackgroundTask, CancelledError, Semaphore, repeat, sleep
 from .live import Live, LiveSession
 
 T = TypeVar("T")
@@ -32,6 +33,7 @@ _MAX_REMOTE_TASKS = 64
 _TASK_TIMEOUT = 9 * 24 * 3600.0
 # A proxy closes a quiet connection after a longer time than this.
 _MIN_IDLE_TIMEOUT = 20.0
+_PROGRESS_DELAYS = (2.0, 4.0, 8.0, 16.0, 32.0, 60.0)
 _WAITS_BY_DEFAULT = {"recursive.run": True, "recursive.answer": True, "recursive.resume": True, "recursive.get": False}
 _lines_lock = threading.Lock()
 _log = logging.getLogger("hap_sdk")
@@ -50,6 +52,8 @@ class Caller:
         self._sessions: WeakValueDictionary[str, LiveSession] = WeakValueDictionary()
         self._versions = itertools.count()
         self._lines: WeakValueDictionary[str, Semaphore] = WeakValueDictionary()
+        self._watched_work: Dict[object, object] = {}
+        self._warnings: Dict[str, object] = {}
         self.is_remote = False
         self._budget, self._session_key = budget, rpc.new_id()
         self._default_session: Optional[str] = None
@@ -95,12 +99,44 @@ class Caller:
         if method == "recursive.run" and not (self.is_remote and session.startswith(("ses_task_", "ses_work_"))):
             name = f"task {params.get('taskType')} {session} {params.get('wait')}"
             async with self._line("remote tasks", _MAX_REMOTE_TASKS) if self.is_remote else self._line(name, _MAX_CALLS_PER_TOOL):
-                return await self._send(method, params, timeout)
+                return await self._run_task(params, timeout)
+        if method == "recursive.run":
+            return await self._run_task(params, timeout)
         if method != "tool.invoke":
             return await self._send(method, params, timeout)
         # Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
         async with self._line("remote", _MAX_REMOTE_CALLS) if self.is_remote else self._line(f"tool {params.get('toolId')}", _MAX_CALLS_PER_TOOL):
             return await self._send(method, params, timeout)
+
+    async def _run_task(self, params: Dict[str, Any], timeout: Optional[float]) -> Any:
+        """Send a task, and warn if it has no worker. One task is watched on behalf of all that need the same workers."""
+        params = {"idempotencyKey": rpc.new_key("recursive.run"), **params}
+        needs = rpc.request("recursive.run", {name: params[name] for name in ("taskType", "plan") if name in params})[1]
+        work = frozenset(re.findall(rb'"(?:taskType|task_type|tool)": ?"[^"]*"', needs))
+        if params.get("wait") is False or self._watched_work.setdefault(work, params) is not params:
+            return await self._send("recursive.run", params, timeout)
+        task: Any = None
+
+        async def check() -> None:
+            nonlocal task
+            # The task's ID is unknown at first, but its idempotency key returns the same task.
+            _, body = rpc.request("recursive.get", {"taskId": task["taskId"]}) if task else rpc.request("recursive.run", {**params, "wait": False})
+            try:
+                task = rpc.result(await send_request(self._find(), body, self._timeout))
+            except (NoResponse, HAPError) as error:
+                _log.debug("Failed to read the progress of a task: %s", error)
+                return
+            for step in task["steps"]:
+                progress = step.get("progress") or ""
+                if re.match("no (trusted )?worker is known", progress) and self._warnings.setdefault(progress, step) is step:
+                    _log.warning("Task %s is waiting: %s.", task["taskId"], progress)
+
+        stop = repeat(check, itertools.chain(_PROGRESS_DELAYS, itertools.repeat(_PROGRESS_DELAYS[-1])))
+        try:
+            return await self._send("recursive.run", params, timeout)
+        finally:
+            stop()
+            del self._watched_work[work]
 
     def _line(self, name: str, limit: int) -> Semaphore:
         """Return a semaphore that lasts while it is in use, so that it belongs to the current event loop."""

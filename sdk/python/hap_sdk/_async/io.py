@@ -9,7 +9,7 @@ import ssl
 from concurrent.futures import Future
 from contextvars import ContextVar, copy_context
 from threading import Thread, current_thread
-from typing import Any, Awaitable, Callable, Coroutine, Generator, Optional, Tuple, TypeVar
+from typing import Any, Awaitable, Callable, Coroutine, Generator, Iterable, Optional, Tuple, TypeVar
 
 sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
@@ -93,6 +93,17 @@ class BackgroundTask:
     async def wait(self) -> None:
         """Wait for the task and re-raise its exception. Cancelling the wait does not cancel the task."""
         await asyncio.shield(self._task)
+
+
+def repeat(function: Callable[[], Awaitable[None]], delays: Iterable[float]) -> Callable[[], None]:
+    """Run a function in the background after each delay, until the returned function is called."""
+
+    async def run() -> None:
+        for delay in delays:
+            await sleep(delay)
+            await function()
+
+    return BackgroundTask(run).cancel
 
 
 class Connection:

@@ -8,7 +8,7 @@ import ssl
 import threading
 import time
 from threading import Thread
-from typing import Any, Callable, Optional, TypeVar
+from typing import Any, Callable, Iterable, Optional, TypeVar
 
 sleep = time.sleep
 Semaphore = threading.Semaphore
@@ -72,6 +72,20 @@ class BackgroundTask:
             self._function()
         except Exception as error:
             self._error = error
+
+
+def repeat(function: Callable[[], None], delays: Iterable[float]) -> Callable[[], None]:
+    """Run a function in the background after each delay, until the returned function is called."""
+    stopped = threading.Event()
+
+    def run() -> None:
+        for delay in delays:
+            if stopped.wait(delay):
+                return
+            function()
+
+    BackgroundTask(run)
+    return stopped.set
 
 
 class Connection:
