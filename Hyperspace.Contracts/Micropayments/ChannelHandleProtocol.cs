@@ -29,6 +29,6 @@ public static class ChannelHandleCommands
     /// <summary>Closes a handle. The last handle also closes an escrow channel that a handle funded. A token can close only its own handle.</summary>
     public sealed record Close(ChannelKey ChannelKey, string Handle, string? TokenId) : IChannelHandleCommand;
 
-    /// <summary>Gets the state of a handle.</summary>
-    public sealed record Get(ChannelKey ChannelKey, string Handle) : IChannelHandleCommand;
+    /// <summary>Gets the state of a handle. A token cannot read another token's handle.</summary>
+    public sealed record Get(ChannelKey ChannelKey, string Handle, string? TokenId) : IChannelHandleCommand;
 }

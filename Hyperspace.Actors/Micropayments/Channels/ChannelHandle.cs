@@ -22,8 +22,32 @@ internal sealed record ChannelHandle(string Name, ChannelId ChannelId, ulong Bud
 /// <summary>The rules for the handles of a <see cref="PayerChannelState"/>. They do no I/O.</summary>
 internal static class ChannelHandleRules
 {
+    // Selecting reads every handle, so several are evicted at once.
+    private const int EvictionBatch = 100;
+
     public static ChannelHandle? FindHandle(this PayerChannelState state, string? name) =>
         name is not null && state.Handles.TryGet(name, out var handle) ? handle : null;
+
+    /// <summary>Refuses a token the use of another token's handle. The owner can lend a handle by passing on its ID.</summary>
+    public static Refusal? CheckHandleAccess(this PayerChannelState state, string? name, string? tokenId) =>
+        tokenId is not null && state.FindHandle(name) is { TokenId: { } opener } && opener != tokenId
+            ? new Refusal(ErrorCodes.OperationDenied, "Another token opened this channel. Open your own with micropayments.channel.open.")
+            : null;
+
+    /// <summary>Adds or updates a handle. Closed handles make way first, and then the longest-idle ones of the caller that has the most.</summary>
+    public static RecentRequests<ChannelHandle> PutHandle(this PayerChannelState state, ChannelHandle handle)
+    {
+        var hasRoom = state.Handles.Count < RecentRequests<ChannelHandle>.Capacity || state.FindHandle(handle.Name) is not null;
+        return (hasRoom ? state.Handles : state.Handles.Evict(SelectEvicted)).With(handle.Name, handle);
+
+        static IEnumerable<string> SelectEvicted(IEnumerable<ChannelHandle> idlestFirst) =>
+            idlestFirst
+                .GroupBy(held => (held.IsClosed, held.TokenId))
+                .SelectMany(group => group.Reverse().Index())
+                .OrderByDescending(ranked => (ranked.Item.IsClosed, ranked.Index))
+                .Take(EvictionBatch)
+                .Select(ranked => ranked.Item.Name);
+    }
 
     public static IEnumerable<ChannelHandle> GetOpenHandles(this PayerChannelState state) =>
         state.Handles.OldestFirst.Select(entry => entry.Value).Where(handle => !handle.IsClosed);

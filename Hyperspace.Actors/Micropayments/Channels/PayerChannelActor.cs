@@ -129,6 +129,11 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
     /// <summary>Sends a direct payment. Like any other sender of vouchers, this method uses the machine's commands.</summary>
     private async Flow<object> SendAsync(PayerChannelCommands.Send send)
     {
+        if (State.CheckHandleAccess(send.Handle, send.Scope.TokenId) is { } denied)
+        {
+            return denied;
+        }
+
         // A funded channel may be replacing the credit channel of a handle.
         await Machine.UntilAsync(() => send.Handle is null || !Payer.Deposits.IsOpening, Payer.Context.Timeouts.QueueTimeout);
         if (

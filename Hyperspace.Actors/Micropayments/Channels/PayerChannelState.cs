@@ -154,7 +154,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
                 Vouchers = 0,
             },
             PayerChannelEvents.Confirmed => this with { IsOpen = true, IdleSince = 0 },
-            ChannelHandle e => this with { Handles = Handles.With(e.Name, e) },
+            ChannelHandle e => this with { Handles = this.PutHandle(e) },
             PayerChannelEvents.IdleObserved e => this with { IdleSince = e.At },
             PayerChannelEvents.WithdrawalMatured => this with { IsWithdrawalMatured = true },
             PayerChannelEvents.Withdrawn when EarlierChannels is [.., { IsClosed: false } last] => this with

@@ -25,6 +25,7 @@ internal sealed class PayerHandles(PayerMachine machine)
             ChannelHandleCommands.Open open => await ChangeAsync(() => OpenAsync(open)),
             ChannelHandleCommands.TopUp topUp => await ChangeAsync(() => TopUpAsync(topUp)),
             ChannelHandleCommands.Close close => await CloseAsync(close),
+            ChannelHandleCommands.Get get => State.CheckHandleAccess(get.Handle, get.TokenId),
             _ => null,
         };
         object view = State.FindHandle(command.Handle) is { } handle ? State.ToView(handle) : PayerChannelState.NotOpen;
@@ -130,7 +131,7 @@ internal sealed class PayerHandles(PayerMachine machine)
         IsDepositUnused(id) ? await machine.Closing.CloseAsync(new(State.ChannelKey, id)) as Refusal : null;
 
     private bool IsDepositUnused(ChannelId id) =>
-        State is { Funded: true, IsClosing: false }
+        State is { Funded: true, IsClosing: false, InFlight.IsEmpty: true }
         && State.IsOpenChannel(id)
         && !State.GetOpenHandles().Any()
         && State.Handles.OldestFirst.Any(entry => entry.Value.HasDeposit && entry.Value.ChannelId == id);

@@ -51,6 +51,19 @@ internal sealed record RecentRequests<T>
         return trimmed with { ById = trimmed.ById.Add(id, request), Order = trimmed.Order.Enqueue(id) };
     }
 
+    /// <summary>Returns a copy without the IDs that <paramref name="select"/> picks. It receives the requests in eviction order.</summary>
+    public RecentRequests<T> Evict(Func<IEnumerable<T>, IEnumerable<string>> select)
+    {
+        var order = Order.OrderBy(SecondChance.Contains).ToList();
+        var kept = ById.RemoveRange(select(order.Select(id => ById[id])));
+        return new()
+        {
+            ById = kept,
+            Order = [.. order.Where(kept.ContainsKey)],
+            HasEvicted = true,
+        };
+    }
+
     /// <summary>Returns a copy from which the oldest requests are evicted until at most <paramref name="count"/> remain.</summary>
     public RecentRequests<T> KeepNewest(int count) => Enumerable.Range(0, Math.Max(0, Count - count)).Aggregate(this, (kept, _) => kept.WithoutOldest());
 

@@ -55,6 +55,20 @@ public sealed class TokenLimitTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Token_cannot_pay_from_or_read_the_handle_of_another_token()
+    {
+        await StartAsync(1);
+        var handle = (await CallAsync(new MicropaymentsChannelOpen(_seller.Id, 0.1m))).ChannelId!;
+        await CallAsync(new MicropaymentsChannelPay(handle, Trading.Price, SessionId: _session));
+
+        _secret = (await _buyer.CallAsync(new TokenCreate("other", Limit: 1))).Secret;
+        var session = (await CallAsync(new StateBegin(1m))).Id;
+        Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(new MicropaymentsChannelPay(handle, Trading.Price, SessionId: session)).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(new MicropaymentsChannelGet(handle)).ErrorCodeAsync());
+        Assert.Equal(Trading.Price, (await _buyer.CallAsync(new MicropaymentsChannelGet(handle))).Accepted);
+    }
+
+    [Fact]
     public async Task Concurrent_calls_and_a_crash_do_not_exceed_the_limit()
     {
         await StartAsync(3 * Trading.Price);

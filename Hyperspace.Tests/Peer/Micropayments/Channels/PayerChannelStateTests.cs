@@ -36,6 +36,34 @@ public class PayerChannelStateTests
     }
 
     [Fact]
+    public void Closed_handles_and_those_of_a_busy_token_do_not_evict_an_open_handle()
+    {
+        var kept = new ChannelHandle("kept", ChannelPair.ChannelId, 1, HasDeposit: false, TokenId: null);
+        const int Capacity = RecentRequests<ChannelHandle>.Capacity;
+        Assert.All([kept with { IsClosed = true }, kept with { TokenId = "busy" }], other =>
+        {
+            var state = Enumerable.Range(1, Capacity).Aggregate(ChannelPair.OpenPayer.Apply(kept), (all, i) => all.Apply(other with { Name = $"{i}" }));
+            Assert.Equal(kept, state.FindHandle("kept"));
+            Assert.Null(state.FindHandle("1"));
+            Assert.NotNull(state.FindHandle($"{Capacity}"));
+        });
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Last_handle_closes_an_escrow_channel_unless_another_payment_is_in_flight(bool isInFlight)
+    {
+        var funded = (isInFlight ? InFlight : ChannelPair.OpenPayer) with { Funded = true };
+        var handle = new ChannelHandle("h", ChannelPair.ChannelId, 1, HasDeposit: true, TokenId: null);
+        var payer = new Model.SimulatedPayer(funded.Apply(handle), deposits: false, micro => ChannelPair.Voucher(micro), (_, _) => { });
+        payer.Restart(isReconciled: true);
+        payer.Send(new ChannelHandleCommands.Close(ChannelPair.Key, "h", TokenId: null));
+        payer.Write();
+        Assert.Equal((true, !isInFlight), (payer.State.FindHandle("h")!.IsClosed, payer.State.IsClosing));
+    }
+
+    [Fact]
     public void Closed_channel_keeps_its_payee_when_the_next_channel_is_refused()
     {
         var after = ChannelPair

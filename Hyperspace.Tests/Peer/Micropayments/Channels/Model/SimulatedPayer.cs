@@ -49,10 +49,15 @@ internal sealed class SimulatedPayer : TimeProvider, IQuotaLease
     public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddDays(1) + _clock;
 
     /// <summary>Loses everything but the journal. The write in progress may have reached the journal.</summary>
-    public void Restart(bool completesWrite = false)
+    public void Restart(bool completesWrite = false, bool isReconciled = false)
     {
         Persist(completesWrite ? _writing : null);
         _context.Reconciled.Clear();
+        if (isReconciled)
+        {
+            _context.Reconciled[ChannelPair.Key] = true;
+        }
+
         (_machine, Unanswered) = (new(ChannelPair.Key, _context) { State = _durable }, 0);
         Run(_machine.Outcomes.Start);
         Run(_machine.Outcomes.StartQueries);
