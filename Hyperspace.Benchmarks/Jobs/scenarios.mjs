@@ -9,8 +9,8 @@ import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
 const price = 0.001
 const stepMs = 1000
 const faultAfterMs = 4500
-// The number of concurrent calls that a peer sends to one tool.
-const toolSlots = 64
+// The default of `atOnce` for an offered function.
+const toolSlots = 100
 
 const run = promisify(execFile)
 const times = (count, create) => Array.from({ length: count }, (_, index) => create(index))

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Recursive.Plans;
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
@@ -58,7 +59,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             var entered = await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
             if (entered.Value is not { Provider: WorkerCandidate { Tool: var worker } } turn)
             {
-                return entered.Refusal == CallQueue.Standstill && !hasWorkers ? search.ExplainNoWorker() : entered;
+                return (entered.Refusal == CallQueue.Standstill || entered.Refusal == CallQueue.Absent) && !hasWorkers ? search.ExplainNoWorker() : entered;
             }
 
             // Prices and members can change during a wait.
@@ -130,7 +131,10 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         {
             Depth = query.Request.Lineage.Path.Count,
             IsRepeat = query.Step.Attempt > 0,
-            EndsAtStandstill = !query.Request.HasDeadline,
+            
+// A stranger's tool that is named without its ID is a mistake in the plan, unless a trusted provider is restarting.
+AbsenceTimeout = query.Step.Step.Kind == StepKind.Tool && search is { HasOnlyStrangers: true } ? QueueLimits.RestartTimeout : null,
+EndsAtStandstill = !query.Request.HasDeadline,
             SearchAsync = search is null ? null : search.RunAsync,
             OnWaiting = onWaiting,
         };
