@@ -25,6 +25,9 @@ public sealed partial class GitRepository
     private static readonly TimeSpan GitTimeout = TimeSpan.FromSeconds(10);
     private static readonly ConcurrentDictionary<(string Folder, DateTime Changed), string> RootCommits = new();
 
+    // The requests of a burst share one Git process.
+    private static readonly ConcurrentDictionary<string, Lazy<string?>> RunningReads = new();
+
     private readonly string _gitFolder;
     private readonly Dictionary<string, string> _remotes = [];
 
@@ -180,7 +183,9 @@ public sealed partial class GitRepository
                     Environment = { ["GIT_ALLOW_PROTOCOL"] = "" },
                 }
             );
-            var output = git.StandardOutput.ReadToEndAsync();
+
+            // The read has its own thread, because a burst of requests can block the whole thread pool while it waits for this result.
+            var output = Task.Factory.StartNew(git.StandardOutput.ReadToEnd, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             if (!git.WaitForExit(GitTimeout))
             {
                 git.Kill();
@@ -242,14 +247,17 @@ public sealed partial class GitRepository
         }
 
         // A repository without commits is read again next time. Without Git, the remote and the path identify the repository.
-        var commit = RunGit(["--git-dir", _gitFolder, "rev-list", "--first-parent", "--max-parents=0", "HEAD"])?.Trim();
-        if (commit is null)
+        var reading = RunningReads.GetOrAdd(_gitFolder, folder =>
+            new(() => RunGit(["--git-dir", folder, "rev-list", "--first-parent", "--max-parents=0", "HEAD"]))
+        );
+        var commit = reading.Value?.Trim();
+        if (commit is not null)
         {
-            return "";
+            RootCommits[key] = commit;
         }
 
-        RootCommits[key] = commit;
-        return commit;
+        RunningReads.TryRemove(KeyValuePair.Create(_gitFolder, reading));
+        return commit ?? "";
     }
 
     [GeneratedRegex("""^\[remote\s+"(.+)"\]""", RegexOptions.IgnoreCase)]
