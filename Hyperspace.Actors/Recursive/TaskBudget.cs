@@ -165,7 +165,10 @@ internal sealed class TaskBudget(TaskServices services)
         var duration = services.Time.GetUtcNow() - begun.At;
         var succeeded = ended.Status == WorkStatus.Completed;
         var error = ended.Error?.ToErrorText();
-        return new TraceStep(0, StepKinds.Task, begun.Id.Value, begun.At, duration, spent, succeeded, error, begun.Request.Input, state.GetOutput());
+        return new TraceStep(0, StepKinds.Task, begun.Id.Value, begun.At, duration, spent, succeeded, error, begun.Request.Input, state.GetOutput())
+        {
+            Workers = WorkerLists.Union(state.Steps.Select(step => step.Workers)),
+        };
     }
 
     private async Task<Refusal?> ReserveAsync(TaskEvents.Begun begun)

@@ -108,7 +108,10 @@ public sealed record MemoryGetStatus : IRequest<MemoryState>;
 
 /// <summary>The result of storing a note.</summary>
 /// <param name="Id">The note ID, or an empty string for a preview.</param>
-/// <param name="Copies">The number of trusted peers that have written the note to disk: this peer, circle members and peers that you trust.</param>
+/// <param name="Copies">
+/// The number of trusted peers that have written the note to disk: this peer, circle members and peers that you trust. For a note that was
+/// already stored, only this peer is counted.
+/// </param>
 /// <param name="PublicCopies">The number of strangers that have accepted the note. A stranger may delete it at any time.</param>
 /// <param name="Audience">The peers that can read the note: "private", "public" or a circle's name.</param>
 /// <param name="Refusal">The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it.</param>

@@ -273,7 +273,11 @@ public sealed record TaskResult(
 /// <param name="Failed">The number of failed steps.</param>
 /// <param name="Running">The number of steps that workers are running.</param>
 /// <param name="Message">The reason why a step is waiting, or else a worker's progress message, if any.</param>
-public sealed record StepCounts(int Total, int Completed, int Failed, int Running, string? Message);
+public sealed record StepCounts(int Total, int Completed, int Failed, int Running, string? Message)
+{
+    /// <summary>The <see cref="TaskStepResult.Workers"/> of the counted steps.</summary>
+    internal IReadOnlyList<string?> Workers { get; init; } = [];
+}
 
 /// <summary>A step that failed and has no attempts left.</summary>
 /// <param name="StepId">The step's ID. For a nested plan, the IDs of the outer and inner steps, separated by dots.</param>
@@ -324,7 +328,11 @@ public sealed record TaskStepResult(
     string? TaskId,
     IReadOnlyList<JsonElement> Blocks,
     IReadOnlyList<TaskAttempt> History
-);
+)
+{
+    /// <summary>The IDs of the workers, from which the peer derives the origin of the text. They are not sent.</summary>
+    internal string? Workers { get; init; }
+}
 
 /// <summary>A summary of a task, as returned by recursive.list.</summary>
 /// <param name="TaskId">The task ID.</param>

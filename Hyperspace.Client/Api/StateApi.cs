@@ -141,7 +141,11 @@ public sealed record TraceStep(
     string? Error,
     JsonElement? Input,
     JsonElement? Output
-);
+)
+{
+    /// <summary>The IDs of the workers, from which the peer derives the origin of the text. They are not sent.</summary>
+    internal string? Workers { get; init; }
+}
 
 /// <summary>The result of checking whether a session allows an operation.</summary>
 /// <param name="Allowed">Whether the operation would be allowed.</param>

@@ -246,6 +246,9 @@ public sealed record TraceStep(
 {
     /// <summary>The start of an output whose first line names a recovered result.</summary>
     public const string RecoveredPrefix = "[Recovered. ";
+
+    /// <summary>For a task, the IDs of all its workers, separated by spaces. Null if they are unknown.</summary>
+    public string? Workers { get; init; }
 }
 
 /// <summary>The total cost of a session's steps of one kind and name. The name is empty for the steps beyond the limit of separate totals.</summary>

@@ -233,6 +233,9 @@ public sealed record TaskStepView(
 
     /// <summary>Whether the step, or a step of its nested plan, is an approval that was denied.</summary>
     public bool IsDenied { get; init; }
+
+    /// <summary>The IDs of all workers whose text the step may contain, also in nested plans, separated by spaces. Null if they are unknown.</summary>
+    public string? Workers { get; init; }
 }
 
 /// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>

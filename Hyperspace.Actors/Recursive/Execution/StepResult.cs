@@ -22,6 +22,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     /// <inheritdoc cref="TaskStepView.Text"/>
     public string? Text { get; init; }
 
+    /// <inheritdoc cref="TaskEvents.StepEnded.Workers"/>
+    public string? Workers { get; init; }
+
     /// <inheritdoc cref="TaskStepView.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];
 
@@ -70,15 +73,16 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return From(reply.Refusal!, zero);
         }
 
+        var workers = WorkerLists.Union(task.Steps.Select(step => step.Workers));
         if (task.Status == WorkStatus.Completed)
         {
             var done = new StepResult(StepOutcome.Done, task.Output ?? "null", Error: null, task.Spent) { Text = task.Text, Blocks = task.Blocks };
-            return done.Validate(schema);
+            return done.Validate(schema) with { Workers = workers };
         }
 
         var end = task.Steps.Any(step => step.IsDenied) ? StepOutcome.Denied : StepOutcome.Failed;
         var refusal = task.Error is { } error ? ErrorText.Parse(error) : new Refusal(ErrorCodes.ToolFailed, "The subtask was canceled.");
-        return new StepResult(end, task.Output, refusal, task.Spent) { NestedFailures = task.Failures };
+        return new StepResult(end, task.Output, refusal, task.Spent) { NestedFailures = task.Failures, Workers = workers };
     }
 
     private static StepResult From(Refusal refusal, Amount zero) =>

@@ -14,6 +14,7 @@ internal static class TaskEndings
         var ended = new TaskEvents.StepEnded(step.Step.Id, step.Attempt, result.End!.Value, result.Output, result.Error, result.Cost, now)
         {
             Text = result.Text,
+            Workers = result.Workers,
             Blocks = result.Blocks,
             NestedFailures = result.NestedFailures,
         };
@@ -90,6 +91,7 @@ internal static class TaskEndings
             )
             {
                 Text = step.Text,
+                Workers = step.Workers,
                 Blocks = step.Blocks,
             });
 }

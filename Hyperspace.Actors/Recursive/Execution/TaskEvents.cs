@@ -27,6 +27,9 @@ internal static class TaskEvents
         /// <inheritdoc cref="TaskStepView.Text"/>
         public string? Text { get; init; }
 
+        /// <summary>The <see cref="TaskStepView.Workers"/> of a nested plan or a reused step.</summary>
+        public string? Workers { get; init; }
+
         /// <inheritdoc cref="TaskStepView.Blocks"/>
         public IReadOnlyList<string> Blocks { get; init; } = [];
 

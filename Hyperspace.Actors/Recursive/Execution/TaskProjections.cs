@@ -126,6 +126,7 @@ internal static class TaskProjections
             Subtask = hasSubtask ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
             Attempts = [.. step.History.Select(entry => entry.Attempt with { EndedAt = entry.Attempt.EndedAt ?? state.Ended?.At })],
             Text = step.Text,
+            Workers = step.SubtaskQuestions is null ? step.Workers : null,
             Blocks = [.. step.Blocks],
             IsDenied = step.IsDenied,
         };

@@ -53,6 +53,9 @@ internal sealed record StepState(
     /// <inheritdoc cref="TaskStepView.Text"/>
     public string? Text { get; init; }
 
+    /// <inheritdoc cref="TaskStepView.Workers"/>
+    public string? Workers { get; init; } = "";
+
     /// <inheritdoc cref="TaskStepView.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];
 
@@ -360,6 +363,7 @@ internal sealed record TaskState
             Blocks = [],
             Attempt = started.Attempt,
             Worker = started.Worker,
+            Workers = WorkerLists.Union([step.Workers, started.Worker?.Value ?? ""]),
             Input = started.Input,
             PriceMicro = started.PriceMicro,
         };
@@ -390,6 +394,7 @@ internal sealed record TaskState
             DeclinedCalls = step.DeclinedCalls + CountDeclined(step, ended),
             Output = isAsked ? null : ended.Output,
             Text = ended.Text,
+            Workers = WorkerLists.Apply(step, ended),
             Blocks = ended.Blocks,
             NestedFailures = ended.NestedFailures,
             OutputBytes = GetOutputBytes(ended),

@@ -1,7 +1,7 @@
-using Hyperspace.Actors.Recursive.Plans;
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Definitions;
@@ -131,10 +131,10 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         {
             Depth = query.Request.Lineage.Path.Count,
             IsRepeat = query.Step.Attempt > 0,
-            
-// A stranger's tool that is named without its ID is a mistake in the plan, unless a trusted provider is restarting.
-AbsenceTimeout = query.Step.Step.Kind == StepKind.Tool && search is { HasOnlyStrangers: true } ? QueueLimits.RestartTimeout : null,
-EndsAtStandstill = !query.Request.HasDeadline,
+
+            // A stranger's tool that is named without its ID is a mistake in the plan, unless a trusted provider is restarting.
+            AbsenceTimeout = query.Step.Step.Kind == StepKind.Tool && search is { HasOnlyStrangers: true } ? QueueLimits.RestartTimeout : null,
+            EndsAtStandstill = !query.Request.HasDeadline,
             SearchAsync = search is null ? null : search.RunAsync,
             OnWaiting = onWaiting,
         };

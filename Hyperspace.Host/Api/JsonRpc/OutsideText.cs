@@ -116,16 +116,14 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             KeptMemory note => OfNote(note.Origin, note.Audience, note.Author),
             Run run => run.Steps.Where(step => step.Output is not null || step.Error is not null).Max(step => OfTool(step.Name)),
 
-            // A task's step does not name its workers. MCP tools read their run's session without showing its results.
+            // MCP tools read their run's session without showing its results.
             Session session => OfAll(session.Trace.Where(step => session.AgentId != "mcp" || step.Kind != Contracts.State.StepKinds.Task)),
-            TraceStep { Kind: Contracts.State.StepKinds.Task } step => StrangerIf(step.Output is not null || step.Error is not null),
+            TraceStep { Kind: Contracts.State.StepKinds.Task } step => step is { Output: null, Error: null } ? null : OfWorkers(step.Workers),
             TraceStep step => OfTool(step.Name),
 
-            // The workers of a nested plan are not listed.
-            TaskResult task => task.Steps.Max(step =>
-                StrangerIf(step.TaskId is not null) ?? step.History.Select(tried => tried.Worker).Append(step.Worker).Max(OfTool)
-            ),
-            TaskView task => task.Steps.Max(step => StrangerIf(step.Subtask is not null) ?? OfTool(step.Worker?.Value)),
+            TaskResult { Progress: { } summary } => summary.Workers.Max(OfWorkers),
+            TaskResult task => task.Steps.Max(step => OfWorkers(step.Workers)),
+            TaskView task => task.Steps.Max(step => OfWorkers(step.Workers)),
             TaskProgress progress => OfAll(progress.Task),
             Either<IReadOnlyList<Tool>, Discovery> found => OfAll(found.List ?? found.Record!.Tools),
             RunContext context => OfAll(context.Bullets, context.PublicBullets, context.Notes, context.Exemplars),
@@ -142,6 +140,8 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
 
         static TextOrigin? StrangerIf(bool isOutside) => isOutside ? TextOrigin.Stranger : null;
         TextOrigin? OfAll(params IEnumerable<object> items) => items.Max(item => Classify(item, request, isStranger));
+
+        TextOrigin? OfWorkers(string? ids) => ids is null ? TextOrigin.Stranger : ids.Split(' ').Max(OfTool);
 
         TextOrigin? OfNote(string? origin, string? audience, string author) =>
             StrangerIf(origin == Stranger || (audience == PeerDirectoryExtensions.PublicName && isStranger(author)));

@@ -274,7 +274,10 @@ internal static class ApiResults
             step.Error,
             ToJsonElement(step.Input),
             ToJsonElement(step.Output)
-        );
+        )
+        {
+            Workers = step.Workers,
+        };
 
     private static Dto.KnownStep From(TrajectoryStepView step) =>
         new(

@@ -114,7 +114,10 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             TaskId: step.Subtask?.Value,
             Blocks: step.Blocks.All(task.Blocks.Contains) ? [] : ParseBlocks(step.Blocks),
             History: ApiResults.MapAll(step.Attempts, ToAttempt)
-        );
+        )
+        {
+            Workers = step.Workers,
+        };
 
     private static Dto.TaskAttempt ToAttempt(StepAttempt attempt) =>
         new(attempt.Worker?.Value, attempt.StartedAt, attempt.EndedAt, attempt.Cost.ToDecimal(), attempt.Error);

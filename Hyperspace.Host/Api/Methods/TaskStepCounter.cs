@@ -22,7 +22,10 @@ internal static class TaskStepCounter
             // A rare reason, such as one mistyped task type, must not hide behind a long line for a busy worker.
             steps.Where(step => step is { Status: WorkStatus.Waiting, Progress: not null }).GroupBy(step => step.Progress).MinBy(same => same.Count())?.Key
                 ?? steps.Find(step => step.Progress is not null)?.Progress
-        );
+        )
+        {
+            Workers = [.. steps.Select(step => step.Workers).Distinct()],
+        };
 
         async Task AddStepsAsync(TaskView plan)
         {

@@ -185,6 +185,31 @@ public sealed class JobTests : VirtualTimeTest
         return ((decimal)budget["spent"]!, (decimal)budget["reserved"]!);
     }
 
+    [ThoroughTheory]
+    [InlineData(false, "team")]
+    [InlineData(true, "private")]
+    public async Task Note_after_a_nested_job_is_held_only_if_a_stranger_worked_on_it(bool isStranger, string audience)
+    {
+        var host = isStranger ? await Network.StartAsync("stranger") : Network.Peers[1];
+        await Caller.ConnectAsync(host);
+        await using var item = await TaskAgent.ServeAsync(host, "item", (_, _) => Task.FromResult<JsonNode?>("done"));
+        var sessionId = (string?)(await CallAsync("state.begin", new { budget = 1 }))["id"];
+        var plan = new { steps = new[] { new { id = "map", plan = CreatePlan(1) } } };
+        await CallAsync(
+            "recursive.run",
+            new
+            {
+                task = "x",
+                plan,
+                sessionId,
+                audience = "public",
+            }
+        );
+        await CallAsync("state.get", new { sessionId });
+
+        Assert.Equal(audience, (string?)(await CallAsync("memory.store", new { content = "The job is done.", shared = true }))["audience"]);
+    }
+
     private static JsonObject CreatePlan(int items) =>
         new()
         {

@@ -2610,7 +2610,8 @@ class StoredMemory(Record):
     id: str
     """The note ID, or an empty string for a preview."""
     copies: int
-    """The number of trusted peers that have written the note to disk: this peer, circle members and peers that you trust."""
+    """The number of trusted peers that have written the note to disk: this peer, circle members and peers that you trust. For a note
+    that was already stored, only this peer is counted."""
     public_copies: int
     """The number of strangers that have accepted the note. A stranger may delete it at any time."""
     audience: str

@@ -4512,7 +4512,7 @@ export interface StoredLogin {
 export interface StoredMemory {
   /** The note ID, or an empty string for a preview. */
   id: string
-  /** The number of trusted peers that have written the note to disk: this peer, circle members and peers that you trust. */
+  /** The number of trusted peers that have written the note to disk: this peer, circle members and peers that you trust. For a note that was already stored, only this peer is counted. */
   copies: number
   /** The number of strangers that have accepted the note. A stranger may delete it at any time. */
   publicCopies: number
