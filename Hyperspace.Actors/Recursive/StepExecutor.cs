@@ -50,7 +50,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return Assign(state, step, turn: null);
         }
 
-        var query = new WorkerQuery(step, state.Begun.Request, GetCostLimit(state, step), route.Excluded);
+        var query = new WorkerQuery(step, state.Begun.Request, GetCostLimit(state, step), route.Excluded) { ReadyAt = services.Time.GetTimestamp() };
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
         if (step.IsPinned && (route.Excluded.Contains(pinned) || (step.Question is null && !step.FailedWorkers.IsEmpty)))
         {

@@ -28,6 +28,9 @@ internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preferenc
 /// <param name="Excluded">The workers that must not be selected.</param>
 internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount MaxPrice, IReadOnlySet<ToolId> Excluded)
 {
+    /// <summary>The timestamp at which the step became ready.</summary>
+    public long ReadyAt { get; init; }
+
     public bool CanAfford(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(MaxPrice));
 }
 

@@ -130,6 +130,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         new(line, query.Request.Plan is null ? query.Request.SessionId?.Value ?? query.Request.TokenId ?? "" : task.Value, workers)
         {
             Depth = query.Request.Lineage.Path.Count,
+            Order = query.ReadyAt,
             IsRepeat = query.Step.Attempt > 0,
 
             // A stranger's tool that is named without its ID is a mistake in the plan, unless a trusted provider is restarting.

@@ -61,7 +61,10 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCan
     /// <summary>The number of tasks that await this work through subtasks. Deeper work goes first.</summary>
     public int Depth { get; init; }
 
-    /// <summary>Whether the work already had a turn that it could not use. It then goes before newer work.</summary>
+    /// <summary>The work's position in its job, because searches finish in any order. Work with equal positions starts in the order of arrival.</summary>
+    public long Order { get; init; }
+
+    /// <summary>Whether the work already had a turn that it could not use. It then goes before its job's other work.</summary>
     public bool IsRepeat { get; init; }
 
     /// <summary>Whether the only candidate is already running the work, so that the queue merely counts it.</summary>

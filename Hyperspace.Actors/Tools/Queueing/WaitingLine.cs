@@ -1,24 +1,21 @@
 namespace Hyperspace.Actors.Tools.Queueing;
 
 /// <summary>
-/// The waiting work that the same providers may run. Jobs take turns by start-time fair queuing: each item joins the round after its job's previous item,
-/// and a new job joins the current round.
+/// The waiting work that the same providers may run. Jobs take turns, and each job's items start in order.
 /// </summary>
 /// <param name="terms">The first item, whose depth, timeouts and search apply to the whole line.</param>
 /// <param name="createdAt">The current time.</param>
 internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
 {
-    private readonly SortedDictionary<(long Round, long Arrival), QueuedWork> _byTurn = [];
+    private readonly OrderedDictionary<string, SortedDictionary<(long Order, long Arrival), QueuedWork>> _jobsByTurn = [];
     private readonly SortedDictionary<long, (QueuedWork Work, TimeSpan At)> _byAge = [];
-    private readonly Dictionary<QueuedWork, (long Round, long Arrival)> _positions = [];
-    private readonly Dictionary<string, (long LastRound, int Count)> _jobs = [];
-    private long _round;
+    private readonly Dictionary<QueuedWork, (long Order, long Arrival)> _positions = [];
     private long _arrivals;
 
     public QueuedWork Terms => terms;
     public TimeSpan CreatedAt { get; } = createdAt;
     public int Count => _positions.Count;
-    public IEnumerable<QueuedWork> Items => _byTurn.Values;
+    public IEnumerable<QueuedWork> Items => _positions.Keys;
     public (QueuedWork Work, TimeSpan At) Oldest => _byAge.First().Value;
 
     /// <summary>The providers, best first.</summary>
@@ -48,32 +45,30 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
 
     public void Add(QueuedWork work, TimeSpan since)
     {
-        var (lastRound, count) = _jobs.GetValueOrDefault(work.Job);
-        var round = work.IsRepeat ? _round : Math.Max(_round, lastRound) + 1;
         _arrivals++;
-        _jobs[work.Job] = (Math.Max(round, lastRound), count + 1);
-        _positions[work] = (round, _arrivals);
-        _byTurn[(round, _arrivals)] = work;
+        _positions[work] = (work.IsRepeat ? -1 : work.Order, _arrivals);
         _byAge[_arrivals] = (work, since);
+        _jobsByTurn.TryAdd(work.Job, []);
+        _jobsByTurn[work.Job][_positions[work]] = work;
     }
 
-    /// <summary>Returns the item whose turn it is, and begins its round.</summary>
+    /// <summary>Returns the item whose turn it is, and moves its job to the end of the line.</summary>
     public QueuedWork Next()
     {
-        var (position, work) = _byTurn.First();
-        _round = position.Round;
-        return work;
+        var (job, items) = _jobsByTurn.GetAt(0);
+        _jobsByTurn.RemoveAt(0);
+        _jobsByTurn[job] = items;
+        return items.First().Value;
     }
 
     public void Remove(QueuedWork work)
     {
         _positions.Remove(work, out var position);
-        _byTurn.Remove(position);
         _byAge.Remove(position.Arrival);
-        _jobs.Remove(work.Job, out var job);
-        if (job.Count > 1)
+        _jobsByTurn[work.Job].Remove(position);
+        if (_jobsByTurn[work.Job].Count == 0)
         {
-            _jobs[work.Job] = (job.LastRound, job.Count - 1);
+            _jobsByTurn.Remove(work.Job);
         }
     }
 }

@@ -26,6 +26,26 @@ public class CallQueueTests
         Assert.Null(queue.WakeAt);
     }
 
+    [Fact]
+    public void Jobs_take_turns_and_each_keeps_the_order_in_which_its_work_was_submitted()
+    {
+        var line = new WaitingLine(CreateWork(First), default);
+        foreach (var name in "a3 a1 a2 b5 b4".Split(' '))
+        {
+            line.Add(new QueuedWork("line", name[..1], []) { Order = name[1] - '0' }, default);
+        }
+
+        var order = "";
+        while (line.Count > 0)
+        {
+            var next = line.Next();
+            line.Remove(next);
+            order += $"{next.Job}{next.Order}";
+        }
+
+        Assert.Equal("a1b4a2b5a3", order);
+    }
+
     [Property(MaxTest = 300)]
     public void No_slot_idles_while_work_waits_and_no_work_runs_twice_or_on_standby((byte Action, byte Pick)[] script, byte slots)
     {
