@@ -181,8 +181,9 @@ public sealed record RecursiveComplete(
 /// <summary>Reports that a task assigned to you has failed. The payment for the task is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Error">The reason for the failure. The task's caller receives this text.</param>
+/// <param name="Rejected">Whether the task's input is at fault. The caller then does not try the step again.</param>
 [Method("recursive.fail", Allow.Provider, ResultText.Trusted)]
-public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error) : IRequest<NotedTask>;
+public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error, bool Rejected = false) : IRequest<NotedTask>;
 
 /// <summary>A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents.</summary>
 /// <param name="Steps">The steps of the plan.</param>

@@ -476,6 +476,9 @@ public sealed record InvocationResult(bool Ok, string Content, string? Structure
     /// <summary>Whether the call was paid but its result never arrived. A retry with the same idempotency key may still retrieve the result.</summary>
     public bool IsLost { get; init; }
 
+    /// <summary>Whether the tool rejected its input, so that repeating the call would fail again.</summary>
+    public bool IsRejected { get; init; }
+
     /// <summary>The amount refunded because the tool failed. This amount is excluded from <see cref="Cost"/>.</summary>
     public Amount Refunded { get; init; }
 

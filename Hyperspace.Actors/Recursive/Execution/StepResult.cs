@@ -58,7 +58,8 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return new StepResult(StepOutcome.Fatal, Output: null, ErrorText.Parse(error), cost) { IsUndeliverable = !result.Cost.IsZero };
         }
 
-        StepOutcome? end = result.IsLost ? null : StepOutcome.Failed;
+        var failure = result.IsRejected ? StepOutcome.Rejected : StepOutcome.Failed;
+        StepOutcome? end = result.IsLost ? null : failure;
         return new StepResult(end, Output: null, ErrorText.Parse(result.Error ?? ErrorCodes.ToolFailed), cost);
     }
 

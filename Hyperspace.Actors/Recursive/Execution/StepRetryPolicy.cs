@@ -90,7 +90,7 @@ internal static class StepRetryPolicy
 
     /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
     public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) =>
-        outcome is StepOutcome.Fatal or StepOutcome.Denied || failures >= maxTries;
+        outcome is StepOutcome.Fatal or StepOutcome.Denied or StepOutcome.Rejected || failures >= maxTries;
 
     /// <summary>Returns the delay before the next retry: twice the current delay, up to <see cref="MaxBackoff"/>.</summary>
     public static TimeSpan GetNextBackoff(TimeSpan backoff) => backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;

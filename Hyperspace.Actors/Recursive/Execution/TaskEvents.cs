@@ -70,4 +70,7 @@ internal enum StepOutcome
 
     /// <summary>An approval was denied. The step is never retried, and the task cannot be resumed.</summary>
     Denied = 11,
+
+    /// <summary>The worker rejected the step's input. The step is not retried, because each refund would use the caller's allowance.</summary>
+    Rejected = 12,
 }

@@ -380,7 +380,7 @@ internal sealed record TaskState
         var questionCount = step.QuestionCount + (isAsked ? 1 : 0);
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
         var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
-        var hasWorkerFailed = ended.End is StepOutcome.Failed or StepOutcome.Replaced;
+        var hasWorkerFailed = ended.End is StepOutcome.Failed or StepOutcome.Replaced or StepOutcome.Rejected;
         var hasTried = step.Worker is not null && (hasWorkerFailed || ended.End == StepOutcome.Done);
         return step with
         {

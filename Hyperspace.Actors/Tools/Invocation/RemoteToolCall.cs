@@ -44,7 +44,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         ErrorCodes.PeerUnreachable,
         ErrorCodes.BridgeFailed,
         ErrorCodes.RefundLimitReached,
-        ];
+    ];
 
     private static readonly Refusal LostTrust = new(
         ErrorCodes.OperationDenied,
@@ -224,7 +224,9 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
     /// <summary>Returns whether waiting can help a call that neither ran nor paid. A peer that never offered the tool is not restarting.</summary>
     protected bool CanWait(Purchase purchase, Refusal error) =>
-        CallQueue.Classify(error.Code) is not null && !purchase.IsCapped && (Declined is not null || ((error.IsUnsent || purchase.IsInterrupted) && (_isListed || Services.WasQuoted(Command.ToolId))));
+        CallQueue.Classify(error.Code) is not null
+        && !purchase.IsCapped
+        && (Declined is not null || ((error.IsUnsent || purchase.IsInterrupted) && (_isListed || Services.WasQuoted(Command.ToolId))));
 
     /// <summary>Ends the reservation of a call that neither ran nor paid. If the provider was only busy or absent, the trace gets no step.</summary>
     protected async Task<Refusal> DeferOrReleaseAsync(Purchase purchase, Refusal error)

@@ -252,7 +252,12 @@ internal abstract class ToolCall : IDisposable
                 new(paid.AcceptedMicro, cost.Currency),
                 new(paid.SpentMicro, cost.Currency)
             );
-        return new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt) { Blocks = run.Blocks, TruncationNote = run.TruncationNote };
+        return new(run.Ok, run.Content, run.Structured, run.Error, Elapsed, cost, receipt)
+        {
+            Blocks = run.Blocks,
+            TruncationNote = run.TruncationNote,
+            IsRejected = run.IsRejected,
+        };
     }
 
     /// <summary>Returns a result in the form that the session stores. A result that the session does not keep is cached in this process.</summary>

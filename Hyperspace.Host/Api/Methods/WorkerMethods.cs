@@ -37,7 +37,9 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
-                    new Dto.NotedTask(await ReportAsync(CreateResult(request.TaskId, output: null, request.Error, blocks: null), ct))
+                    new Dto.NotedTask(
+                        await ReportAsync(CreateResult(request.TaskId, output: null, request.Error, blocks: null) with { IsRejected = request.Rejected }, ct)
+                    )
             ),
             ApiMethod.Create<Dto.ToolServe, Dto.ToolOffer>(ServeToolAsync),
             ApiMethod.Create(

@@ -106,6 +106,13 @@ public partial class TaskExecutionDecisionTests
     }
 
     [Fact]
+    public void Rejected_input_is_not_tried_again_but_counts_in_the_choice_of_workers()
+    {
+        var task = Driver.Funded().Route(First).Reply(Success with { Ok = false, Error = "TOOL_FAILED: Unreadable.", IsRejected = true });
+        Assert.Equal(("Unreadable.", false), (task.State.Ended?.Error?.Message, Assert.Single(task.State.GetStep(Step).Outcomes).Ok));
+    }
+
+    [Fact]
     public void Worker_is_called_only_after_funding()
     {
         var task = Driver.Begun(Request).Route(First);

@@ -1530,6 +1530,8 @@ export interface RecursiveFailParams {
   taskId: string
   /** The reason for the failure. The task's caller receives this text. */
   error: string
+  /** Whether the task's input is at fault. The caller then does not try the step again. Default: false. */
+  rejected?: boolean | null | undefined
 }
 
 /** The parameters of recursive.get. */

@@ -146,7 +146,7 @@ export class Server implements Offer {
     } catch (error) {
       // An unexpected error can contain secrets, so it stays on this machine.
       if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed:`, error)
-      if (error instanceof TaskError) work.result = { ...failureOf(error), ...(this.#servesCalls && { rejected: true }) }
+      if (error instanceof TaskError) work.result = { ...failureOf(error), rejected: true }
       else work.result = { error: `The ${this.#servesCalls ? 'function' : 'worker'} failed with an unexpected error.` }
     }
     if (!signal.aborted) work.sending = this.#send(work)

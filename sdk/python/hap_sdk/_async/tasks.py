@@ -53,7 +53,8 @@ class ServeMixin:
 
         task_type: The task type, such as research: 1 to 64 characters from a-z 0-9 . _ -
         work: The task handler. A plain function runs in a thread. Returns a string, JSON data, a question or files. If the handler
-            raises, the task fails and the caller is refunded. The caller receives only the message of a TaskError. Other
+            raises, the task fails and the caller is refunded. A TaskError rejects the input: the caller receives its message, and
+            does not try again. Other
             exceptions are logged.
         price: The price per task. If omitted, a new task type is free, and a type that already has a price on this peer is rejected.
         currency: The currency of price. Default: USDC.

@@ -1636,13 +1636,14 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id, "output": output, "blocks": blocks}
         return self._caller.call("recursive.complete", params, api.NotedTask)
 
-    def fail(self, task_id: str, error: str) -> api.NotedTask:
+    def fail(self, task_id: str, error: str, *, rejected: Optional[bool] = None) -> api.NotedTask:
         """Reports that a task assigned to you has failed. The payment for the task is refunded.
 
         task_id: The task ID from the recursive.task notification.
         error: The reason for the failure. The task's caller receives this text.
+        rejected: Whether the task's input is at fault. The caller then does not try the step again. Default: False.
         """
-        params = {"taskId": task_id, "error": error}
+        params = {"taskId": task_id, "error": error, "rejected": rejected}
         return self._caller.call("recursive.fail", params, api.NotedTask)
 
     def get(

@@ -165,7 +165,7 @@ class Offer(Startable):
             if isinstance(error, CancelledError) and work.is_cancelled:
                 raise
             if isinstance(error, TaskError):
-                result = {**_failure(error), "rejected": self._serves_calls or None}
+                result = {**_failure(error), "rejected": True}
             else:
                 # An unexpected exception can contain secrets, so it stays on this machine.
                 _log.exception("The handler of %s failed.", self.id)
