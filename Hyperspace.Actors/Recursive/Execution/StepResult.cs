@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Queueing;
@@ -36,9 +37,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 
     /// <summary>Converts the reply to a tool call into a step result.</summary>
     /// <param name="reply">The tool's result or the refusal.</param>
-    /// <param name="schema">The JSON Schema that the output must match, or null to accept any output.</param>
+    /// <param name="step">The step that made the call.</param>
     /// <param name="zero">A zero amount in the task's currency.</param>
-    public static StepResult From(Reply<InvocationResult> reply, string? schema, Amount zero)
+    public static StepResult From(Reply<InvocationResult> reply, PlanStep step, Amount zero)
     {
         if (reply.Value is not { } result)
         {
@@ -49,7 +50,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         var cost = NormalizeCost(zero, result.Cost);
         if (result.Ok)
         {
-            return FromSuccess(result, schema, cost);
+            return FromSuccess(result, step.OutputSchema, cost);
         }
 
         // Another worker would spend its time on an equally large output.
@@ -58,7 +59,8 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return new StepResult(StepOutcome.Fatal, Output: null, ErrorText.Parse(error), cost) { IsUndeliverable = !result.Cost.IsZero };
         }
 
-        var failure = result.IsRejected ? StepOutcome.Rejected : StepOutcome.Failed;
+        // A tool's rejection can be transient: an HTTP conflict and every MCP error result count as one.
+        var failure = result.IsRejected && step.Kind != StepKind.Tool ? StepOutcome.Rejected : StepOutcome.Failed;
         StepOutcome? end = result.IsLost ? null : failure;
         return new StepResult(end, Output: null, ErrorText.Parse(result.Error ?? ErrorCodes.ToolFailed), cost);
     }

@@ -312,7 +312,7 @@ internal sealed record TaskExecution(TaskId Id)
 
     /// <summary>Handles a worker's reply to an attempt at a step.</summary>
     public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now) =>
-        FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
+        FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step, Zero), now) : this;
 
     /// <summary>Handles the reply from a subtask that was started to run a step. A subtask replies when it ends or its questions change.</summary>
     public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now)
@@ -426,7 +426,7 @@ internal sealed record TaskExecution(TaskId Id)
             return this;
         }
 
-        var result = StepResult.From(reply, step.Step.OutputSchema, Zero);
+        var result = StepResult.From(reply, step.Step, Zero);
         if (!reply.IsRefused && result is { End: not null, Error: not { Code: ErrorCodes.Timeout } })
         {
             return EndStep(step, result, now);
