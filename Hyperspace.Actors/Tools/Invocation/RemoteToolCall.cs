@@ -341,6 +341,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         {
             EndTurn(TurnOutcome.Served);
         }
+        else if (purchase.IsSellerLost)
+        {
+            // The calls behind this one count the outage from now, and not from their own failure.
+            EndTurn(TurnOutcome.Absent);
+        }
 
         RateSeller(purchase, payment, outcome, error);
         var isUnresolved = payment is null || (isPaid && outcome is null);
