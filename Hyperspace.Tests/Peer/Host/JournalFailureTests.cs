@@ -70,7 +70,9 @@ public sealed class JournalFailureTests : IAsyncLifetime
         using (var held = other.BeginTransaction())
         {
             var waiting = RegisterAsync("patient", Nowhere);
-            Assert.NotSame(waiting, await Task.WhenAny(waiting, Task.Delay(500)));
+
+            // This blocks, because an await can resume after the lock's timeout while other tests occupy the threads.
+            Assert.False(SpinWait.SpinUntil(() => waiting.IsCompleted, 500));
             held.Rollback();
             Assert.NotNull((await waiting)["result"]);
         }
