@@ -36,7 +36,7 @@ public static class EngineExtensions
 
     /// <summary>
     /// Configures the two <see cref="Journals"/> and restricts serialization to known types. If <see cref="PeerOptions.Cluster"/> is set, also configures
-    /// clustering. The process then starts a new cluster as the leader, or joins the leader's cluster if <see cref="PeerOptions.Gateway"/> is set.
+    /// clustering. The process then starts a new cluster as the leader, or joins the leader's cluster if <see cref="PeerOptions.Leader"/> is set.
     /// </summary>
     public static AkkaConfigurationBuilder WithHyperspaceEngine(
         this AkkaConfigurationBuilder builder,
@@ -68,7 +68,7 @@ public static class EngineExtensions
 
     private static AkkaConfigurationBuilder WithJournals(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         options.Database is { } database
-            ? builder.WithPostgresJournals(database, isMember: options.Gateway is not null)
+            ? builder.WithPostgresJournals(database, isMember: options.Leader is not null)
             : builder.WithSqliteJournals(options.DataDirectory);
 
     private static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, PeerOptions options) =>

@@ -33,7 +33,7 @@ public static class RpcMethods
     /// <summary>Calls a tool. Server streaming: <c>ToolInvocation</c> → stream of <c>ToolInvocationFrame</c>.</summary>
     public const string ToolInvoke = "tool.invoke";
 
-    /// <summary>A paid <c>tool.invoke</c> at the cluster member that a <c>MemberReferral</c> named. An empty response declines the call.</summary>
+    /// <summary>A paid <c>tool.invoke</c> at the follower that a <c>MemberReferral</c> named. An empty response declines the call.</summary>
     public const string ToolPurchase = "tool.purchase";
 
     /// <summary>Calls a streaming tool. Server streaming: <c>ToolStreamRequest</c> → stream of <c>ToolStreamFrame</c>.</summary>

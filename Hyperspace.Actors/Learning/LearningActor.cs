@@ -38,7 +38,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private readonly RunInventory _runs;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LearningAccess _access;
-    private readonly LessonView _lessons;
+    private readonly LessonProjection _lessons;
     private IDisposable? _lessonSubscription;
     private IDisposable? _runSubscription;
 
@@ -49,7 +49,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         RunCopies copies,
         RunInventory runs,
         TrajectoryServices services,
-        LessonView lessonView,
+        LessonProjection lessonView,
         RunEntries runEntries,
         PlaybookInventory playbooks,
         RunContexts contexts

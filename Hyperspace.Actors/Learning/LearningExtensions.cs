@@ -6,9 +6,9 @@ using Hyperspace.Actors.Learning.Delivery.Contexts;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Examples;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Members;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Reflection;
@@ -85,7 +85,7 @@ public static class LearningExtensions
         var options = resolver.GetService<PeerOptions>().Learning;
         var model = options.ReflectionModel is { } chosen ? ModelClients.CreateChatClient(chosen, resolver.GetService<IInference>) : null;
         var selector = resolver.GetService<LessonSelector>();
-        var lessons = resolver.GetService<LessonView>();
+        var lessons = resolver.GetService<LessonProjection>();
         var store = resolver.GetService<IRunStore>();
         var writer = new LessonWriter(registry.Get<LearningKeys.Curators>());
         var outcomes = resolver.GetService<LessonOutcomes>();
@@ -115,7 +115,7 @@ public static class LearningExtensions
 
     private static Func<string, Props> StartCurators(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
-        var lessons = resolver.GetService<LessonView>();
+        var lessons = resolver.GetService<LessonProjection>();
         system.CloseAfterTermination(lessons.Dispose);
         var runEntries = resolver.GetService<RunEntries>();
         var catalog = resolver.GetService<LessonCatalog>();
@@ -134,7 +134,7 @@ public static class LearningExtensions
         var curators = registry.Get<LearningKeys.Curators>();
         var runs = resolver.GetService<TrajectoryServices>();
         var selector = resolver.GetService<LessonSelector>();
-        var lessons = resolver.GetService<LessonView>();
+        var lessons = resolver.GetService<LessonProjection>();
         var playbooks = resolver.GetService<PlaybookInventory>();
         var contexts = new RunContexts(
             registry.Get<LearningKeys.Examples>(),
@@ -224,7 +224,7 @@ public static class LearningExtensions
         });
 
         static IRunStore Log(IServiceProvider provider) => provider.GetRequiredService<IRunStore>();
-        static LessonView View(IServiceProvider provider) => provider.GetRequiredService<LessonView>();
+        static LessonProjection View(IServiceProvider provider) => provider.GetRequiredService<LessonProjection>();
         static TrajectoryServices Runs(IServiceProvider provider) => provider.GetRequiredService<TrajectoryServices>();
     }
 
@@ -247,17 +247,17 @@ public static class LearningExtensions
             s.GetRequiredService<OutcomeLog>(),
             s.GetRequiredService<TimeProvider>()
         ));
-        services.AddSingleton(s => new LessonView(
+        services.AddSingleton(s => new LessonProjection(
             s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
             s.GetRequiredService<RecordStore>(),
             s.GetRequiredService<RecordExchange>(),
             Peers(s),
             Catalog(s),
             s.GetRequiredService<OutcomeLog>(),
-            s.GetRequiredService<ILogger<LessonView>>()
+            s.GetRequiredService<ILogger<LessonProjection>>()
         ));
         services.AddSingleton<RunEntries>();
-        services.AddSingleton(s => new LessonSubscriptions(s.GetRequiredService<PublicExchange>(), s.GetRequiredService<LessonView>()));
+        services.AddSingleton(s => new LessonSubscriptions(s.GetRequiredService<PublicExchange>(), s.GetRequiredService<LessonProjection>()));
         services.AddSingleton<LessonCatalog>();
         services.AddSingleton<ErrorLog>();
         services.AddSingleton<DeliveryLog>();

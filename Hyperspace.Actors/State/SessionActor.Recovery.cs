@@ -12,7 +12,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.State;
 
 /// <content>
-/// Recovers abandoned reservations and pending refunds. In a cluster, a session can move while its calls still run at the gateway, so the gateway reports
+/// Recovers abandoned reservations and pending refunds. In a cluster, a session can move while its calls still run at the leader, so the leader reports
 /// which calls are in flight.
 /// </content>
 internal sealed partial class SessionActor
@@ -95,7 +95,7 @@ internal sealed partial class SessionActor
         reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal);
 
     /// <summary>
-    /// Asks the cluster's gateway process whether the calls that were in progress at recovery have ended. This polling is needed because a call's outcome
+    /// Asks the cluster's leader process whether the calls that were in progress at recovery have ended. This polling is needed because a call's outcome
     /// may have been sent to a process that no longer exists.
     /// </summary>
     private void PollRecoveredCalls()
@@ -103,8 +103,8 @@ internal sealed partial class SessionActor
         _recoveredReservations.IntersectWith(_state!.Open.Keys);
         if (_recoveredReservations.Count == 0)
             return;
-        PeerCluster.For(Context.System)!.Gateway.Tell(new GatewayCommands.FindEndedCalls([.. _recoveredReservations]));
-        Timers.StartSingleTimer(typeof(PollGateway), new PollGateway(), _options.InitialResolveDelay);
+        PeerCluster.For(Context.System)!.Leader.Tell(new LeaderCommands.FindEndedCalls([.. _recoveredReservations]));
+        Timers.StartSingleTimer(typeof(PollLeader), new PollLeader(), _options.InitialResolveDelay);
     }
 
     private void OnCallsEnded(CallsEnded ended)
@@ -240,7 +240,7 @@ internal sealed partial class SessionActor
 
     private sealed record RetryMissed(string Key);
 
-    private sealed record PollGateway;
+    private sealed record PollLeader;
 
     private sealed record PollPayment(string ReservationId, TimeSpan NextDelay);
 }

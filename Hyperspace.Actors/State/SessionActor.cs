@@ -90,7 +90,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         });
         Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
         Command<IdleCheck>(_ => OnIdleCheck());
-        Command<PollGateway>(_ => PollRecoveredCalls());
+        Command<PollLeader>(_ => PollRecoveredCalls());
         Command<CallsEnded>(OnCallsEnded);
         Command<StopEntity>(_ =>
         {

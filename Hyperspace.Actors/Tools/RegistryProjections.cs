@@ -6,11 +6,11 @@ using Hyperspace.Actors.Tools.Registry;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// Keeps the data that is derived from the tool registry up to date. This data includes the tool catalog, the registry's read-only copies on cluster members,
+/// Keeps the data that is derived from the tool registry up to date. This data includes the tool catalog, the registry's read-only copies on followers,
 /// and the search index. It also includes the record that advertises this peer's tools to other peers.
 /// </summary>
 /// <param name="catalog">The registry state exposed to other threads.</param>
-/// <param name="replicate">Copies the catalog to the cluster members, or null if there is no cluster.</param>
+/// <param name="replicate">Copies the catalog to the followers, or null if there is no cluster.</param>
 /// <param name="feed">Feeds this peer's capabilities to the matrix.</param>
 /// <param name="publisher">The actor that publishes the capability record, or null on a light peer, which offers no tools.</param>
 internal sealed class RegistryProjections(ToolCatalog catalog, Action? replicate, SearchIndexFeed feed, IActorRef? publisher)

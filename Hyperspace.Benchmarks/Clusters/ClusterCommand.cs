@@ -26,7 +26,7 @@ internal static class ClusterCommand
         };
         var throughput = new Option<bool>("--throughput")
         {
-            Description = "Measure only paid calls per second and CPU time per sale, with four members, two and none. CPU quotas need root and cgroup v1.",
+            Description = "Measure only paid calls per second and CPU time per sale, with four followers, two and none. CPU quotas need root and cgroup v1.",
         };
         var http = new Option<bool>("--http") { Description = "Measure only the CPU time per HTTP 402 sale, with one process and with three." };
         var faults = new Option<ClusterFault[]>("--faults")

@@ -85,26 +85,26 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         await StartFollowerAsync(slot with { IsBaseline = false });
     }
 
-    /// <summary>Waits until all followers have joined the cluster as members that share the work.</summary>
-    public Task WaitForMembersAsync() =>
+    /// <summary>Waits until all followers have joined the cluster and share the work.</summary>
+    public Task WaitForFollowersAsync() =>
         Eventually.PollAsync(
             ReadProcessesAsync,
             all => all.Count(process => process is { IsMember: true, IsUnresponsive: false }) == _followers.Count,
             JoinTimeoutSeconds
         );
 
-    /// <summary>Returns the total CPU time of the current members, in milliseconds.</summary>
-    public async Task<double> GetMemberCpuMsAsync() =>
+    /// <summary>Returns the total CPU time of the current followers, in milliseconds.</summary>
+    public async Task<double> GetFollowerCpuMsAsync() =>
         (await ReadProcessesAsync())
-            .Where(member => member.IsMember)
-            .Sum(member =>
+            .Where(follower => follower.IsMember)
+            .Sum(follower =>
             {
-                using var process = Process.GetProcessById(member.ProcessId);
+                using var process = Process.GetProcessById(follower.ProcessId);
                 return process.TotalProcessorTime.TotalMilliseconds;
             });
 
-    /// <summary>Waits until a member is serving buyers, and returns its process ID.</summary>
-    public async Task<int> FindBusyMemberAsync()
+    /// <summary>Waits until a follower is serving buyers, and returns its process ID.</summary>
+    public async Task<int> FindBusyFollowerAsync()
     {
         var before = (await ReadProcessesAsync()).ToLookup(process => process.ProcessId, process => process.ServedCallCount);
         bool IsBusy(ProcessInfo process) =>
@@ -112,21 +112,21 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         return (await Eventually.PollAsync(ReadProcessesAsync, all => all.Any(IsBusy), JoinTimeoutSeconds)).First(IsBusy).ProcessId;
     }
 
-    /// <summary>Kills or stops a cluster member, and then restarts it.</summary>
-    public async Task ReplaceMemberAsync(int processId, bool isKilled) => await StartFollowerAsync(await EndMemberAsync(processId, isKilled));
+    /// <summary>Kills or stops a follower, and then restarts it.</summary>
+    public async Task ReplaceFollowerAsync(int processId, bool isKilled) => await StartFollowerAsync(await EndFollowerAsync(processId, isKilled));
 
-    /// <summary>Stops a cluster member for good.</summary>
-    public Task StopMemberAsync(int processId) => EndMemberAsync(processId, isKilled: false);
+    /// <summary>Stops a follower for good.</summary>
+    public Task StopFollowerAsync(int processId) => EndFollowerAsync(processId, isKilled: false);
 
-    /// <summary>Returns the process IDs of the current members.</summary>
-    public async Task<int[]> GetMemberIdsAsync() => [.. (await ReadProcessesAsync()).Where(process => process.IsMember).Select(process => process.ProcessId)];
+    /// <summary>Returns the process IDs of the current followers.</summary>
+    public async Task<int[]> GetFollowerIdsAsync() => [.. (await ReadProcessesAsync()).Where(process => process.IsMember).Select(process => process.ProcessId)];
 
-    private async Task<ProcessSlot> EndMemberAsync(int processId, bool isKilled)
+    private async Task<ProcessSlot> EndFollowerAsync(int processId, bool isKilled)
     {
         _terminated.Add(processId);
         await LocalPostgres.RunAsync("kill", isKilled ? "-KILL" : "-TERM", $"{processId}");
 
-        // The member's start task ends because the process exited without ever becoming the leader.
+        // The follower's start task ends because the process exited without ever becoming the leader.
         var former = await Task.WhenAny(_followers.Keys);
         await ((Task)former).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _followers.Remove(former, out var slot);

@@ -8,7 +8,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
 /// A fault injection scenario for a peer with three processes. The peer sells a tool to external buyers, buys their tool and stores data for agents. Meanwhile
-/// its leader and members are killed and stopped, and its database is restarted, in rotation. Every acknowledged write is verified at the end.
+/// its leader and followers are killed and stopped, and its database is restarted, in rotation. Every acknowledged write is verified at the end.
 /// </summary>
 /// <param name="server">The server that hosts the peer's database.</param>
 /// <param name="progress">Receives progress messages.</param>
@@ -31,12 +31,12 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
 
     private static readonly Goal[] Goals =
     [
-        new(ClusterFault.KillMember, "a member was killed", 20, 30),
+        new(ClusterFault.KillFollower, "a follower was killed", 20, 30),
         new(ClusterFault.KillLeader, "the leader was killed", 20, 30),
-        new(ClusterFault.StopMember, "a member was stopped gracefully", 2, 2),
+        new(ClusterFault.StopFollower, "a follower was stopped gracefully", 2, 2),
         new(ClusterFault.StopLeader, "the leader was stopped gracefully", 2, 2),
         new(ClusterFault.RestartDatabase, "the database restarted", 5, 5),
-        new(ClusterFault.IsolateMember, "a member was cut off", 20, 30),
+        new(ClusterFault.IsolateFollower, "a follower was cut off", 20, 30),
         new(ClusterFault.IsolateLeader, "the leader was cut off", 20, 30),
     ];
 
@@ -58,7 +58,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
 
     /// <summary>The faults that need no privileges.</summary>
     public static ClusterFault[] DefaultFaults =>
-        [ClusterFault.KillMember, ClusterFault.KillLeader, ClusterFault.StopMember, ClusterFault.StopLeader, ClusterFault.RestartDatabase];
+        [ClusterFault.KillFollower, ClusterFault.KillLeader, ClusterFault.StopFollower, ClusterFault.StopLeader, ClusterFault.RestartDatabase];
 
     /// <summary>The faults to inject, in rotation.</summary>
     public IReadOnlyList<ClusterFault> Faults { get; init; } = DefaultFaults;
@@ -78,7 +78,7 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
         await pair.AddPayersAsync(Payers - 1);
         await Task.WhenAll(pair.Payers.Select(pair.OfferAsync));
         await using var processes = await ClusterProcesses.StartAsync(pair, database, baselineProgram is null ? FollowerCount : 1, baselineProgram);
-        await (baselineProgram is null ? processes.WaitForMembersAsync() : Task.CompletedTask);
+        await (baselineProgram is null ? processes.WaitForFollowersAsync() : Task.CompletedTask);
         var (agents, buyers, localBuyers) = (
             new AgentLoad(pair, _agentDowntime),
             new BuyerLoad(pair, _buyerDowntime),
@@ -123,7 +123,9 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
 
     private async Task InjectAsync(ClusterFault fault, PaidPair pair, ClusterProcesses processes)
     {
-        var member = fault is ClusterFault.RestartDatabase or ClusterFault.KillLeader or ClusterFault.StopLeader ? 0 : await processes.FindBusyMemberAsync();
+        var follower = fault is ClusterFault.RestartDatabase or ClusterFault.KillLeader or ClusterFault.StopLeader
+            ? 0
+            : await processes.FindBusyFollowerAsync();
         _agentDowntime.Begin(fault);
         _buyerDowntime.Begin(fault);
         await (
@@ -131,9 +133,9 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
             {
                 ClusterFault.RestartDatabase => server.RestartAsync(isCrash: false),
                 ClusterFault.KillLeader or ClusterFault.StopLeader => processes.ReplaceLeaderAsync(fault == ClusterFault.KillLeader),
-                ClusterFault.IsolateMember => IsolateAsync!(member, [pair.Payee.ProcessId, .. await processes.GetMemberIdsAsync()]),
-                ClusterFault.IsolateLeader => IsolateAsync!(pair.Payee.ProcessId, await processes.GetMemberIdsAsync()),
-                _ => processes.ReplaceMemberAsync(member, fault == ClusterFault.KillMember),
+                ClusterFault.IsolateFollower => IsolateAsync!(follower, [pair.Payee.ProcessId, .. await processes.GetFollowerIdsAsync()]),
+                ClusterFault.IsolateLeader => IsolateAsync!(pair.Payee.ProcessId, await processes.GetFollowerIdsAsync()),
+                _ => processes.ReplaceFollowerAsync(follower, fault == ClusterFault.KillFollower),
             }
         );
     }

@@ -15,19 +15,19 @@ internal enum ClusterFault
     /// <summary>The leader is stopped gracefully.</summary>
     StopLeader,
 
-    /// <summary>A cluster member is killed.</summary>
-    KillMember,
+    /// <summary>A follower is killed.</summary>
+    KillFollower,
 
-    /// <summary>A cluster member is stopped gracefully.</summary>
-    StopMember,
+    /// <summary>A follower is stopped gracefully.</summary>
+    StopFollower,
 
     /// <summary>The peer's database is restarted.</summary>
     RestartDatabase,
 
-    /// <summary>A member is cut off from the other processes.</summary>
-    IsolateMember,
+    /// <summary>A follower is cut off from the other processes.</summary>
+    IsolateFollower,
 
-    /// <summary>The leader is cut off from its members.</summary>
+    /// <summary>The leader is cut off from its followers.</summary>
     IsolateLeader,
 }
 

@@ -10,7 +10,7 @@ namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
 /// Measures the CPU time of selling a stateless MCP tool to x402 <c>batch-settlement</c> clients, with one process and with three. A sale is a challenge
-/// followed by a paid request. In the cluster, the buyers connect to the two members.
+/// followed by a paid request. In the cluster, the buyers connect to the two followers.
 /// </summary>
 internal sealed class HttpSalesPart(LocalPostgres server, Action<string> progress, string? program)
 {
@@ -30,7 +30,7 @@ internal sealed class HttpSalesPart(LocalPostgres server, Action<string> progres
             return new FigureReport([
                 new("HTTP sales, three processes", three.PerSecond, "/s", one.PerSecond, "one process"),
                 new("leader CPU time per HTTP sale, three processes", three.LeaderMs, "ms", one.LeaderMs, "one process", RatioAtMost: 0.1),
-                new("member CPU time per HTTP sale", three.MembersMs, "ms"),
+                new("follower CPU time per HTTP sale", three.FollowersMs, "ms"),
             ]);
         }
         finally
@@ -39,21 +39,26 @@ internal sealed class HttpSalesPart(LocalPostgres server, Action<string> progres
         }
     }
 
-    private async Task<(double PerSecond, double LeaderMs, double MembersMs)> MeasureAsync(LocalChain chain, string chains, int members, CancellationToken stop)
+    private async Task<(double PerSecond, double LeaderMs, double FollowersMs)> MeasureAsync(
+        LocalChain chain,
+        string chains,
+        int followers,
+        CancellationToken stop
+    )
     {
-        progress($"{members} members: starting the leader");
+        progress($"{followers} followers: starting the leader");
         var (database, urls) = (await server.CreateDatabaseAsync(), new List<Uri>());
         var leader = CreateEnvironment();
         await using var pair = await PaidPair.StartAsync(side => side == "payee" ? leader : new Dictionary<string, string>(), program, program);
         await SharedToolsPart.RegisterAsync(pair.Payee, Price / 1_000_000m, stop);
-        progress($"{members} members: waiting for the members");
-        await using var processes = await ClusterProcesses.StartAsync(pair, database, members, createEnvironment: CreateEnvironment);
-        await processes.WaitForMembersAsync();
+        progress($"{followers} followers: waiting for the followers");
+        await using var processes = await ClusterProcesses.StartAsync(pair, database, followers, createEnvironment: CreateEnvironment);
+        await processes.WaitForFollowersAsync();
 
-        progress($"{members} members: depositing");
+        progress($"{followers} followers: depositing");
         var wallet = Hex.Parse((await pair.Payee.Api.CallAsync("wallet.get"))!["address"]!.GetValue<string>());
         await chain.CallRpcAsync("anvil_setBalance", Hex.Encode(wallet), "0xde0b6b3a7640000");
-        var buyers = Enumerable.Range(0, Buyers).Select(i => new BatchBuyer($"{members}-{i}", chain.Options, wallet, wallet)).ToList();
+        var buyers = Enumerable.Range(0, Buyers).Select(i => new BatchBuyer($"{followers}-{i}", chain.Options, wallet, wallet)).ToList();
         var spent = new ulong[Buyers];
         using var http = new HttpClient();
         foreach (var (i, buyer) in buyers.Index())
@@ -63,17 +68,17 @@ internal sealed class HttpSalesPart(LocalPostgres server, Action<string> progres
         }
 
         // The first period warms up the JIT. The queries make the ledger post every sale so far, so that this deferred work is counted.
-        progress($"{members} members: buying");
+        progress($"{followers} followers: buying");
         await BuyAsync();
         await pair.Payee.Api.CallAsync("ledger.balances", [], stop);
-        var (leaderBefore, membersBefore) = (LoopScenario.GetCpuMs(pair.Payee), await processes.GetMemberCpuMsAsync());
+        var (leaderBefore, followersBefore) = (LoopScenario.GetCpuMs(pair.Payee), await processes.GetFollowerCpuMsAsync());
         var sales = await BuyAsync();
         await pair.Payee.Api.CallAsync("ledger.balances", [], stop);
-        progress($"{members} members: stopping after {sales} sales");
+        progress($"{followers} followers: stopping after {sales} sales");
         return (
             sales / Duration.TotalSeconds,
             (LoopScenario.GetCpuMs(pair.Payee) - leaderBefore) / sales,
-            (await processes.GetMemberCpuMsAsync() - membersBefore) / sales
+            (await processes.GetFollowerCpuMsAsync() - followersBefore) / sales
         );
 
         Dictionary<string, string> CreateEnvironment()
@@ -112,7 +117,7 @@ internal sealed class HttpSalesPart(LocalPostgres server, Action<string> progres
 
         async Task PostAsync(int buyer, JsonObject? payload, int expected)
         {
-            var (status, body) = await BatchBuyer.PostAsync(http, urls[members == 0 ? 0 : 1 + (buyer % members)], """{"rounds":1}""", payload, Price);
+            var (status, body) = await BatchBuyer.PostAsync(http, urls[followers == 0 ? 0 : 1 + (buyer % followers)], """{"rounds":1}""", payload, Price);
             if (status != expected)
             {
                 throw new InvalidOperationException($"Expected status {expected}, but got {status}: {body}");

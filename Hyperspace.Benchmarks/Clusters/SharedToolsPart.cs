@@ -40,7 +40,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
                 new ChildPeerOptions("second", second) { Environment = environment, StartTimeout = Timeout.InfiniteTimeSpan },
                 end.Token
             );
-            await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(database), members => members.Any(member => member.IsMember));
+            await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(database), all => all.Any(process => process.IsMember));
             await Task.Delay(WarmUpDelay, cancellationToken);
             await MeasureThroughputAsync(peer, tools, cancellationToken);
             var both = await MeasureThroughputAsync(peer, tools, cancellationToken);

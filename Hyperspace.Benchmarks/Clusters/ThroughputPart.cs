@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Measures paid MCP calls from 32 peers to a seller on PostgreSQL with four members, two members and none. Each size runs once without limits, and once with
-/// the same small CPU quota for each of the seller's processes, so that one machine can show scaling. The buyers run in this process.
+/// Measures paid MCP calls from 32 peers to a seller on PostgreSQL with four followers, two followers and none. Each size runs once without limits, and once
+/// with the same small CPU quota for each of the seller's processes, so that one machine can show scaling. The buyers run in this process.
 /// </summary>
 internal sealed class ThroughputPart(LocalPostgres server, Action<string> progress, string? program)
 {
@@ -45,13 +45,13 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         try
         {
             await StartBuyersAsync(pair, cancellationToken);
-            await processes.WaitForMembersAsync();
-            var four = await MeasureAsync(pair, processes, members: 4, cancellationToken);
+            await processes.WaitForFollowersAsync();
+            var four = await MeasureAsync(pair, processes, followers: 4, cancellationToken);
             var idleMsPerSecond = await MeasureIdleAsync(pair.Payee.ProcessId, cancellationToken);
-            var two = await MeasureAsync(pair, processes, members: 2, cancellationToken);
-            var alone = await MeasureAsync(pair, processes, members: 0, cancellationToken);
+            var two = await MeasureAsync(pair, processes, followers: 2, cancellationToken);
+            var alone = await MeasureAsync(pair, processes, followers: 0, cancellationToken);
             return new FigureReport([
-                new("leader's CPU time per sale, four members", four.Free.LeaderMs, "ms", alone.Free.LeaderMs, "one process", RatioAtMost: 0.1),
+                new("leader's CPU time per sale, four followers", four.Free.LeaderMs, "ms", alone.Free.LeaderMs, "one process", RatioAtMost: 0.1),
                 new(
                     "the same, without its idle CPU time",
                     four.Free.LeaderMs - (idleMsPerSecond / four.Free.PerSecond),
@@ -60,13 +60,13 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                     "one process"
                 ),
                 four.Limited is { } more && two.Limited is { } fewer
-                    ? new($"paid calls, four members with {QuotaCores} cores each", more.PerSecond, "/s", fewer.PerSecond, "two members", RatioAtLeast: 1.7)
+                    ? new($"paid calls, four followers with {QuotaCores} cores each", more.PerSecond, "/s", fewer.PerSecond, "two followers", RatioAtLeast: 1.7)
                     : new(
-                        "busiest process's CPU time per sale, four members",
+                        "busiest process's CPU time per sale, four followers",
                         four.Free.BusiestMs,
                         "ms",
                         two.Free.BusiestMs,
-                        "two members",
+                        "two followers",
                         RatioAtMost: 1 / 1.7
                     ),
                 .. new[] { four, two, alone }.SelectMany(size => size.Free.ToFigures().Concat(size.Limited?.ToFigures() ?? [])),
@@ -98,19 +98,19 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         }
     }
 
-    private async Task<(Rate Free, Rate? Limited)> MeasureAsync(PaidPair pair, ClusterProcesses processes, int members, CancellationToken cancellationToken)
+    private async Task<(Rate Free, Rate? Limited)> MeasureAsync(PaidPair pair, ClusterProcesses processes, int followers, CancellationToken cancellationToken)
     {
-        var running = await processes.GetMemberIdsAsync();
-        foreach (var surplus in running.Skip(members))
+        var running = await processes.GetFollowerIdsAsync();
+        foreach (var surplus in running.Skip(followers))
         {
-            await processes.StopMemberAsync(surplus);
+            await processes.StopFollowerAsync(surplus);
         }
 
-        int[] sellers = [pair.Payee.ProcessId, .. running.Take(members)];
-        progress($"warming up {members} members");
+        int[] sellers = [pair.Payee.ProcessId, .. running.Take(followers)];
+        progress($"warming up {followers} followers");
         var warmAt = _completed + WarmUpCalls;
         await CallAsync(pair, callsPerBuyer: 1, () => Volatile.Read(ref _completed) < warmAt, cancellationToken);
-        var free = SampleAsync($"{members} members", pair, sellers, cancellationToken);
+        var free = SampleAsync($"{followers} followers", pair, sellers, cancellationToken);
         await CallAsync(pair, callsPerBuyer: 1, () => !free.IsCompleted, cancellationToken);
         var limited = SampleWithQuotasAsync();
         await CallAsync(pair, SaturatingCallsPerBuyer, () => !limited.IsCompleted, cancellationToken);
@@ -120,7 +120,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         {
             await Task.Delay(RampUp, cancellationToken);
             using var quotas = CpuQuotas.TryApply(sellers, QuotaCores);
-            return quotas is null ? null : await SampleAsync($"{members} members with quotas", pair, sellers, cancellationToken);
+            return quotas is null ? null : await SampleAsync($"{followers} followers with quotas", pair, sellers, cancellationToken);
         }
     }
 
@@ -136,7 +136,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         var calls = Volatile.Read(ref _completed) - earlier;
         var perSecond = calls / clock.Elapsed.TotalSeconds;
         var cpu = after.Zip(before, (end, start) => (end - start) / calls).ToArray();
-        var rate = new Rate(name, perSecond, BuyersMs: cpu[0], DatabaseMs: cpu[1], LeaderMs: cpu[2], MembersMs: cpu[3..].Sum(), BusiestMs: cpu[2..].Max());
+        var rate = new Rate(name, perSecond, BuyersMs: cpu[0], DatabaseMs: cpu[1], LeaderMs: cpu[2], FollowersMs: cpu[3..].Sum(), BusiestMs: cpu[2..].Max());
         progress(rate.ToString());
         return rate;
 
@@ -190,13 +190,13 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         }
     }
 
-    private sealed record Rate(string Name, double PerSecond, double BuyersMs, double DatabaseMs, double LeaderMs, double MembersMs, double BusiestMs)
+    private sealed record Rate(string Name, double PerSecond, double BuyersMs, double DatabaseMs, double LeaderMs, double FollowersMs, double BusiestMs)
     {
         public Figure[] ToFigures() =>
             [
                 new($"{Name}: paid calls", PerSecond, "/s"),
                 new($"{Name}: leader's CPU time per sale", LeaderMs, "ms"),
-                new($"{Name}: members' CPU time per sale", MembersMs, "ms"),
+                new($"{Name}: followers' CPU time per sale", FollowersMs, "ms"),
                 new($"{Name}: database's CPU time per sale", DatabaseMs, "ms"),
                 new($"{Name}: buyers' CPU time per sale", BuyersMs, "ms"),
             ];

@@ -13,7 +13,7 @@ internal sealed record SampleLesson(string Id, string Subject, string Text)
     public LessonEntry ToEntry(string author) =>
         new(
             Subject,
-            new BulletView(Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Id)), 0, 16), "insights", Text, 0, 0, 0.5, [], 1) { Author = author }
+            new LessonInfo(Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Id)), 0, 16), "insights", Text, 0, 0, 0.5, [], 1) { Author = author }
         );
 }
 

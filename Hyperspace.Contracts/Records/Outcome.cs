@@ -52,7 +52,7 @@ public enum OutcomeResult
     Denied = 3,
 
     /// <summary>The agent changed its action after a denial.</summary>
-    Stopped = 4,
+    Changed = 4,
 
     /// <summary>The user reviewed the subject and found it right, so the earlier outcomes no longer weigh.</summary>
     Confirmed = 5,

@@ -12,7 +12,7 @@ public interface ILessonCommand : ITaskTypeMessage
 /// <summary>Commands for single lessons. Each ID is a complete bullet ID.</summary>
 public static class LessonCommands
 {
-    /// <summary>Records a lesson and sends it to its audience. Replies with <see cref="BulletView"/>.</summary>
+    /// <summary>Records a lesson and sends it to its audience. Replies with <see cref="LessonInfo"/>.</summary>
     public sealed record Add(string TaskType, string Text) : ScopedCommand, ILessonCommand
     {
         /// <summary>The ID of the lesson that this lesson corrects, or null if there is none.</summary>
@@ -39,23 +39,23 @@ public static class LessonCommands
         /// <summary>The name of the repository in which the lesson was learned, or null if it is unknown.</summary>
         public string? Project { get; init; }
 
-        /// <inheritdoc cref="BulletView.Source"/>
+        /// <inheritdoc cref="LessonInfo.Source"/>
         public string Source { get; init; } = "";
 
         /// <summary>The ID of the run in which the lesson was learned, or null if there is none.</summary>
         public string? TrajectoryId { get; init; }
     }
 
-    /// <summary>Reports that a lesson helped or was wrong. Replies with <see cref="BulletView"/>.</summary>
+    /// <summary>Reports that a lesson helped or was wrong. Replies with <see cref="LessonInfo"/>.</summary>
     public sealed record Rate(string TaskType, string Id, bool IsHelpful) : ScopedCommand, ILessonCommand;
 
-    /// <summary>Resolves a lesson's conflicts with earlier lessons by keeping all of them. Replies with <see cref="BulletView"/>.</summary>
+    /// <summary>Resolves a lesson's conflicts with earlier lessons by keeping all of them. Replies with <see cref="LessonInfo"/>.</summary>
     public sealed record Confirm(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
     /// <summary>Retracts this peer's lesson, or hides any other lesson on this peer. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Delete(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
-    /// <summary>Signs a lesson with the scope's origin, and shares it if it was held. Replies with <see cref="BulletView"/>.</summary>
+    /// <summary>Signs a lesson with the scope's origin, and shares it if it was held. Replies with <see cref="LessonInfo"/>.</summary>
     public sealed record Approve(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
     /// <summary>Keeps a lesson, and a derived lesson's rewordings, out of use in its audience. Replies with <see cref="Retracted"/>.</summary>
@@ -73,6 +73,6 @@ public static class LessonCommands
     /// <summary>Adds another task type's active lessons to this one, as approved lessons. Replies with <see cref="BulletsReflected"/>.</summary>
     public sealed record Copy(string TaskType, string From) : ScopedCommand, ILessonCommand;
 
-    /// <summary>Shares one of this peer's lessons with an additional audience. Replies with <see cref="BulletView"/>.</summary>
+    /// <summary>Shares one of this peer's lessons with an additional audience. Replies with <see cref="LessonInfo"/>.</summary>
     public sealed record Publish(string TaskType, string Id, Audience Audience) : ScopedCommand, ILessonCommand;
 }

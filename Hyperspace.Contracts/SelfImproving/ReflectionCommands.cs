@@ -70,7 +70,7 @@ public static class ReflectionCommands
 public sealed record ReflectionBegun(string? Id, string? Prompt, int MaxTokens, string? Notice);
 
 /// <summary>The lessons that were saved from a model's answer, and the reason for each rejection.</summary>
-public sealed record ReflectionEnded(IReadOnlyList<BulletView> Lessons, IReadOnlyList<string> Rejected)
+public sealed record ReflectionEnded(IReadOnlyList<LessonInfo> Lessons, IReadOnlyList<string> Rejected)
 {
     /// <summary>Whether the answer was not in the requested format.</summary>
     public bool IsUnreadable { get; init; }

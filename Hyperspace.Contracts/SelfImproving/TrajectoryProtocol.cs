@@ -254,7 +254,7 @@ public sealed record TrajectoryMatches(IReadOnlyList<TrajectoryView> Trajectorie
 /// </param>
 /// <param name="Sources">The IDs of the runs that the bullet was learned from. A reflection that refers to no run contributes its own ID.</param>
 /// <param name="Authors">The number of trusted peers whose runs or reflections produced the bullet, or 0 if only strangers did.</param>
-public sealed record BulletView(string Id, string Section, string Text, ulong Helpful, ulong Harmful, double Score, IReadOnlyList<string> Sources, int Authors)
+public sealed record LessonInfo(string Id, string Section, string Text, ulong Helpful, ulong Harmful, double Score, IReadOnlyList<string> Sources, int Authors)
 {
     /// <summary>The redaction report. Set only in the reply to a command whose text was changed.</summary>
     public string? Redacted { get; init; }
@@ -341,13 +341,13 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     public IReadOnlyList<LessonOrigin> Origins { get; init; } = [];
 
     /// <inheritdoc cref="LessonStage.Because"/>
-    public BulletView Because(StageReasons reason, string? explanation = null) => this with { Stage = Stage.Because(reason, explanation) };
+    public LessonInfo Because(StageReasons reason, string? explanation = null) => this with { Stage = Stage.Because(reason, explanation) };
 
     /// <summary>Returns the audiences in which the lesson was reported.</summary>
     public List<Audience> GetAudiences() => [.. Origins.Select(origin => origin.Audience).DefaultIfEmpty(Audience)];
 
     /// <summary>Returns the lesson as a scope may see it, or null if it was reported only outside the scope.</summary>
-    public BulletView? In(ProjectScope scope)
+    public LessonInfo? In(ProjectScope scope)
     {
         if (Origins.Count == 0)
         {
@@ -358,7 +358,7 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
         return visible.Count == Origins.Count ? this : visible.Select(RestrictTo).FirstOrDefault();
     }
 
-    private BulletView RestrictTo(LessonOrigin origin) =>
+    private LessonInfo RestrictTo(LessonOrigin origin) =>
         this with
         {
             Audience = origin.Audience,
@@ -423,17 +423,17 @@ public sealed record LessonTool(string Id, string DefinitionHash);
 public sealed record LessonRating(string PeerId, ulong Helpful, ulong Wrong);
 
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
-public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience, string? Redacted = null)
+public sealed record BulletsReflected(IReadOnlyList<LessonInfo> Bullets, Audience Audience, string? Redacted = null)
 {
-    /// <inheritdoc cref="BulletView.IsWaiting"/>
+    /// <inheritdoc cref="LessonInfo.IsWaiting"/>
     public bool? IsWaiting { get; init; }
 }
 
 /// <summary>The lessons of strangers, best first. Their text is untrusted.</summary>
-public sealed record StrangersLessons(IReadOnlyList<BulletView> Lessons);
+public sealed record StrangersLessons(IReadOnlyList<LessonInfo> Lessons);
 
 /// <summary>The playbook entries and example runs that an agent should see before its next run.</summary>
-public sealed record LearningContext(string TaskType, IReadOnlyList<BulletView> Bullets, IReadOnlyList<TrajectoryView> Exemplars)
+public sealed record LearningContext(string TaskType, IReadOnlyList<LessonInfo> Bullets, IReadOnlyList<TrajectoryView> Exemplars)
 {
     /// <summary>The context ID to pass when the run is recorded.</summary>
     public string ContextId { get; init; } = "";
@@ -445,5 +445,5 @@ public sealed record LearningContext(string TaskType, IReadOnlyList<BulletView> 
     public int PublicCount { get; init; }
 
     /// <summary>The best lessons of strangers, if they were requested. Their text is untrusted.</summary>
-    public IReadOnlyList<BulletView> PublicBullets { get; init; } = [];
+    public IReadOnlyList<LessonInfo> PublicBullets { get; init; } = [];
 }

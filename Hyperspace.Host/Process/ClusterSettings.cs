@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Process;
 
 /// <summary>
 /// The settings that must be equal in all processes of a cluster, so that a failover changes no limit and no terms of sale. A new leader reads them from the
-/// database and publishes them to its members. The settings therefore change only when the leader changes.
+/// database and publishes them to its followers. The settings therefore change only when the leader changes.
 /// </summary>
 internal static partial class ClusterSettings
 {
@@ -25,7 +25,7 @@ internal static partial class ClusterSettings
     /// <summary>Returns the shared settings in the form that the leader publishes.</summary>
     public static string Serialize(PeerOptions options) => JsonSerializer.Serialize(Read(options));
 
-    /// <summary>Returns a member's options with the settings that the leader published.</summary>
+    /// <summary>Returns a follower's options with the settings that the leader published.</summary>
     /// <exception cref="CommandException">The process lacks one of the cluster's chains.</exception>
     public static PeerOptions Apply(PeerOptions local, string published) => Apply(local, JsonSerializer.Deserialize<Dictionary<string, string>>(published)!);
 

@@ -12,7 +12,7 @@ internal sealed class FollowerServices : IAsyncDisposable
     // Cluster heartbeats run on the thread pool, which grows very slowly while the CPU is busy. A burst of first calls blocks its threads in the JIT compiler.
     private const int MinWorkerThreads = 32;
     private readonly JitWarmUp _warmUp;
-    private readonly ClusterMember? _member;
+    private readonly ClusterFollower? _follower;
 
     public FollowerServices(PeerOptions options, LogSettings log, Action<string> warn)
     {
@@ -21,7 +21,7 @@ internal sealed class FollowerServices : IAsyncDisposable
         {
             ThreadPool.GetMinThreads(out var workers, out var completionPorts);
             ThreadPool.SetMinThreads(Math.Max(workers, MinWorkerThreads), completionPorts);
-            _member = shared.Listen is null ? null : new ClusterMember(options, log, warn);
+            _follower = shared.Listen is null ? null : new ClusterFollower(options, log, warn);
         }
     }
 
@@ -29,16 +29,16 @@ internal sealed class FollowerServices : IAsyncDisposable
     public void Start()
     {
         _warmUp.Start();
-        _member?.Start();
+        _follower?.Start();
     }
 
     /// <summary>Cancels the follower's work because this process has become the leader. Slower cleanup is deferred to <see cref="DisposeAsync"/>.</summary>
-    public Task CancelAsync() => Task.WhenAll(_warmUp.CancelAsync(), _member?.StopAsync(hasTermEnded: true) ?? Task.CompletedTask);
+    public Task CancelAsync() => Task.WhenAll(_warmUp.CancelAsync(), _follower?.StopAsync(hasTermEnded: true) ?? Task.CompletedTask);
 
     /// <summary>Waits until all of the follower's background work has stopped.</summary>
     public async ValueTask DisposeAsync()
     {
-        await (_member?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_follower?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _warmUp.DisposeAsync();
     }
 }

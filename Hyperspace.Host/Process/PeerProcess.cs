@@ -5,7 +5,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Learning;
-using Hyperspace.Actors.Learning.Members;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Actors.Runtime.Common;
@@ -179,7 +179,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
 
         // From this point, another process can become the leader.
-        _database?.Options.Status.Gateway = null;
+        _database?.Options.Status.OwnLeaderEntry = null;
         await _port.ReleaseDefaultPortAsync();
         await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
         LogStopped(PeerId);
@@ -221,7 +221,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         // Bind before starting anything else, so that a port conflict is reported immediately.
         var api = await port.AcquireSocketAsync();
         var warnings = DataNotices.Read(options.DataDirectory).ToList();
-        options = ConfigureGateway(options, (IPEndPoint)api.LocalEndPoint!, warnings.Add);
+        options = ConfigureLeader(options, (IPEndPoint)api.LocalEndPoint!, warnings.Add);
         var unix = await port.AcquireUnixSocketAsync((IPEndPoint)api.LocalEndPoint!, warnings.Add);
         Socket? pay = null;
         WebApplication? app = null;
@@ -261,8 +261,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Records the API endpoint and any join problem in the cluster status. Returns the options with the endpoint that members can join.</summary>
-    private static PeerOptions ConfigureGateway(PeerOptions options, IPEndPoint api, Action<string> warn)
+    /// <summary>Records the API endpoint and any join problem in the cluster status. Returns the options with the endpoint that followers can join.</summary>
+    private static PeerOptions ConfigureLeader(PeerOptions options, IPEndPoint api, Action<string> warn)
     {
         if (options.Database is not { } database)
         {
@@ -271,7 +271,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         database.Status.Api = api;
         database.Status.JoinProblem = ClusterFindings.ValidateListen(database);
-        var endpoint = ClusterMember.GetGatewayEndpoint(database, problem =>
+        var endpoint = ClusterFollower.GetLeaderEndpoint(database, problem =>
         {
             database.Status.JoinProblem = problem;
             warn(problem);
@@ -288,12 +288,12 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             services.GetRequiredService<TimeProvider>(),
             services.GetRequiredService<ILoggerFactory>(),
             cancellationToken,
-            hasMembers: options.Cluster is not null
+            hasFollowers: options.Cluster is not null
         );
 
     private void CompleteStartup(PeerOptions options)
     {
-        ClusterMember.PublishGateway(options, Services.GetRequiredService<ActorSystem>());
+        ClusterFollower.PublishLeader(options, Services.GetRequiredService<ActorSystem>());
         _port.PublishUrl(Api);
         LogStarted(PeerId, Api, string.Join(", ", Listen));
         if (options.Profile == PeerProfile.Light)

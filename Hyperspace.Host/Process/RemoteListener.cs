@@ -58,7 +58,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         builder.WebHost.ConfigureKestrel(kestrel => Configure(kestrel, listener));
         _app = builder.Build();
         _app.Use(RequestTraces.TracePublicRequestAsync);
-        _app.Run(services.GetService<MemberListener>() is { } member ? context => member.ServeAsync(context, _limiter.Value) : ServeAsync);
+        _app.Run(services.GetService<FollowerListener>() is { } follower ? context => follower.ServeAsync(context, _limiter.Value) : ServeAsync);
         try
         {
             await _app.StartAsync(cancellationToken);
@@ -136,8 +136,8 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
             }
         });
 
-        // Members forward through the cluster port, which has its own TLS.
-        if (options is { Cluster: not null, Gateway: null })
+        // Followers forward through the cluster port, which has its own TLS.
+        if (options is { Cluster: not null, Leader: null })
         {
             kestrel.Listen(IPAddress.Loopback, 0, endpoint => _forwarded = endpoint);
             _forwarded!.Use(next => connection => _limiter.Value.TrackAsync(connection, next));
@@ -214,7 +214,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
             LogWarning($"More than {RemoteLimits.FailedAttemptsPerMinute} remote requests in a minute had no valid token. Check 'hyperspace token list'.");
         }
 
-        // A member's connection also carries valid requests.
+        // A follower's connection also carries valid requests.
         context.Response.Headers.Connection = context.Connection.LocalPort == _forwarded?.IPEndPoint?.Port ? "keep-alive" : "close";
         context.Response.Headers.WWWAuthenticate = "Bearer";
         return RejectAsync(

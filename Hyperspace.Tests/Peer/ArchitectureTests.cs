@@ -66,7 +66,7 @@ public partial class ArchitectureTests
             "Delivery",
             "Reflection",
             "Hooks",
-            "Members",
+            "Followers",
             "Skills",
         ],
         ["Hyperspace.Host"] = ["Common", "CodingAgents", "Api", "Endpoints", "Process", "Cli"],
@@ -78,7 +78,7 @@ public partial class ArchitectureTests
     // This code runs outside a peer, or waits for a disk, a database or another program. BannedSymbols.txt bans every other way to read the system clock.
     private static readonly string[] RealTimeUsers =
     [
-        "Actors/ClusterMemberExtensions.cs",
+        "Actors/ClusterFollowerExtensions.cs",
         "Actors/Micropayments/Chain/EvmRpc.cs",
         "Actors/Micropayments/Channels/AcceptedPaymentTerms.cs",
         "Actors/Micropayments/Channels/ChainCheck.cs",

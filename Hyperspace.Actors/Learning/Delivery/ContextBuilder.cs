@@ -76,7 +76,7 @@ public sealed class ContextBuilder
     }
 
     /// <summary>Fits a run's candidates into its budget. If any of them comes from feedback, it assigns the run to a group of the holdout.</summary>
-    internal static AgentLessons Build(RunCandidates candidates, Occasion.Run run, Func<(bool IsHeldOut, double Share)> assign)
+    internal static AgentLessons Build(EligibleLessons candidates, Occasion.Run run, Func<(bool IsHeldOut, double Share)> assign)
     {
         var (conventions, advice, related) = candidates;
 

@@ -69,7 +69,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
         };
 
     /// <summary>Returns the caveats of a lesson for a reader in a scope, or in the lesson's own project if the scope is null.</summary>
-    public static Caveats GetCaveats(BulletView lesson, ProjectScope? scope)
+    public static Caveats GetCaveats(LessonInfo lesson, ProjectScope? scope)
     {
         var isVouchedFor = lesson.Origin == TextOrigin.Person || lesson.Evidence.IsConfirmedByPerson;
         return When(lesson.IsQuarantined, Held)
@@ -85,7 +85,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     }
 
     /// <summary>Returns whether a reader may receive a lesson that is in its scope.</summary>
-    public bool Admits(BulletView lesson, LessonReader reader) =>
+    public bool Admits(LessonInfo lesson, LessonReader reader) =>
         (!lesson.IsGenerated || lesson.TaskType == Moment?.DerivedFrom)
         && (lesson.TenantId.Length == 0 || lesson.TaskType == Moment?.DerivedFrom || Moment is Occasion.Recall || lesson.TenantId == reader.Scope.TenantId)
         && (!lesson.IsSubscribed || lesson.TaskType == Moment?.DerivedFrom || Moment is Occasion.Recall)
@@ -93,16 +93,16 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
         && (Moment is Occasion.Reflection ? MayReflectOn(lesson, reader.AnswersTo) : MayReceive(lesson, reader));
 
     // A freeze also covers other task types' lessons. An answer that leaves the peer must not bypass a circle's review.
-    private bool MayReceive(BulletView lesson, LessonReader reader) =>
+    private bool MayReceive(LessonInfo lesson, LessonReader reader) =>
         lesson.IsDelivered
         && MayReach(lesson, reader.AnswersTo)
         && (reader.AnswersTo.IsPrivate || !lesson.Stage.Has(StageReasons.AwaitsReview))
         && (Playbook is null || lesson.TaskType == Playbook.TaskType || !Playbook.FreezesOut(lesson, reader.Scope));
 
-    private static bool MayReach(BulletView lesson, Audience audience) => audience.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == audience;
+    private static bool MayReach(LessonInfo lesson, Audience audience) => audience.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == audience;
 
     // A new lesson can repeat a known one, so that one must have been meant for the audience, and must not rest on a stranger's text.
-    private static bool MayReflectOn(BulletView lesson, Audience audience)
+    private static bool MayReflectOn(LessonInfo lesson, Audience audience)
     {
         if (lesson.IsDelivered)
         {

@@ -11,7 +11,7 @@ public static class LessonLabels
     public const string Subscribed = "from an outside publisher";
 
     /// <summary>Returns the caveat that every reader must see with a lesson, or null if there is none.</summary>
-    public static string? Get(BulletView lesson) =>
+    public static string? Get(LessonInfo lesson) =>
         lesson switch
         {
             { Origin: >= TextOrigin.Stranger } => "unapproved: written after reading a stranger's text",
@@ -22,7 +22,7 @@ public static class LessonLabels
         };
 
     /// <summary>Returns a sentence that says which actions a lesson stops, or why it stops nothing.</summary>
-    public static string DescribeStops(BulletView lesson)
+    public static string DescribeStops(LessonInfo lesson)
     {
         var actions = string.Join(", or ", lesson.Before.Select(TriggerRules.Describe));
         var caveats = DeliveryRule.GetCaveats(lesson, scope: null);

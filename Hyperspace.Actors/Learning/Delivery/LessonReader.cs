@@ -13,7 +13,7 @@ public sealed record LessonReader(ProjectScope Scope)
     public Audience AnswersTo { get; init; } = Audience.Private;
 
     /// <summary>Returns whether the reader already has a lesson, which then takes no part of the budget.</summary>
-    public Func<BulletView, bool> Has { get; init; } = _ => false;
+    public Func<LessonInfo, bool> Has { get; init; } = _ => false;
 }
 
 /// <summary>A lesson as its reader may see it.</summary>
@@ -26,7 +26,7 @@ public sealed record SelectedLesson(LessonEntry Entry)
     private static readonly ConditionalWeakTable<string, StrongBox<int>> LineCounts = [];
 
     /// <summary>The lesson.</summary>
-    public BulletView Lesson => Entry.Lesson;
+    public LessonInfo Lesson => Entry.Lesson;
 
     /// <summary>The caveat that the reader must see, or null if there is none.</summary>
     public string? Label => LessonLabels.Get(Lesson);

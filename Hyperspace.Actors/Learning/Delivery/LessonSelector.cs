@@ -17,13 +17,13 @@ namespace Hyperspace.Actors.Learning.Delivery;
 /// </summary>
 public sealed class LessonSelector
 {
-    private const int MaxRankedOffers = 64;
+    private const int MaxCachedOffers = 64;
 
     private readonly LessonCatalog _catalog;
     private readonly RecallSearch _search;
     private readonly IPeerDirectory _directory;
     private readonly LessonIndex _index;
-    private readonly ConcurrentDictionary<string, RankedOffer> _offers = new();
+    private readonly ConcurrentDictionary<string, RankedLessons> _offers = new();
 
     /// <summary>Creates a selector that stays up to date with the catalog.</summary>
     internal LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory)
@@ -90,13 +90,13 @@ public sealed class LessonSelector
     internal static bool AllFit(IEnumerable<SelectedLesson> lessons, int tokens) => lessons.All(lesson => (tokens -= lesson.TokensWithHeader) >= 0);
 
     /// <summary>Returns all lessons that a run may receive, best first. They are evaluated on demand.</summary>
-    internal async Task<RunCandidates> FindAsync(LessonReader reader, Occasion.Run run, CancellationToken cancellationToken)
+    internal async Task<EligibleLessons> FindAsync(LessonReader reader, Occasion.Run run, CancellationToken cancellationToken)
     {
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
         var rule = GetRule(run);
         var offer = Rank(run);
         var matches = run is { SearchesAllTaskTypes: true, Task: { } task }
-            ? await FindAsync(Truncation.ToLength(task, RankedOffer.MaxTaskLength), new(run.TaskType), reader, rule).ConfigureAwait(false)
+            ? await FindAsync(Truncation.ToLength(task, RankedLessons.MaxTaskLength), new(run.TaskType), reader, rule).ConfigureAwait(false)
             : [];
         var advice = matches.Where(entry => !PlaybookSections.IsFromFeedback(entry.Lesson)).Concat(Admit(offer.Advice, reader, rule));
         return new(
@@ -114,7 +114,7 @@ public sealed class LessonSelector
     }
 
     /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
-    internal IEnumerable<BulletView> GetUntrusted(string taskType, ProjectScope scope) =>
+    internal IEnumerable<LessonInfo> GetUntrusted(string taskType, ProjectScope scope) =>
         from entry in BestFirst(GetAll(taskType))
         let lesson = entry.Lesson.In(scope)
         where lesson is { IsDelivered: true, Audience.IsPublic: true } && entry.In(scope, _directory, _catalog) is null
@@ -191,15 +191,15 @@ public sealed class LessonSelector
     }
 
     /// <summary>Returns an offer's candidates of all scopes. An agent repeats its offer, so the result is cached until a lesson changes.</summary>
-    private RankedOffer Rank(Occasion.Run offer)
+    private RankedLessons Rank(Occasion.Run offer)
     {
-        var key = RankedOffer.GetKey(offer);
+        var key = RankedLessons.GetKey(offer);
         if (_offers.TryGetValue(key, out var known) && !known.NextChange.IsCompleted)
         {
             return known;
         }
 
-        if (_offers.Count >= MaxRankedOffers)
+        if (_offers.Count >= MaxCachedOffers)
         {
             _offers.Clear();
         }
@@ -220,7 +220,7 @@ public sealed class LessonSelector
 
         // The tools take turns, so that one tool's lessons cannot fill the budget.
         var advice = Rankings.Interleave(lists.Select(BestFirst)).DistinctBy(entry => entry.Id).ToList();
-        return _offers[key] = new RankedOffer(conventions, advice, _search) { NextChange = nextChange };
+        return _offers[key] = new RankedLessons(conventions, advice, _search) { NextChange = nextChange };
     }
 
     private IEnumerable<LessonEntry> FindAbout(string tool, IReadOnlyDictionary<string, string>? signatures) =>
@@ -254,4 +254,4 @@ public sealed class LessonSelector
 }
 
 /// <summary>A run's lessons from feedback, its other lessons, and those of both kinds that match its task.</summary>
-internal sealed record RunCandidates(IEnumerable<SelectedLesson> Conventions, IEnumerable<SelectedLesson> Advice, IEnumerable<SelectedLesson> Related);
+internal sealed record EligibleLessons(IEnumerable<SelectedLesson> Conventions, IEnumerable<SelectedLesson> Advice, IEnumerable<SelectedLesson> Related);

@@ -28,17 +28,17 @@ internal sealed class OpeningRanking(ProjectScope scope, IReadOnlySet<string> re
             .ThenBy(entry => entry.CreatedAt);
 
     /// <summary>Returns whether a lesson deserves space that is scarce. A lesson about an action or a rare error can wait for it.</summary>
-    public bool DeservesPlace(BulletView lesson) =>
+    public bool DeservesPlace(LessonInfo lesson) =>
         IsRecurring(lesson) || (!StopsActions(lesson) && (HasSupport(lesson) || !FailureText.HasErrorWord(lesson.Text)));
 
-    private static bool IsRecurring(BulletView lesson) => lesson.Evidence.Observed.Recurrences >= MinRecurrences;
+    private static bool IsRecurring(LessonInfo lesson) => lesson.Evidence.Observed.Recurrences >= MinRecurrences;
 
-    private static bool StopsActions(BulletView lesson) => lesson is { Before.Count: > 0, Origin: < TextOrigin.Web };
+    private static bool StopsActions(LessonInfo lesson) => lesson is { Before.Count: > 0, Origin: < TextOrigin.Web };
 
-    private bool HasSupport(BulletView lesson) =>
+    private bool HasSupport(LessonInfo lesson) =>
         related.Contains(lesson.Id) || lesson.Helpful > lesson.Harmful || lesson.Evidence.Confirmations > 0 || lesson.Evidence.IsConfirmedByPerson;
 
-    private double GetValue(BulletView lesson) =>
+    private double GetValue(LessonInfo lesson) =>
         lesson.Score
         + (IsRecurring(lesson) ? Math.Log2(lesson.Evidence.Observed.Recurrences) : 0)
         + (lesson.Location.Length > 0 ? scope.GetNearness(lesson.Location) : 0)

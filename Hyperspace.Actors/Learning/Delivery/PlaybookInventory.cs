@@ -9,7 +9,7 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Delivery;
 
 /// <summary>A playbook as the agents of one scope read it. Its lessons are in all stages.</summary>
-public sealed record PlaybookState(string TaskType, ProjectScope Scope, HoldoutResult Holdout, IEnumerable<BulletView> Lessons, DateTimeOffset? FrozenAt);
+public sealed record PlaybookState(string TaskType, ProjectScope Scope, HoldoutResult Holdout, IEnumerable<LessonInfo> Lessons, DateTimeOffset? FrozenAt);
 
 /// <summary>A playbook and its history.</summary>
 /// <param name="State">The playbook as it is now.</param>
@@ -28,13 +28,13 @@ public sealed record PlaybookReport(
 /// <summary>Reports on playbooks for people, from the snapshots that agents read. This type is thread-safe.</summary>
 public sealed class PlaybookInventory
 {
-    private readonly LessonView _view;
+    private readonly LessonProjection _view;
     private readonly ContextBuilder _builder;
     private readonly IRunStore _runs;
     private readonly RecordExchange _records;
     private readonly LearningAccess _access;
 
-    internal PlaybookInventory(LessonView view, ContextBuilder builder, IRunStore runs, RecordExchange records, LearningAccess access)
+    internal PlaybookInventory(LessonProjection view, ContextBuilder builder, IRunStore runs, RecordExchange records, LearningAccess access)
     {
         _view = view;
         _builder = builder;

@@ -15,10 +15,10 @@ internal sealed record TriggerWatch
     private ImmutableList<Firing> Firings { get; init; } = [];
 
     /// <summary>Returns whether an action fires one of a lesson's triggers for the first time.</summary>
-    public bool IsNew(BulletView lesson, AgentAction action) => FindNew(lesson, action).Any();
+    public bool IsNew(LessonInfo lesson, AgentAction action) => FindNew(lesson, action).Any();
 
     /// <summary>Returns the state after an action has fired the triggers of lessons.</summary>
-    public TriggerWatch Fire(IEnumerable<BulletView> lessons, AgentAction action)
+    public TriggerWatch Fire(IEnumerable<LessonInfo> lessons, AgentAction action)
     {
         var fired = lessons.SelectMany(lesson => FindNew(lesson, action));
         return new TriggerWatch { Firings = [.. Firings.Concat(fired).TakeLast(MaxFirings)] };
@@ -35,7 +35,7 @@ internal sealed record TriggerWatch
                 return OutcomeResult.Repeated;
             }
 
-            return isLookUp ? firing.Result : OutcomeResult.Stopped;
+            return isLookUp ? firing.Result : OutcomeResult.Changed;
         });
 
     /// <summary>Judges the latest stop as overridden, because its action has run anyway.</summary>
@@ -50,7 +50,7 @@ internal sealed record TriggerWatch
 
     private TriggerWatch Judge(Func<Firing, OutcomeResult?> judge) => new() { Firings = Firings.ConvertAll(firing => firing with { Result = judge(firing) }) };
 
-    private IEnumerable<Firing> FindNew(BulletView lesson, AgentAction action) =>
+    private IEnumerable<Firing> FindNew(LessonInfo lesson, AgentAction action) =>
         from trigger in lesson.Before
         where !Firings.Exists(firing => firing.LessonId == lesson.Id && firing.Trigger == trigger) && trigger.Matches(action)
         select new Firing(lesson.Id, trigger);

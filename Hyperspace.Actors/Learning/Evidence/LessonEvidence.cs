@@ -18,11 +18,11 @@ internal sealed class LessonEvidence
     private const int RetryDays = 30;
 
     private readonly List<Observer> _people;
-    private readonly BulletView _lesson;
+    private readonly LessonInfo _lesson;
     private readonly DateOnly _today;
 
     /// <summary>Weighs the histories of a lesson.</summary>
-    public LessonEvidence(BulletView lesson, IEnumerable<OutcomeHistory> histories, IPeerDirectory directory, string self, DateOnly today)
+    public LessonEvidence(LessonInfo lesson, IEnumerable<OutcomeHistory> histories, IPeerDirectory directory, string self, DateOnly today)
     {
         var audiences = lesson.GetAudiences();
         var people = histories.Where(history => OutcomeEvidence.Counts(history, audiences)).GroupBy(history => GetPerson(history.Reporter));
@@ -94,7 +94,7 @@ internal sealed class LessonEvidence
         var hasConfirmed = devices.Exists(device => device.Count(OutcomeResult.Confirmed) > 0);
         var actions = devices
             .SelectMany(device => device.Wire.Latest)
-            .Where(action => IsRecent(action.Day) && (OutcomeResult)action.Result is OutcomeResult.Stopped or OutcomeResult.Repeated)
+            .Where(action => IsRecent(action.Day) && (OutcomeResult)action.Result is OutcomeResult.Changed or OutcomeResult.Repeated)
             .OrderBy(action => action.Day)
             .TakeLast(RecentActions)
             .ToList();

@@ -43,12 +43,12 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
     }
 
     // Without a circle, every lesson is private, so that audience is no decision against the peer's tokens.
-    private bool IsForEveryAgent(BulletView lesson, IPeerDirectory directory) =>
+    private bool IsForEveryAgent(LessonInfo lesson, IPeerDirectory directory) =>
         TaskType == Contracts.Tasks.TaskTypes.Default && (!lesson.Audience.IsPrivate || directory.Circles.Count == 0);
 }
 
 /// <summary>A lesson in the <see cref="LessonCatalog"/>.</summary>
-public sealed record LessonEntry(string TaskType, BulletView Lesson)
+public sealed record LessonEntry(string TaskType, LessonInfo Lesson)
     : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch)
 {
     /// <summary>Whether the lesson is active, or its playbook can make it so.</summary>

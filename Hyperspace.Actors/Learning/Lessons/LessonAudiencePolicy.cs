@@ -10,11 +10,11 @@ namespace Hyperspace.Actors.Learning.Lessons;
 internal sealed class LessonAudiencePolicy(LessonState state, LearningAccess access, ProjectScope scope)
 {
     /// <summary>Returns the audiences with which a lesson was shared, excluding the circles outside the scope.</summary>
-    public List<Audience> GetAudiences(BulletView lesson) =>
+    public List<Audience> GetAudiences(LessonInfo lesson) =>
         lesson.GetAudiences().FindAll(audience => audience.CircleId is null || access.Directory.In(scope).FindCircle(audience) is not null);
 
     // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
-    public List<Audience> GetReplacementAudiences(Audience? requested, BulletView old, List<Audience> circles, bool isPublic)
+    public List<Audience> GetReplacementAudiences(Audience? requested, LessonInfo old, List<Audience> circles, bool isPublic)
     {
         var fallback = access.GetDefaultAudience(scope);
         return requested switch

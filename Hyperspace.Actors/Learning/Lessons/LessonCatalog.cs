@@ -57,7 +57,7 @@ internal sealed class LessonCatalog
     public long GetVersion(string taskType) => _versions.GetValueOrDefault(taskType);
 
     /// <summary>Applies a lesson's playbook. A scope that includes everything sees the stage that the lesson has for its own readers.</summary>
-    public BulletView GetStaged(BulletView lesson, ProjectScope scope, IPeerDirectory directory) =>
+    public LessonInfo GetStaged(LessonInfo lesson, ProjectScope scope, IPeerDirectory directory) =>
         _playbooks.GetValueOrDefault(lesson.TaskType)?.Apply(lesson, scope.IsUnrestricted ? directory.GetReaderScope(lesson.Audience) : scope) ?? lesson;
 
     /// <summary>Replaces a snapshot. Only the playbook's curator calls this method.</summary>

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <summary>Decides which reports to retract or hide when a lesson is deleted.</summary>
 internal sealed class LessonDeletion(string taskType, LessonState state, ProjectScope scope, LessonVoting voting)
 {
-    public LessonEdit Delete(BulletView lesson)
+    public LessonEdit Delete(LessonInfo lesson)
     {
         var ids = GetVersionIds(lesson.Id);
         var edit = Retract(ids);

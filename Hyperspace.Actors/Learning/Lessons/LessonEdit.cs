@@ -23,7 +23,7 @@ internal sealed record LessonEdit(IReadOnlyList<string> Ids, IReadOnlyList<Audie
     public IReadOnlyList<SignedLesson> Retracted { get; init; } = [];
 
     /// <summary>The lessons of a preview, or null if the command is not a preview.</summary>
-    public IReadOnlyList<BulletView>? Preview { get; init; }
+    public IReadOnlyList<LessonInfo>? Preview { get; init; }
 
     /// <summary>Signs the records and publishes them in one transaction.</summary>
     public async Task<Reply<Publication>> PublishAsync(RecordExchange records)

@@ -19,7 +19,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <param name="access">The peer's audiences.</param>
 /// <param name="scope">The caller's scope. The copies of a lesson in other scopes stay unchanged.</param>
 /// <param name="now">The current time.</param>
-internal sealed class LessonEditor(string taskType, LessonState state, LessonView view, LearningAccess access, ProjectScope scope, DateTimeOffset now)
+internal sealed class LessonEditor(string taskType, LessonState state, LessonProjection view, LearningAccess access, ProjectScope scope, DateTimeOffset now)
 {
     private const int MaxExecutionLength = 64 * 1024;
 
@@ -64,7 +64,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
         return new([], [], [.. copies]) { Retracted = obsolete };
     }
 
-    private Reply<LessonEdit> WithLesson(string id, Func<BulletView, Reply<LessonEdit>> decide)
+    private Reply<LessonEdit> WithLesson(string id, Func<LessonInfo, Reply<LessonEdit>> decide)
     {
         if (state.Find(id) is not { } entry || entry.TaskType != taskType || entry.Lesson.In(scope) is null)
         {
@@ -78,7 +78,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
     }
 
     // A tenant owns the lessons that it wrote or that its runs taught, until a person vouches for them.
-    private bool MayChange(BulletView lesson) =>
+    private bool MayChange(LessonInfo lesson) =>
         scope.Tenant is null
         || (
             lesson is { Origin: not TextOrigin.Person, Evidence.IsConfirmedByPerson: false }
@@ -88,12 +88,12 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
     private bool IsProtected(string id) => scope.Tenant is not null && state.Find(id)?.Lesson.In(scope) is { } known && !MayChange(known);
 
     // An agent's edit or publication would release a derived lesson without its check or approval.
-    private Reply<LessonEdit> WithDecidedLesson(string id, Func<BulletView, Reply<LessonEdit>> decide)
+    private Reply<LessonEdit> WithDecidedLesson(string id, Func<LessonInfo, Reply<LessonEdit>> decide)
     {
         const string Waiting = "Nothing was changed: the lesson is not in use, so only a person can edit or publish it. Ask the user to do so in a terminal.";
         return WithLesson(id, lesson => IsUndecided(lesson) ? new Refusal(ErrorCodes.OperationDenied, Waiting) : decide(lesson));
 
-        bool IsUndecided(BulletView lesson) =>
+        bool IsUndecided(LessonInfo lesson) =>
             scope.Origin != TextOrigin.Person
             && lesson.IsGenerated
             && (lesson.Stage.Kind is StageKind.Held or StageKind.Candidate || lesson.Stage.Has(StageReasons.Rejected | StageReasons.FailedCheck));
@@ -142,7 +142,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
             Written = [.. lessons.SelectMany(lesson => Write(lesson, audience, runId))],
         };
 
-        BulletView ToPreview(LessonRecord lesson) =>
+        LessonInfo ToPreview(LessonRecord lesson) =>
             new(PlaybookRules.GetBulletId(lesson), lesson.Section, lesson.Text, 0, 0, PlaybookRules.GetScore(0, 0), runId is null ? [] : [runId], Authors: 1)
             {
                 Author = state.Self,
@@ -284,7 +284,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
         }
     }
 
-    private Reply<LessonEdit> Replace(LessonCommands.Add add, BulletView old)
+    private Reply<LessonEdit> Replace(LessonCommands.Add add, LessonInfo old)
     {
         var lesson = CreateLesson(add);
         if (lesson.IsRefused)
@@ -329,7 +329,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
     }
 
     // A rewording that a rollback has undone would otherwise return beside the new text when the playbook resumes.
-    private IEnumerable<string> GetUndoneRewordings(BulletView old)
+    private IEnumerable<string> GetUndoneRewordings(LessonInfo old)
     {
         var id = old.Id;
         while (PlaybookSections.IsFromFeedback(old) && old.ReplacedBy is null && state.Find(id)?.Lesson.ReplacedBy is { } next && !IsProtected(next))
@@ -346,7 +346,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
     }
 
     // A shorthand belongs to its text, so a correction neither inherits nor overrides one.
-    private IEnumerable<LessonTrigger> GetInheritedTriggers(LessonCommands.Add correction, BulletView old)
+    private IEnumerable<LessonTrigger> GetInheritedTriggers(LessonCommands.Add correction, LessonInfo old)
     {
         if (correction.Before is not null || TriggerRules.ReadShorthand(correction.Text) is not [])
         {
@@ -400,7 +400,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
 
     // Approving signs one report again, so the lesson's copies in other circles stay unapproved.
     // Another author's public lesson is approved as a private copy, so that this peer does not publish it.
-    private Reply<LessonEdit> Approve(BulletView lesson)
+    private Reply<LessonEdit> Approve(LessonInfo lesson)
     {
         var reports = state.GetReports(lesson.Id).FindAll(report => scope.Includes(report.Audience, report.Lesson!.Project));
         var held = LessonState.IsHeld(reports) ? reports.FirstOrDefault() : reports.Find(report => report.HeldFor is not null);
@@ -519,7 +519,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonVie
     private static bool ChangesTriggers(LessonRecord old, LessonRecord lesson) =>
         lesson.Before.Count > 0 && !lesson.Before.Equals(old.Before) && (!IsOutside(lesson.Origin) || IsOutside(old.Origin));
 
-    private Reply<LessonEdit> Publish(BulletView lesson, Audience audience)
+    private Reply<LessonEdit> Publish(LessonInfo lesson, Audience audience)
     {
         if (audience.IsPrivate)
         {

@@ -48,7 +48,7 @@ internal static partial class LessonFiles
         && path.Split('/').All(part => part is not ("" or ".."));
 
     /// <summary>Returns the lesson as withheld if the scope is a checkout of its project that lacks one of its files, and otherwise unchanged.</summary>
-    public static BulletView InCheckout(this BulletView lesson, ProjectScope scope)
+    public static LessonInfo InCheckout(this LessonInfo lesson, ProjectScope scope)
     {
         if (lesson is not { Files.Count: > 0, IsDelivered: true } || scope.Checkout is not { } root || scope.Project != lesson.Project)
         {

@@ -231,7 +231,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return new LessonEntry(lesson.TaskType, lesson);
     }
 
-    private BulletView Evaluate(List<SignedLesson> reports, List<SignedLesson> votes, List<SignedLesson> corrections)
+    private LessonInfo Evaluate(List<SignedLesson> reports, List<SignedLesson> votes, List<SignedLesson> corrections)
     {
         var lesson = Describe(reports).Lesson;
         if (votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(lesson.Id))
@@ -247,7 +247,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return FindRejection(lesson, reports, votes) is { } reason ? lesson.Because(StageReasons.Rejected, reason) with { HeldFor = null } : lesson;
     }
 
-    private static bool RestsOnOutsideText(BulletView lesson, List<SignedLesson> reports) =>
+    private static bool RestsOnOutsideText(LessonInfo lesson, List<SignedLesson> reports) =>
         IsHeld(reports)
             ? reports[0].HeldReason == DerivedLesson.OutsideText
             : reports[0].Lesson!.Basis?.HeldReason == DerivedLesson.OutsideText
@@ -314,7 +314,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private bool MayReplace(SignedLesson correction, string id) =>
         IsTrusted(correction) || GetReports(id).TrueForAll(report => report.Author == correction.Author);
 
-    private string? FindRejection(BulletView lesson, List<SignedLesson> reports, List<SignedLesson> votes)
+    private string? FindRejection(LessonInfo lesson, List<SignedLesson> reports, List<SignedLesson> votes)
     {
         var first = GetFirst(reports);
         var isDerived = lesson is { IsGenerated: true, Origin: not TextOrigin.Person };
@@ -342,7 +342,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private bool IsDoubted(List<SignedLesson> reports, List<SignedLesson> votes) =>
         votes.Exists(vote => vote is { Audience.IsPrivate: true, Vote.Verdict: LessonVerdict.Wrong }) && reports.Exists(IsOwn);
 
-    private bool IsRestored(BulletView lesson) => lesson.GetAudiences().Any(audience => FindPolicy(audience)?.IsSlotRestored(lesson.Id) is true);
+    private bool IsRestored(LessonInfo lesson) => lesson.GetAudiences().Any(audience => FindPolicy(audience)?.IsSlotRestored(lesson.Id) is true);
 
     /// <summary>Returns the corrections that count. A correction that is held back from its audience counts only for a private lesson.</summary>
     private List<SignedLesson> GetCorrections(string id, List<SignedLesson> reports)
@@ -353,8 +353,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return corrections;
     }
 
-    private BulletView ApplyCorrectionsAndRatings(
-        BulletView lesson,
+    private LessonInfo ApplyCorrectionsAndRatings(
+        LessonInfo lesson,
         List<SignedLesson> reports,
         List<SignedLesson> votes,
         List<SignedLesson> corrections,
@@ -373,7 +373,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return active with { Evidence = active.Evidence with { Ratings = CountVotes(active, remaining, [.. votes, .. corrections]) } };
     }
 
-    private static BulletView ApplyConfirmations(BulletView lesson, List<SignedLesson> votes)
+    private static LessonInfo ApplyConfirmations(LessonInfo lesson, List<SignedLesson> votes)
     {
         var audiences = lesson.GetAudiences();
         var applicable = votes.FindAll(vote => vote.Audience.IsPrivate || audiences.Contains(vote.Audience));
@@ -388,7 +388,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     }
 
     /// <summary>Scores a lesson by its ratings and outcomes, and adds the reasons against it unless an admin has restored it.</summary>
-    private BulletView Judge(BulletView lesson, bool isDoubted, bool isRestored)
+    private LessonInfo Judge(LessonInfo lesson, bool isDoubted, bool isRestored)
     {
         var helpful = (ulong)lesson.Evidence.Ratings.Count(rating => rating.Helpful > 0);
         var wrong = (ulong)lesson.Evidence.Ratings.Count(rating => rating.Wrong > 0);
@@ -487,7 +487,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
         // A publisher's lesson is plain advice, so that it takes no part in the selection of this peer's playbook.
         var section = IsTrusted(first) ? content.Section : PlaybookSections.Insights;
-        var lesson = new BulletView(first.LessonId, section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
+        var lesson = new LessonInfo(first.LessonId, section, content.Text, Helpful: 0, Harmful: 0, PlaybookRules.GetScore(0, 0), sources, authors)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
             FirstLearntAt = content.Replaces.Count > 0 && !PlaybookSections.IsDerived(content.Section) ? SignedLesson.ToDate(content.CorrectedMs) : null,
@@ -556,7 +556,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 .Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)),
         ];
 
-    private static BulletView Hold(BulletView lesson, SignedLesson report) =>
+    private static LessonInfo Hold(LessonInfo lesson, SignedLesson report) =>
         lesson.Because(StageReasons.AwaitsPerson, $"{report.HeldReason}, so it awaits a person's approval") with
         {
             HeldFor = report.HeldFor ?? report.Audience,
@@ -587,7 +587,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     }
 
     /// <summary>Returns the latest vote of each person in the lesson's audiences who is not one of its authors.</summary>
-    private LessonRating[] CountVotes(BulletView lesson, List<SignedLesson> reports, List<SignedLesson> votes)
+    private LessonRating[] CountVotes(LessonInfo lesson, List<SignedLesson> reports, List<SignedLesson> votes)
     {
         var audiences = lesson.GetAudiences();
         var getPerson = IdentifyPeople(audiences);

@@ -22,9 +22,9 @@ public sealed class LessonSubscriptions
 
     private readonly Lock _gate = new();
     private readonly PublicExchange _exchange;
-    private readonly LessonView _view;
+    private readonly LessonProjection _view;
 
-    internal LessonSubscriptions(PublicExchange exchange, LessonView view)
+    internal LessonSubscriptions(PublicExchange exchange, LessonProjection view)
     {
         _exchange = exchange;
         _view = view;

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <summary>Decides which votes this peer signs for a lesson.</summary>
 internal sealed class LessonVoting(string taskType, LessonState state, ProjectScope scope, LessonAudiencePolicy policy)
 {
-    public LessonEdit Rate(BulletView lesson, bool isHelpful)
+    public LessonEdit Rate(LessonInfo lesson, bool isHelpful)
     {
         var audience = policy.GetRatingAudience(policy.GetAudiences(lesson));
         return new([lesson.Id], [], [.. Vote(lesson.Id, audience, isHelpful)]);
@@ -34,7 +34,7 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
         }
     }
 
-    public LessonEdit Confirm(BulletView lesson)
+    public LessonEdit Confirm(LessonInfo lesson)
     {
         var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null);
         var audience = policy.OrPrivate(circle ?? scope.Private, SignedLesson.GetVoteSlot(lesson.Id));
@@ -48,7 +48,7 @@ internal sealed class LessonVoting(string taskType, LessonState state, ProjectSc
     }
 
     /// <summary>Returns the vote that keeps a lesson and its rewordings out of use. It holds no text, so it outlasts the lesson.</summary>
-    public LessonWrite Reject(BulletView lesson, bool isDeleted = false)
+    public LessonWrite Reject(LessonInfo lesson, bool isDeleted = false)
     {
         var reports = state.GetReports(lesson.Id);
         var circle = policy.GetAudiences(lesson).Find(own => own.CircleId is not null) ?? (isDeleted ? lesson.HeldFor : null) ?? lesson.Audience;

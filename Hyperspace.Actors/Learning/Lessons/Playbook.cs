@@ -29,10 +29,10 @@ internal sealed record Playbook(string TaskType, IReadOnlyList<PlaybookPart> Par
     public int CountSupport(string id) => Parts.Sum(part => part.Selections.GetValueOrDefault(id)?.Counts.For ?? 0);
 
     /// <summary>Returns whether a freeze keeps a lesson, of any task type, from this task type's agents.</summary>
-    public bool FreezesOut(BulletView lesson, ProjectScope scope) => Parts.Any(part => part.FreezesOut(lesson) && part.Binds(scope));
+    public bool FreezesOut(LessonInfo lesson, ProjectScope scope) => Parts.Any(part => part.FreezesOut(lesson) && part.Binds(scope));
 
     /// <summary>Returns one of the task type's lessons with the stage that it has for a scope's agents. Every route to a lesson passes here.</summary>
-    public BulletView Apply(BulletView lesson, ProjectScope scope)
+    public LessonInfo Apply(LessonInfo lesson, ProjectScope scope)
     {
         var isFromFeedback = PlaybookSections.IsFromFeedback(lesson);
         var paused = Parts.Where(part => part.IsPaused && part.Binds(scope)).ToList();
@@ -62,7 +62,7 @@ internal sealed record Playbook(string TaskType, IReadOnlyList<PlaybookPart> Par
         };
     }
 
-    private BulletView ApplySelection(BulletView lesson, ProjectScope scope, bool isKept)
+    private LessonInfo ApplySelection(LessonInfo lesson, ProjectScope scope, bool isKept)
     {
         // A private lesson keeps its stage until the circle has decided on it.
         var own = GetPart(scope.Audience).Selections.GetValueOrDefault(lesson.Id);

@@ -33,7 +33,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
 
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
-    private readonly LessonView _view;
+    private readonly LessonProjection _view;
     private readonly IRunStore _runs;
     private readonly IActorRef _followed;
     private readonly IReadOnlyActorRegistry _registry;
@@ -44,7 +44,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
     public PlaybookCuratorActor(
         string taskType,
         TrajectoryServices services,
-        LessonView view,
+        LessonProjection view,
         IRunStore runs,
         IActorRef followed,
         IReadOnlyActorRegistry registry
@@ -312,8 +312,8 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
         }
     }
 
-    private List<BulletView> Find(IEnumerable<string> ids) =>
-        _view.Read(state => ids.Distinct().Select(id => state.Find(id)?.Lesson).OfType<BulletView>().ToList());
+    private List<LessonInfo> Find(IEnumerable<string> ids) =>
+        _view.Read(state => ids.Distinct().Select(id => state.Find(id)?.Lesson).OfType<LessonInfo>().ToList());
 
     private sealed record SaveDue;
 

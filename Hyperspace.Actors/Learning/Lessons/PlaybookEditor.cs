@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// <summary>Decides which records to sign for a playbook's controls. It only reads the catalog and the stored versions.</summary>
 internal sealed class PlaybookEditor(Playbook playbook, LessonCatalog catalog, IRunStore runs, IPeerDirectory directory, DateTimeOffset now)
 {
-    private List<BulletView> Lessons => field ??= [.. catalog.GetAll(playbook.TaskType).OfType<LessonEntry>().Select(entry => entry.Lesson)];
+    private List<LessonInfo> Lessons => field ??= [.. catalog.GetAll(playbook.TaskType).OfType<LessonEntry>().Select(entry => entry.Lesson)];
 
     /// <summary>Keeps a scope's lessons as they are, or returns them to an earlier time.</summary>
     public Reply<LessonEdit> Freeze(DateTimeOffset? at, ProjectScope scope)

@@ -31,7 +31,7 @@ internal static class PlaybookMessages
     /// <summary>Makes this peer's reports of lessons from errors await a person. Replies with <see cref="Akka.Done"/>.</summary>
     public sealed record Withhold(string TaskType, IReadOnlyList<string> Ids) : ScopedCommand, ILessonCommand;
 
-    /// <summary>Saves a lesson that the reflector drew from a run. Replies with <see cref="BulletView"/>, or with a conflict if the lesson is known.</summary>
+    /// <summary>Saves a lesson that the reflector drew from a run. Replies with <see cref="LessonInfo"/>, or with a conflict if the lesson is known.</summary>
     public sealed record Derive(ReflectionTopic Topic, string Section, DerivedLesson Lesson, string RunId, ProjectScope Scope) : ILessonCommand
     {
         /// <summary>The runs of other users that had the same error.</summary>

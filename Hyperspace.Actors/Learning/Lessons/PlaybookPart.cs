@@ -103,12 +103,12 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
     /// <summary>Returns whether the controls apply in a scope. They follow an agent into a circle that this peer enters later.</summary>
     public bool Binds(ProjectScope scope) => scope.Includes(Key.Audience) || (IsOrphaned && IsPaused && !Copy.Circles.Contains(scope.Audience.Owner));
 
-    /// <summary>Returns whether the freeze undoes a lesson's <see cref="BulletView.Revision"/>.</summary>
-    public bool UndoesRevision(BulletView lesson) =>
+    /// <summary>Returns whether the freeze undoes a lesson's <see cref="LessonInfo.Revision"/>.</summary>
+    public bool UndoesRevision(LessonInfo lesson) =>
         PlaybookSections.IsFromFeedback(lesson) ? Kept.Contains(lesson.Id) && !Reworded.Contains(lesson.Id) : FrozenAt < lesson.Revision?.At;
 
     /// <summary>Returns whether a lesson came after the freeze. So did all lessons of a circle that this peer entered after it.</summary>
-    public bool FreezesOut(BulletView lesson) =>
+    public bool FreezesOut(LessonInfo lesson) =>
         Control.FrozenMs > 0
         && (
             PlaybookSections.IsFromFeedback(lesson)

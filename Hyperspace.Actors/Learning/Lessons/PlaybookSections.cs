@@ -21,5 +21,5 @@ internal static class PlaybookSections
     public static bool IsDerived(string section) => section is Observations or Reflections or Feedback;
 
     /// <summary>Returns whether a lesson comes from feedback.</summary>
-    public static bool IsFromFeedback(BulletView lesson) => lesson.Section == Feedback;
+    public static bool IsFromFeedback(LessonInfo lesson) => lesson.Section == Feedback;
 }

@@ -60,7 +60,7 @@ internal sealed class PublicLessons(int maxPerTaskType = CatalogLimits.MaxPublic
     /// <param name="taskType">The task type.</param>
     /// <param name="isIncluded">Selects the records that count.</param>
     /// <param name="getWeight">Returns a peer's weight, from 0 to 1.</param>
-    public IEnumerable<BulletView> GetLessons(string taskType, Func<SignedEnvelope, bool> isIncluded, Func<string, double> getWeight)
+    public IEnumerable<LessonInfo> GetLessons(string taskType, Func<SignedEnvelope, bool> isIncluded, Func<string, double> getWeight)
     {
         List<SignedLesson> records;
         lock (_gate)
@@ -68,11 +68,11 @@ internal sealed class PublicLessons(int maxPerTaskType = CatalogLimits.MaxPublic
             records = [.. (_pools.GetValueOrDefault(taskType) ?? []).Values.Where(item => isIncluded(item.Envelope)).Select(item => item.Record)];
         }
 
-        return records.GroupBy(record => record.LessonId).Select(lesson => Describe(lesson, getWeight)).OfType<BulletView>();
+        return records.GroupBy(record => record.LessonId).Select(lesson => Describe(lesson, getWeight)).OfType<LessonInfo>();
     }
 
     /// <summary>Returns a lesson as its most reputable author reported it, or null if only votes are known.</summary>
-    private static BulletView? Describe(IGrouping<string, SignedLesson> records, Func<string, double> getWeight)
+    private static LessonInfo? Describe(IGrouping<string, SignedLesson> records, Func<string, double> getWeight)
     {
         var report = records
             .Where(record => record.Lesson is not null)
@@ -87,7 +87,7 @@ internal sealed class PublicLessons(int maxPerTaskType = CatalogLimits.MaxPublic
         var support = Sum(records.Where(record => record.Lesson is not null || record.Vote?.Verdict == LessonVerdict.Helpful));
         var doubt = Sum(records.Where(record => record.Vote?.Verdict == LessonVerdict.Wrong));
         var score = PlaybookRules.GetScore(support, doubt);
-        return new BulletView(records.Key, lesson.Section, lesson.Text, Helpful: 0, Harmful: 0, score, Sources: [], Authors: 0)
+        return new LessonInfo(records.Key, lesson.Section, lesson.Text, Helpful: 0, Harmful: 0, score, Sources: [], Authors: 0)
         {
             Author = report.Author,
             Audience = Audience.Public,

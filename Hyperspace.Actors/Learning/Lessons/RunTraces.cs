@@ -15,7 +15,7 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <inheritdoc/>
-internal sealed class RunTraces(IRunStore store, LessonView view, IReadOnlyActorRegistry registry) : IRunTraces
+internal sealed class RunTraces(IRunStore store, LessonProjection view, IReadOnlyActorRegistry registry) : IRunTraces
 {
     private const string Incomplete = "The runs were erased, but their lessons or their calls' results may remain. This is retried every hour.";
 
@@ -28,9 +28,9 @@ internal sealed class RunTraces(IRunStore store, LessonView view, IReadOnlyActor
             : Task.CompletedTask;
 
     /// <inheritdoc/>
-    public async Task<List<BulletView>> WithholdLessonsAsync(List<RunRated> changes)
+    public async Task<List<LessonInfo>> WithholdLessonsAsync(List<RunRated> changes)
     {
-        var affected = new List<BulletView>();
+        var affected = new List<LessonInfo>();
         foreach (var runs in changes.GroupBy(change => change.TaskType))
         {
             // The reflector withholds the lessons from feedback, and may still be saving a lesson about these runs.
@@ -53,7 +53,7 @@ internal sealed class RunTraces(IRunStore store, LessonView view, IReadOnlyActor
         return affected;
     }
 
-    private static bool IsWithheld(BulletView lesson) => lesson.Stage.Explanation?.Contains(PlaybookSelection.ErasedReason, StringComparison.Ordinal) == true;
+    private static bool IsWithheld(LessonInfo lesson) => lesson.Stage.Explanation?.Contains(PlaybookSelection.ErasedReason, StringComparison.Ordinal) == true;
 
     // A lesson cites a conversation by its locator, and an example by its ID.
     private bool IsStored(string citation) => (store.Find(citation) ?? store.Find(RunKeys.GetLocator(citation))) is not null;

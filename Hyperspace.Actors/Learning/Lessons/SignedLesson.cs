@@ -23,7 +23,7 @@ internal sealed record SignedLesson(string Id, string LessonId, string TaskType,
     /// <summary>The vote, if the record is one.</summary>
     public LessonVote? Vote { get; init; }
 
-    /// <inheritdoc cref="Contracts.SelfImproving.BulletView.HeldFor"/>
+    /// <inheritdoc cref="Contracts.SelfImproving.LessonInfo.HeldFor"/>
     public Audience? HeldFor => Audience.IsPrivate && Lesson is { HasHeldFor: true } ? new(Lesson.HeldFor) : null;
 
     /// <summary>The reason that the curator holds the lesson, or null.</summary>

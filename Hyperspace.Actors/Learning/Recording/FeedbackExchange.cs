@@ -19,7 +19,7 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// <param name="Circles">The circles whose members delete theirs.</param>
 /// <param name="IsWaiting">Whether a circle has no other member that confirmed the request.</param>
 /// <param name="Lessons">The lessons that came from this peer's erased runs, in their new stages.</param>
-public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<BulletView> Lessons);
+public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<LessonInfo> Lessons);
 
 /// <summary>
 /// Brings feedback and erasures to the peer that has the run. Feedback on another member's run is a sealed circle record, which waits for that member

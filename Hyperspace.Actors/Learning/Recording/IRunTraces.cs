@@ -11,5 +11,5 @@ internal interface IRunTraces
     Task EraseResultsAsync(IEnumerable<ByteString> tags);
 
     /// <summary>Withholds the lessons that have lost their last run. Returns all lessons that cite the runs, or that an erasure has withheld.</summary>
-    Task<List<BulletView>> WithholdLessonsAsync(List<RunRated> changes);
+    Task<List<LessonInfo>> WithholdLessonsAsync(List<RunRated> changes);
 }

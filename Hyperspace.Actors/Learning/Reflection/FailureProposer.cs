@@ -140,7 +140,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
         return refusals;
     }
 
-    private async Task<List<BulletView>> FindLessonsAsync(RecentRun source, List<string> tools)
+    private async Task<List<LessonInfo>> FindLessonsAsync(RecentRun source, List<string> tools)
     {
         var reader = new LessonReader(source.Scope) { AnswersTo = source.Topic.Audience };
         var selected = await selector

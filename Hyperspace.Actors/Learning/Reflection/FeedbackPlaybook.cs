@@ -45,7 +45,7 @@ internal sealed record KnownLesson(string Id, string Text, LessonStage Stage)
 }
 
 /// <summary>Reads the lessons that a reflection may see, and saves its new lessons and counts.</summary>
-internal sealed class FeedbackPlaybook(LessonView view, RecordExchange records, LessonSelector selector, LessonWriter writer, TimeProvider time)
+internal sealed class FeedbackPlaybook(LessonProjection view, RecordExchange records, LessonSelector selector, LessonWriter writer, TimeProvider time)
 {
     /// <summary>Returns whether feedback may change a playbook now.</summary>
     public async Task<bool> IsOpenAsync(PlaybookKey key) =>

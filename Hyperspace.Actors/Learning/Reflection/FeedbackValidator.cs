@@ -123,7 +123,7 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
     }
 
     /// <summary>Returns the result for each run that a reviewer corrected or failed. A run that was read before has one only if it supports a lesson.</summary>
-    public IEnumerable<Journal.ReadRun> Trace(IEnumerable<BulletView> saved)
+    public IEnumerable<Journal.ReadRun> Trace(IEnumerable<LessonInfo> saved)
     {
         var added = Audited.Join(saved, lesson => lesson.GetId(batch.First.Playbook.TaskType), view => view.Id, (lesson, view) => (view.Id, lesson.Change));
         var lessons = added.Concat(Changes.Select(current => (current.Lesson.Id, current.Change))).ToList();

@@ -11,12 +11,12 @@ internal sealed class LessonWriter(IActorRef curators)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Saves a lesson.</summary>
-    public async Task<Reply<BulletView>> SaveAsync(ILessonCommand command)
+    public async Task<Reply<LessonInfo>> SaveAsync(ILessonCommand command)
     {
         try
         {
             var reply = await curators.AskAsync<object>(command, Timeout).ConfigureAwait(false);
-            return reply is Refusal refusal ? refusal : (BulletView)reply;
+            return reply is Refusal refusal ? refusal : (LessonInfo)reply;
         }
         catch (AskTimeoutException)
         {
@@ -27,14 +27,14 @@ internal sealed class LessonWriter(IActorRef curators)
     /// <summary>Saves lessons in order, and adds the reasons for their refusals to those of earlier rejections.</summary>
     public async Task<ReflectionEnded> SaveAllAsync(IEnumerable<ILessonCommand> commands, IEnumerable<string> rejected)
     {
-        var replies = new List<Reply<BulletView>>();
+        var replies = new List<Reply<LessonInfo>>();
         foreach (var command in commands)
         {
             replies.Add(await SaveAsync(command).ConfigureAwait(false));
         }
 
         return new(
-            [.. replies.Select(reply => reply.Value).OfType<BulletView>()],
+            [.. replies.Select(reply => reply.Value).OfType<LessonInfo>()],
             [.. rejected, .. replies.Select(reply => reply.Refusal?.Message).OfType<string>()]
         );
     }

@@ -87,7 +87,7 @@ public static class CirclesExtensions
                 }
             );
 
-    /// <summary>Keeps a cluster member's <see cref="IPeerDirectory"/> up to date with the leader's. Requires <see cref="AddPeerDirectory"/>.</summary>
+    /// <summary>Keeps a follower's <see cref="IPeerDirectory"/> up to date with the leader's. Requires <see cref="AddPeerDirectory"/>.</summary>
     internal static AkkaConfigurationBuilder WithDirectoryCopy(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, _, resolver) =>

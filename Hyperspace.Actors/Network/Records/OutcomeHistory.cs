@@ -153,7 +153,7 @@ public sealed class OutcomeHistory
     /// <summary>Returns an outcome's entry among the latest ones, or null if the outcome is only counted.</summary>
     private static OutcomeCounts.Types.Occasion? ToOccasion(Outcome outcome, int day)
     {
-        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped or OutcomeResult.Repeated;
+        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Changed or OutcomeResult.Repeated;
         if (!isJudged && outcome.Occasion is null)
         {
             return null;

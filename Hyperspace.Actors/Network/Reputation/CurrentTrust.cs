@@ -56,7 +56,7 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     }
 
     /// <summary>
-    /// Replaces the trust table if its values have changed. Normally only the reputation actor calls this method. On a cluster member, the method is instead
+    /// Replaces the trust table if its values have changed. Normally only the reputation actor calls this method. On a follower, the method is instead
     /// called whenever a replicated copy of the table arrives.
     /// </summary>
     public void Update(TrustTable table)

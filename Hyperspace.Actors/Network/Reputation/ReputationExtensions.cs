@@ -68,7 +68,7 @@ public static class ReputationExtensions
             .WaitForRecovery<ActorKeys.Reputation>(new ReputationCommands.Get(""), "no peer is trusted");
 
     /// <summary>
-    /// Keeps a cluster member's <see cref="ITrust"/> service up to date with the trust values that the leader process computes. Updates arrive after about one
+    /// Keeps a follower's <see cref="ITrust"/> service up to date with the trust values that the leader process computes. Updates arrive after about one
     /// second. Call <see cref="AddTrust"/> as well.
     /// </summary>
     internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>

@@ -35,7 +35,7 @@ internal sealed class TrustTable
         return new(self, values.OfType<PeerEntry>().ToFrozenDictionary(entry => entry.Peer, entry => entry.Row, StringComparer.Ordinal), stranger, witness);
     }
 
-    /// <summary>Returns the entries that are replicated to cluster members.</summary>
+    /// <summary>Returns the entries that are replicated to followers.</summary>
     public IEnumerable<(string, object)> ToEntries() =>
         [
             ("defaults", new DefaultsEntry(_self, _strangerWeight, _unverifiedWitnessWeight)),

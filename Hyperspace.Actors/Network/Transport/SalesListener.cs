@@ -17,7 +17,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Network.Transport;
 
-/// <summary>A member's libp2p listener, which serves only <c>tool.purchase</c>. Its key is never stored, and lasts until the member leaves.</summary>
+/// <summary>A follower's libp2p listener, which serves only <c>tool.purchase</c>. Its key is never stored, and lasts until the follower leaves.</summary>
 internal sealed class SalesListener : IAsyncDisposable
 {
     private readonly KeyPair _keys = KeyPair.Generate();
@@ -61,7 +61,7 @@ internal sealed class SalesListener : IAsyncDisposable
         _rpc.Handle(RpcMethods.ToolPurchase, sell);
     }
 
-    /// <summary>Listens for buyers and renews the member's lease, until the actor system stops.</summary>
+    /// <summary>Listens for buyers and renews the follower's lease, until the actor system stops.</summary>
     public static async Task ListenAsync(ActorSystem system, IDependencyResolver resolver, RpcHandler sell, PublicOffersSource getOffers)
     {
         var cluster = PeerCluster.For(system)!;
@@ -80,7 +80,7 @@ internal sealed class SalesListener : IAsyncDisposable
             });
     }
 
-    /// <summary>Starts listening. If that fails, the member logs a warning and does its other work.</summary>
+    /// <summary>Starts listening. If that fails, the follower logs a warning and does its other work.</summary>
     private async Task StartAsync(ILoggingAdapter log)
     {
         try
@@ -90,7 +90,7 @@ internal sealed class SalesListener : IAsyncDisposable
         }
         catch (IOException e)
         {
-            log.Warning("This member cannot listen for buyers, so the leader serves them. Pass a free port with --cluster-sales. {0}", e.Message);
+            log.Warning("This follower cannot listen for buyers, so the leader serves them. Pass a free port with --cluster-sales. {0}", e.Message);
         }
     }
 

@@ -18,7 +18,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Runtime.Cluster;
 
-/// <summary>Extension methods that make a process the leader or a member of a cluster (ADR-0066).</summary>
+/// <summary>Extension methods that make a process the leader or a follower of a cluster (ADR-0066).</summary>
 internal static class ClusterExtensions
 {
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(20);
@@ -26,13 +26,13 @@ internal static class ClusterExtensions
 
     /// <summary>
     /// Configures clustering and listens for the peer's other processes over mutual TLS. In the leader process, this method creates the cluster, and host
-    /// startup waits until the cluster is up. Any other process joins by calling <see cref="JoinGatewayAsync"/>.
+    /// startup waits until the cluster is up. Any other process joins by calling <see cref="JoinLeaderAsync"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, ClusterEndpoint endpoint, PeerOptions options)
     {
         Directory.CreateDirectory(options.DataDirectory);
-        var cluster = new PeerCluster(options.Gateway is { } address ? Address.Parse(address) : null, RealTime.Clock);
-        var leaderStatus = cluster.IsGateway ? options.Database?.Status : null;
+        var cluster = new PeerCluster(options.Leader is { } address ? Address.Parse(address) : null, RealTime.Clock);
+        var leaderStatus = cluster.IsLeader ? options.Database?.Status : null;
         var transport = new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, RealTime.Clock), (caller, closing) =>
             ForwardedConnection.ServeAsync(
                 caller,
@@ -60,7 +60,7 @@ internal static class ClusterExtensions
                     leaderStatus?.Address = $"{endpoint.Host}:{Akka.Cluster.Cluster.Get(system).SelfAddress.Port}";
                 }
             );
-        return cluster.IsGateway ? builder.AddStartup((system, _) => WaitUntilUpAsync(system)) : builder;
+        return cluster.IsLeader ? builder.AddStartup((system, _) => WaitUntilUpAsync(system)) : builder;
     }
 
     /// <summary>
@@ -68,7 +68,7 @@ internal static class ClusterExtensions
     /// <paramref name="keys"/>, and adds them to the local actor registry. Shards are assigned to the process as soon as it joins.
     /// </summary>
     /// <exception cref="OperationCanceledException">The actor system terminated before it joined.</exception>
-    public static async Task JoinGatewayAsync(this ActorSystem system, IActorRegistry registry, params Type[] keys)
+    public static async Task JoinLeaderAsync(this ActorSystem system, IActorRegistry registry, params Type[] keys)
     {
         // Pending operations do not complete when their actor system terminates, so also wait for termination.
         var joining = JoinAsync(system, registry, keys);
@@ -80,11 +80,11 @@ internal static class ClusterExtensions
         await joining.ConfigureAwait(false);
     }
 
-    /// <summary>Opens a member's connection to one of the leader's HTTP servers, through the cluster port.</summary>
-    public static async ValueTask<Stream> ConnectToLeaderAsync(this ActorSystem member, SslApplicationProtocol protocol, CancellationToken cancellationToken)
+    /// <summary>Opens a follower's connection to one of the leader's HTTP servers, through the cluster port.</summary>
+    public static async ValueTask<Stream> ConnectToLeaderAsync(this ActorSystem follower, SslApplicationProtocol protocol, CancellationToken cancellationToken)
     {
-        var leader = PeerCluster.For(member)!.GatewayAddress!;
-        var certificate = member.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate;
+        var leader = PeerCluster.For(follower)!.LeaderAddress!;
+        var certificate = follower.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate;
         return await ForwardedConnection.OpenAsync($"{leader.Host}:{leader.Port}", certificate, protocol, cancellationToken).ConfigureAwait(false);
     }
 
@@ -92,15 +92,15 @@ internal static class ClusterExtensions
     {
         await Task.Run(KnownTypesHyperionSerializer.WarmUp).ConfigureAwait(false);
         var cluster = PeerCluster.For(system)!;
-        var path = cluster.GatewayAddress!.GetChildPath(Component.Cluster, GatewayActor.Name);
-        cluster.Gateway = await system.ActorSelection(path).ResolveOne(JoinTimeout).ConfigureAwait(false);
+        var path = cluster.LeaderAddress!.GetChildPath(Component.Cluster, LeaderActor.Name);
+        cluster.Leader = await system.ActorSelection(path).ResolveOne(JoinTimeout).ConfigureAwait(false);
         foreach (var key in keys)
         {
-            var found = await cluster.Gateway.AskAsync<ActorIdentity>(new GatewayCommands.FindActor(key.Name), JoinTimeout).ConfigureAwait(false);
-            registry.TryRegister(key, found.Subject ?? throw new InvalidOperationException($"The gateway has no actor registered under the key {key.Name}."));
+            var found = await cluster.Leader.AskAsync<ActorIdentity>(new LeaderCommands.FindActor(key.Name), JoinTimeout).ConfigureAwait(false);
+            registry.TryRegister(key, found.Subject ?? throw new InvalidOperationException($"The leader has no actor registered under the key {key.Name}."));
         }
 
-        Akka.Cluster.Cluster.Get(system).Join(cluster.GatewayAddress);
+        Akka.Cluster.Cluster.Get(system).Join(cluster.LeaderAddress);
         await WaitUntilUpAsync(system).ConfigureAwait(false);
     }
 
@@ -108,15 +108,15 @@ internal static class ClusterExtensions
     {
         var akka = Akka.Cluster.Cluster.Get(system);
         var shutdown = CoordinatedShutdown.Get(system);
-        var members = system.StartChild(Component.Cluster, ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
+        var membership = system.StartChild(Component.Cluster, ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
         cluster.Outbound.Start(system, cluster.Inbound);
         cluster.Sales.Start(props => system.StartChild(Component.Cluster, props, "shared-sales"));
-        if (!cluster.IsGateway)
+        if (!cluster.IsLeader)
         {
             cluster.Reporter = system.StartChild(Component.Cluster, ActorProps.Create(() => new ReporterActor(cluster)), "reporter");
 
-            // Drain calls before this member's shards are handed off.
+            // Drain calls before this follower's shards are handed off.
             shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "end-calls", async () =>
             {
                 await cluster.Inbound.StopAsync(shouldDrain: !akka.IsTerminated && akka.SelfMember.Status != MemberStatus.Down).ConfigureAwait(false);
@@ -126,7 +126,7 @@ internal static class ClusterExtensions
             return;
         }
 
-        cluster.Gateway = system.StartChild(Component.Cluster, ActorProps.Create(() => new GatewayActor(cluster, registry)), GatewayActor.Name);
+        cluster.Leader = system.StartChild(Component.Cluster, ActorProps.Create(() => new LeaderActor(cluster, registry)), LeaderActor.Name);
         akka.Join(akka.SelfAddress);
 
         // No process remains to receive the shards, so skip Akka's graceful leave, which would add a second of downtime.
@@ -135,7 +135,7 @@ internal static class ClusterExtensions
             var removed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             akka.RegisterOnMemberRemoved(() => removed.TrySetResult());
             await Task.WhenAll(
-                    members.AskAsync<object>(new ClusterMembershipActor.Shutdown(), ShutdownTimeout),
+                    membership.AskAsync<object>(new ClusterMembershipActor.Shutdown(), ShutdownTimeout),
                     removed.Task.WaitAsync(ShutdownTimeout, RealTime.Clock)
                 )
                 .ConfigureAwait(false);
@@ -151,7 +151,7 @@ internal static class ClusterExtensions
     }
 
     // The cluster is small and is founded during downtime, so the delays that help a large cluster converge are shortened. The shard coordinators run on the
-    // gateway and never move, so their state uses Akka's smallest quorum. Each shard allocation still waits for a simple majority of the processes.
+    // leader and never move, so their state uses Akka's smallest quorum. Each shard allocation still waits for a simple majority of the processes.
     private static string GetSettings() =>
         $$"""
             akka {
@@ -195,7 +195,7 @@ internal static class ClusterExtensions
                   waiting-for-state-timeout = 500ms
                   coordinator-state { write-majority-plus = 0, read-majority-plus = 0 }
                   updating-state-timeout = 500ms
-                  # Only the gateway reads this state, so members need no frequent gossip.
+                  # Only the leader reads this state, so followers need no frequent gossip.
                   distributed-data { durable.keys = [], majority-min-cap = 0, gossip-interval = 60s, notify-subscribers-interval = 60s }
                 }
               }

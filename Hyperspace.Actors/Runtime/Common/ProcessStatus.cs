@@ -27,12 +27,12 @@ public sealed class ProcessStatus
     public long ServedCallCount => Interlocked.Read(ref _served);
 
     /// <summary>The information needed to join the cluster that this process created as the leader. Null if this process has not created a cluster.</summary>
-    public GatewayEntry? Gateway { get; set; }
+    public LeaderEntry? OwnLeaderEntry { get; set; }
 
     /// <summary>The information needed to join the leader's cluster, as read during the last heartbeat. Null if there is no cluster.</summary>
-    public GatewayEntry? LeaderGateway { get; set; }
+    public LeaderEntry? LeaderEntry { get; set; }
 
-    /// <summary>The reason why the process cannot join the cluster or, as the leader, accept members. Includes the remedy. Null if there is none.</summary>
+    /// <summary>The reason why the process cannot join the cluster or, as the leader, accept followers. Includes the remedy. Null if there is none.</summary>
     public string? JoinProblem { get; set; }
 
     /// <summary>Whether this process is a member of the leader's cluster.</summary>
@@ -49,10 +49,10 @@ public sealed class ProcessStatus
     /// </summary>
     public IPEndPoint? Api { get; set; }
 
-    /// <summary>The loopback endpoint for the HTTP 402 requests that members forward. The leader sets it before members can join.</summary>
+    /// <summary>The loopback endpoint for the HTTP 402 requests that followers forward. The leader sets it before followers can join.</summary>
     public IPEndPoint? Pay { get; set; }
 
-    /// <summary>The loopback endpoint for the requests of remote agents that members forward, or null.</summary>
+    /// <summary>The loopback endpoint for the requests of remote agents that followers forward, or null.</summary>
     public IPEndPoint? Agents { get; set; }
 
     /// <summary>Adds a positive or negative change to <see cref="InFlightCallCount"/>.</summary>
@@ -64,7 +64,7 @@ public sealed class ProcessStatus
 
 /// <summary>The information that a follower needs to join the leader's cluster.</summary>
 /// <param name="Address">The leader's Akka address.</param>
-/// <param name="Term">The leader's term, which members also use for their writes.</param>
-/// <param name="BuildDigest">A digest of the leader's build. Members must have the same digest.</param>
-/// <param name="Settings">The leader's shared settings as JSON. Members use them in place of their own.</param>
-public sealed record GatewayEntry(string Address, long Term, string BuildDigest, string Settings);
+/// <param name="Term">The leader's term, which followers also use for their writes.</param>
+/// <param name="BuildDigest">A digest of the leader's build. Followers must have the same digest.</param>
+/// <param name="Settings">The leader's shared settings as JSON. Followers use them in place of their own.</param>
+public sealed record LeaderEntry(string Address, long Term, string BuildDigest, string Settings);

@@ -78,7 +78,7 @@ public sealed record PeerOptions
     public ClusterEndpoint? Cluster { get; init; }
 
     /// <summary>The Akka address of the leader process, or null if this process is the leader. Used only with <see cref="Cluster"/>.</summary>
-    public string? Gateway { get; init; }
+    public string? Leader { get; init; }
 
     /// <summary>The name that the members of this peer's circles see. Other peers never receive it. The default is the host name.</summary>
     public string DisplayName { get; init; } = Environment.MachineName;
@@ -92,7 +92,7 @@ public sealed record PeerOptions
     /// <summary>The effect of coding agents' hooks. The default is <see cref="HookMode.Deny"/>.</summary>
     public HookMode Hooks { get; init; } = HookMode.Deny;
 
-    /// <summary>The address at which buyers reach this process as a cluster member, or null for a free port on the hosts of <see cref="Listen"/>.</summary>
+    /// <summary>The address at which buyers reach this process as a follower, or null for a free port on the hosts of <see cref="Listen"/>.</summary>
     public IPEndPoint? SalesAddress { get; init; }
 
     /// <summary>The multiaddrs to listen on.</summary>

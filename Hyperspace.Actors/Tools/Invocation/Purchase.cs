@@ -289,19 +289,19 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         }
     }
 
-    // Only a voucher's first request goes to a member of the seller's cluster. The leader finds the process that runs a repeated call.
+    // Only a voucher's first request goes to a follower of the seller's cluster. The leader finds the process that runs a repeated call.
     private IAsyncEnumerable<ReadOnlyMemory<byte>> SendAsync(string method, IMessage request, TimeSpan deadline, TimeSpan idle, CancellationToken ct)
     {
         var isFirst = _isVoucherNew;
         _isVoucherNew = false;
-        return isFirst && FollowsReferrals && request is ToolInvocation call && services.Referrals.Find(seller, call.Tool) is { } member
-            ? SendToMemberAsync(member, call, deadline, idle, ct)
+        return isFirst && FollowsReferrals && request is ToolInvocation call && services.Referrals.Find(seller, call.Tool) is { } follower
+            ? SendToFollowerAsync(follower, call, deadline, idle, ct)
             : services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle, ct);
     }
 
-    /// <summary>Sends a call to a member, and then to the leader if the member certainly did not examine the voucher.</summary>
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> SendToMemberAsync(
-        PeerId member,
+    /// <summary>Sends a call to a follower, and then to the leader if the follower certainly did not examine the voucher.</summary>
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> SendToFollowerAsync(
+        PeerId follower,
         ToolInvocation call,
         TimeSpan deadline,
         TimeSpan idle,
@@ -309,7 +309,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     )
     {
         var payload = new ToolInvocation(call) { Seller = seller.ToString() }.ToByteArray();
-        var frames = services.Peer.Rpc.CallAsync(member, RpcMethods.ToolPurchase, payload, deadline, idle, ct).GetAsyncEnumerator(ct);
+        var frames = services.Peer.Rpc.CallAsync(follower, RpcMethods.ToolPurchase, payload, deadline, idle, ct).GetAsyncEnumerator(ct);
         await using var disposal = frames.ConfigureAwait(false);
         var hasFrame = false;
         try
@@ -338,7 +338,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
 
         while (hasFrame)
         {
-            // A member must not extend its own referral.
+            // A follower must not extend its own referral.
             _mayRefer = false;
             yield return frames.Current;
             hasFrame = await frames.MoveNextAsync().ConfigureAwait(false);

@@ -8,26 +8,26 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// Remembers the cluster members to which sellers have referred this buyer. A member is dialed in the background and used only while it is connected, so an
-/// unreachable member delays no call. This type is thread-safe.
+/// Remembers the followers to which sellers have referred this buyer. A follower is dialed in the background and used only while it is connected, so an
+/// unreachable follower delays no call. This type is thread-safe.
 /// </summary>
 internal sealed class Referrals(ISwitch network, TimeProvider time)
 {
-    private readonly ConcurrentDictionary<(PeerId Seller, string Tool), (PeerId Member, long At)> _members = new();
+    private readonly ConcurrentDictionary<(PeerId Seller, string Tool), (PeerId Follower, long At)> _followers = new();
 
-    /// <summary>Returns the connected member that sells a seller's tool to this buyer, or null.</summary>
+    /// <summary>Returns the connected follower that sells a seller's tool to this buyer, or null.</summary>
     public PeerId? Find(PeerId seller, string tool) =>
-        FindCurrent(seller, tool) is { } member
-        && IsConnected(member)
-        && network.Find(member)?.AgentVersion == PeerCluster.SalesAgent
-        && !network.IsUnresponsive(member)
-            ? member
+        FindCurrent(seller, tool) is { } follower
+        && IsConnected(follower)
+        && network.Find(follower)?.AgentVersion == PeerCluster.SalesAgent
+        && !network.IsUnresponsive(follower)
+            ? follower
             : null;
 
-    /// <summary>Stops using a member that declined a call or failed.</summary>
-    public void Remove(PeerId seller, string tool) => _members.TryRemove((seller, tool), out _);
+    /// <summary>Stops using a follower that declined a call or failed.</summary>
+    public void Remove(PeerId seller, string tool) => _followers.TryRemove((seller, tool), out _);
 
-    /// <summary>Stores a referral that the seller itself sent, and connects to its member. Ignores addresses that are nearer than the seller.</summary>
+    /// <summary>Stores a referral that the seller itself sent, and connects to its follower. Ignores addresses that are nearer than the seller.</summary>
     public async Task FollowAsync(PeerId seller, string tool, MemberReferral referral)
     {
         var distance = network.GetDistance(seller);
@@ -38,18 +38,18 @@ internal sealed class Referrals(ISwitch network, TimeProvider time)
             .Where(address => address.Components is [{ Protocol: "ip4" or "ip6" }, { Protocol: "tcp" }, { Protocol: "p2p" }])
             .Where(address => network.IsUsable(address.WithoutPeer(), distance))
             .ToList();
-        if (addresses is not [{ PeerId: { } member }, ..] || member == FindCurrent(seller, tool))
+        if (addresses is not [{ PeerId: { } follower }, ..] || follower == FindCurrent(seller, tool))
         {
             return;
         }
 
-        if (_members.Count >= ClusterLimits.MaxReferrals)
+        if (_followers.Count >= ClusterLimits.MaxReferrals)
         {
-            _members.Clear();
+            _followers.Clear();
         }
 
-        _members[(seller, tool)] = (member, time.GetTimestamp());
-        foreach (var address in addresses.Where(address => address.PeerId == member).TakeWhile(_ => !IsConnected(member)))
+        _followers[(seller, tool)] = (follower, time.GetTimestamp());
+        foreach (var address in addresses.Where(address => address.PeerId == follower).TakeWhile(_ => !IsConnected(follower)))
         {
             // If every dial fails, the seller's leader serves the calls.
             await ((Task)network.DialLearnedAsync(address, CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -57,7 +57,7 @@ internal sealed class Referrals(ISwitch network, TimeProvider time)
     }
 
     private PeerId? FindCurrent(PeerId seller, string tool) =>
-        _members.TryGetValue((seller, tool), out var known) && time.GetElapsedTime(known.At) < ClusterLimits.ReferralLifetime ? known.Member : null;
+        _followers.TryGetValue((seller, tool), out var known) && time.GetElapsedTime(known.At) < ClusterLimits.ReferralLifetime ? known.Follower : null;
 
-    private bool IsConnected(PeerId member) => network.GetRemoteIps(member).Count > 0;
+    private bool IsConnected(PeerId follower) => network.GetRemoteIps(follower).Count > 0;
 }

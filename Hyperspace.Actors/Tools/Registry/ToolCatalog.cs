@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Tools.Registry;
 
 /// <summary>
 /// A thread-safe view of the tool registry's latest persisted state. RPC handlers and running calls read the catalog, and only the registry actor updates it.
-/// In a cluster member process, the updates come from that member's copy of the registry instead.
+/// In a follower process, the updates come from that follower's copy of the registry instead.
 /// </summary>
 internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache schemas)
 {

@@ -42,7 +42,7 @@ internal sealed class HttpShop(
     /// <summary>The separate limits of full refunds, so that a deposit that used up the other limits can still be refunded.</summary>
     public SponsoredTransactions FullRefunds { get; } = new(seller.Peer.Time);
 
-    /// <summary>The locks that order each <c>batch-settlement</c> channel's requests. In a cluster, members also borrow the leader's locks.</summary>
+    /// <summary>The locks that order each <c>batch-settlement</c> channel's requests. In a cluster, followers also borrow the leader's locks.</summary>
     public ChannelLocks Locks { get; } = new();
 
     /// <summary>Whether each admitted channel's last charge failed. The channel limit bounds this map.</summary>

@@ -88,7 +88,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         ChannelFaults.Hit(ChannelFaults.PayeeServed);
         Charged = total;
         var delivered = new PayeeChannelCommands.Delivered(_channel, RequestId) { Outcome = result };
-        if (seller.Peer.Options.Gateway is not null)
+        if (seller.Peer.Options.Leader is not null)
         {
             return CommitDeliveryAsync(delivered);
         }
@@ -192,7 +192,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         return paid is not { RequestRunning: true };
     }
 
-    // A member can be removed without knowing it, and its calls then count as lost. The journal decides between the result and the refund.
+    // A follower can be removed without knowing it, and its calls then count as lost. The journal decides between the result and the refund.
     private async ValueTask<Refusal?> CommitDeliveryAsync(PayeeChannelCommands.Delivered delivered)
     {
         var channel = await ReportAsync(delivered with { AwaitsCommit = true }).ConfigureAwait(false);

@@ -79,7 +79,7 @@ internal sealed class Seller(
         };
         seller.Backends.Changed += system.EventStream.Publish;
         quotas.Refunds.Cluster = cluster?.Sales;
-        if (cluster is { IsGateway: true })
+        if (cluster is { IsLeader: true })
         {
             cluster.Sales.FailuresChanged += () => seller.Backends.ConfirmOutagesAsync().LogFailure(peer.Log, "probe a tool's backend");
         }

@@ -50,7 +50,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>The task types and tools of the caller's token, or null if the caller is no tenant.</summary>
     public TokenGrant? Grant { get; init; }
 
-    /// <summary>The leader's confirmation of the caller's token, or null unless a cluster member serves the request.</summary>
+    /// <summary>The leader's confirmation of the caller's token, or null unless a follower serves the request.</summary>
     public AgentPass? Pass { get; init; }
 
     /// <summary>The name of the caller's review link, or null for any other caller.</summary>

@@ -22,7 +22,7 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
     /// <summary>Returns the warnings about the current caller's audience and token.</summary>
     public string[] GetWarnings() => [.. new[] { Observe(directory.GetRequestScope()), DescribeTokenExpiry() }.OfType<string>()];
 
-    /// <summary>Returns the pass with which a cluster member serves a token. The token becomes the caller until the calling async method returns.</summary>
+    /// <summary>Returns the pass with which a follower serves a token. The token becomes the caller until the calling async method returns.</summary>
     public AgentPass IssuePass(ScopedToken token)
     {
         RequestScope.Begin(ApiCaller.For(token) with { Reader = LocalReader.ForToken(token.Id, isCodingAgent: false) });

@@ -156,7 +156,7 @@ internal static class ApiResults
             run.TrajectoryId.Length == 0 ? null : run.TrajectoryId
         );
 
-    public static Dto.Bullet From(BulletView bullet, IPeerDirectory directory) =>
+    public static Dto.Bullet From(LessonInfo bullet, IPeerDirectory directory) =>
         new(
             bullet.Id,
             bullet.Section,

@@ -1,6 +1,6 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Members;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
@@ -13,8 +13,8 @@ using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>The work behind the methods that an agent calls on every run. The leader and the members of a cluster each have an implementation.</summary>
-/// <remarks>Every member acts for the current request's caller, and throws a refusal as a <see cref="JsonRpcException"/>.</remarks>
+/// <summary>The work behind the methods that an agent calls on every run. The leader and the followers of a cluster each have an implementation.</summary>
+/// <remarks>Every method acts for the current request's caller, and throws a refusal as a <see cref="JsonRpcException"/>.</remarks>
 internal interface IAgentBackend
 {
     /// <summary>The scope of the current request.</summary>
@@ -64,8 +64,8 @@ internal sealed class LocalAgentBackend(PeerActors actors, ContextBuilder builde
         actors.AskAsync<ActorKeys.Learning, ReflectionBegun>(begin, cancellationToken: cancellationToken);
 }
 
-/// <summary>The backend of a cluster member.</summary>
-internal sealed class MemberAgentBackend(MemberAgents agents, IReadOnlyActorRegistry registry) : IAgentBackend
+/// <summary>The backend of a follower.</summary>
+internal sealed class FollowerAgentBackend(FollowerAgents agents, IReadOnlyActorRegistry registry) : IAgentBackend
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(20);
     private static readonly Refusal NoResponse = new(ErrorCodes.Timeout, "The session did not respond in time. Try again.");

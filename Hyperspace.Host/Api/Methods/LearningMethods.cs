@@ -136,9 +136,9 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
 
     private Dto.Run ToApi(TrajectoryView run) => ApiResults.From(run, run.Audience.IsPublic ? directory.In(actors.Scope) : directory);
 
-    private Dto.Bullet ToApi(BulletView bullet) => ApiResults.From(bullet.In(actors.Scope) ?? bullet, directory);
+    private Dto.Bullet ToApi(LessonInfo bullet) => ApiResults.From(bullet.In(actors.Scope) ?? bullet, directory);
 
-    internal static Dto.PublicBullet ToPublicBullet(BulletView bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
+    internal static Dto.PublicBullet ToPublicBullet(LessonInfo bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
 
     private TrajectoryCommands.Record ToRecordCommand(Dto.SelfImprovingRecordTrajectory request) =>
         new(request.TaskType, request.Input.ToText(), ApiResults.MapAll(request.Steps, ToStepView), request.Output.ToText(), request.Reward, request.SessionId)

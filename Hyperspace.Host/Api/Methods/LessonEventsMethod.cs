@@ -26,7 +26,7 @@ internal sealed class LessonEventsMethod(LessonResults lessons, LessonOutcomes o
         {
             OutcomeResult.Failed => "recurred",
             OutcomeResult.Denied => "stopped",
-            OutcomeResult.Stopped => "changed",
+            OutcomeResult.Changed => "changed",
             OutcomeResult.Repeated => "repeated",
             _ => null,
         };

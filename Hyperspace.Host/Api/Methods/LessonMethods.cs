@@ -116,11 +116,11 @@ internal sealed class LessonMethods(
         if ((isWithheld && entry.Lesson.HeldFor is not null) || entry.Lesson is { Evidence.Check: not null, IsDelivered: false })
         {
             RequestScope.Caller.RequirePerson();
-            await AskAsync<BulletView>(new LessonCommands.Approve(entry.TaskType, entry.Id), audience: null, cancellationToken);
+            await AskAsync<LessonInfo>(new LessonCommands.Approve(entry.TaskType, entry.Id), audience: null, cancellationToken);
         }
         else if (!isWithheld)
         {
-            await AskAsync<BulletView>(new LessonCommands.Confirm(entry.TaskType, entry.Id), audience: null, cancellationToken);
+            await AskAsync<LessonInfo>(new LessonCommands.Confirm(entry.TaskType, entry.Id), audience: null, cancellationToken);
         }
         else if (await outcomes.SaveAsync(LessonOutcomes.Create(entry, OutcomeResult.Confirmed, actors.Scope)) is { } refusal)
         {
@@ -130,7 +130,7 @@ internal sealed class LessonMethods(
 
     private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, string? audience, CancellationToken cancellationToken)
     {
-        var lesson = await AskAsync<BulletView>(command, audience, cancellationToken);
+        var lesson = await AskAsync<LessonInfo>(command, audience, cancellationToken);
         if (command is not LessonCommands.Publish && lesson.In(actors.Scope) is { } visible)
         {
             lesson = visible;

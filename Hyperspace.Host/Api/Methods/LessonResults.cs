@@ -116,7 +116,7 @@ internal sealed class LessonResults(
     /// <summary>Converts a trigger from its API value.</summary>
     public static LessonTrigger FromApi(Dto.LessonTrigger trigger) => new(trigger.Command, trigger.Edit, trigger.Tool, trigger.Contains, trigger.Unless);
 
-    /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>
+    /// <summary>Converts <see cref="LessonInfo.IsWaiting"/> to its API value.</summary>
     public static string? ToDelivery(bool? isWaiting) =>
         isWaiting switch
         {

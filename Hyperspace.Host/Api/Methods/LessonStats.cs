@@ -33,7 +33,7 @@ internal sealed class LessonStats(
             Shown: Count(all, OutcomeResult.Used),
             Recurred: Count(all, OutcomeResult.Failed),
             Stopped: Count(all, OutcomeResult.Denied),
-            Changed: Count(all, OutcomeResult.Stopped),
+            Changed: Count(all, OutcomeResult.Changed),
             Repeated: Count(all, OutcomeResult.Repeated),
             Tokens: all.Sum(day => (long)day.Tokens)
         );

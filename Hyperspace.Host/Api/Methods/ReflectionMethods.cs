@@ -32,5 +32,5 @@ internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory direct
         return new([.. ended.Lessons.Select(lesson => ToApi(lesson.In(end.Scope) ?? lesson))], ended.Rejected);
     }
 
-    private Dto.ReflectedLesson ToApi(BulletView lesson) => new(lesson.Id, lesson.Text, directory.GetAudienceName(lesson.Audience), lesson.Stage.Explanation);
+    private Dto.ReflectedLesson ToApi(LessonInfo lesson) => new(lesson.Id, lesson.Text, directory.GetAudienceName(lesson.Audience), lesson.Stage.Explanation);
 }

@@ -28,7 +28,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
             ApiMethod.Create((Dto.ReviewDecide request, CancellationToken ct) => DecideAsync(request, ct)),
         ];
 
-    private static Dto.ReviewedLesson ToApi(BulletView lesson) => new(lesson.Id, lesson.Text, lesson.ListedStage.Status, lesson.Stage.Explanation);
+    private static Dto.ReviewedLesson ToApi(LessonInfo lesson) => new(lesson.Id, lesson.Text, lesson.ListedStage.Status, lesson.Stage.Explanation);
 
     private async Task<Dto.ReviewQueue> GetNextAsync(Dto.ReviewNext request, CancellationToken cancellationToken)
     {
@@ -39,7 +39,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
         foreach (var traced in desk.ListCorrections(reviewer))
         {
             var found = await Task.WhenAll(traced.Lessons.Select(id => FindCurrentAsync(id, cancellationToken)));
-            var lessons = found.OfType<BulletView>().Select(ToApi).Distinct().ToList();
+            var lessons = found.OfType<LessonInfo>().Select(ToApi).Distinct().ToList();
             corrections.Add(
                 new(traced.RunId, Truncation.ToLength(traced.Task, MaxTaskLength), traced.Text, lessons, lessons is [] ? traced.Explanation : null)
             );
@@ -99,10 +99,10 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
             Project = old.Project,
             IsConvention = true,
         };
-        return ToApi(await actors.AskAsync<ActorKeys.Learning, BulletView>(add, null, cancellationToken, PersonScope));
+        return ToApi(await actors.AskAsync<ActorKeys.Learning, LessonInfo>(add, null, cancellationToken, PersonScope));
     }
 
-    private async Task<BulletView?> FindCurrentAsync(string id, CancellationToken cancellationToken)
+    private async Task<LessonInfo?> FindCurrentAsync(string id, CancellationToken cancellationToken)
     {
         var lesson = await FindLessonAsync(id, cancellationToken);
         for (var i = 0; i < MaxReplacements && lesson?.ReplacedBy is { } next; i++)
@@ -113,6 +113,6 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
         return lesson;
     }
 
-    private async Task<BulletView?> FindLessonAsync(string id, CancellationToken cancellationToken) =>
+    private async Task<LessonInfo?> FindLessonAsync(string id, CancellationToken cancellationToken) =>
         (await inventory.FindAsync(PersonScope, id, cancellationToken)).Find(entry => entry.Id == id && actors.Scope.Allows(entry.TaskType))?.Lesson;
 }

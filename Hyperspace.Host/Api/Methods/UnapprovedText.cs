@@ -36,12 +36,12 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
         return items;
     }
 
-    private static bool NeedsApproval(BulletView lesson) =>
+    private static bool NeedsApproval(LessonInfo lesson) =>
         (lesson.Origin >= TextOrigin.Web || lesson.HeldFor is not null || lesson.Stage.Reason == StageReasons.AwaitsPerson)
         && !lesson.Stage.Has(StageReasons.Rejected)
         && lesson.ReplacedBy is null;
 
-    private Dto.PendingRecord Describe(BulletView lesson)
+    private Dto.PendingRecord Describe(LessonInfo lesson)
     {
         var text = string.Join(" | before ", lesson.Before.Select(TriggerRules.Describe).Prepend(lesson.Text));
         if (lesson.Stage.Explanation is { } reason)
@@ -68,7 +68,7 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
 
     private async Task<bool> ApproveAsync(LessonEntry lesson)
     {
-        var approved = await actors.AskAsync<ActorKeys.Learning, BulletView>(new LessonCommands.Approve(lesson.TaskType, lesson.Id));
+        var approved = await actors.AskAsync<ActorKeys.Learning, LessonInfo>(new LessonCommands.Approve(lesson.TaskType, lesson.Id));
         return approved.IsWaiting is true;
     }
 

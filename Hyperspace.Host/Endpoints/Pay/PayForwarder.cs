@@ -1,14 +1,14 @@
 using System.Net;
 using Hyperspace.Actors.Runtime.Cluster.Forwarding;
-using Hyperspace.Actors.Tools.Members;
+using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Actors.Tools.Sales;
 using Microsoft.AspNetCore.Http;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Hyperspace.Host.Endpoints.Pay;
 
-/// <summary>Forwards the HTTP 402 requests that a cluster member cannot serve to the leader.</summary>
-internal sealed class PayForwarder(MemberToolSales sales, IHttpForwarder proxy) : IDisposable
+/// <summary>Forwards the HTTP 402 requests that a follower cannot serve to the leader.</summary>
+internal sealed class PayForwarder(FollowerToolSales sales, IHttpForwarder proxy) : IDisposable
 {
     private static readonly ForwarderRequestConfig Settings = new() { ActivityTimeout = PayLimits.StreamTimeout };
     private readonly HttpMessageInvoker _leader = new(
@@ -22,7 +22,7 @@ internal sealed class PayForwarder(MemberToolSales sales, IHttpForwarder proxy) 
         }
     );
 
-    /// <summary>Returns the member's response to a tool request, or forwards the request and returns null.</summary>
+    /// <summary>Returns the follower's response to a tool request, or forwards the request and returns null.</summary>
     public async Task<SaleResponse?> ServeOrForwardAsync(HttpContext context, SaleRequest request, CancellationToken cancellationToken)
     {
         if (await sales.TryServeAsync(request, cancellationToken) is { } response)

@@ -28,7 +28,7 @@ internal sealed class PayRateLimiter(int requestsPerSecond, int maxConcurrentReq
         return addressLease.IsAcquired ? _concurrencyLimiter.AttemptAcquire() : addressLease;
     }
 
-    /// <summary>Tries to admit a request that a cluster member has already counted against its address's rate.</summary>
+    /// <summary>Tries to admit a request that a follower has already counted against its address's rate.</summary>
     public RateLimitLease AttemptAcquireForwarded() => _concurrencyLimiter.AttemptAcquire();
 
     public async ValueTask DisposeAsync()

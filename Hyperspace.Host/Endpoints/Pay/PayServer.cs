@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using System.Web;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Actors.Tools.Inference.Sales;
-using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
@@ -68,7 +68,7 @@ internal sealed class PayServer : IAsyncDisposable
         }
     }
 
-    /// <summary>The loopback endpoint for requests that members forward, or null. The members have already applied the rate limit.</summary>
+    /// <summary>The loopback endpoint for requests that followers forward, or null. The followers have already applied the rate limit.</summary>
     public IPEndPoint? ForwardedEndpoint { get; private init; }
 
     /// <summary>Starts the leader's server on a socket that is already bound.</summary>
@@ -80,11 +80,11 @@ internal sealed class PayServer : IAsyncDisposable
         TimeProvider time,
         ILoggerFactory loggers,
         CancellationToken cancellationToken,
-        bool hasMembers = false
+        bool hasFollowers = false
     ) =>
         StartAsync(
             socket,
-            hasMembers ? new ClusterEndpoint("127.0.0.1", 0).Bind() : null,
+            hasFollowers ? new ClusterEndpoint("127.0.0.1", 0).Bind() : null,
             options,
             loggers,
             _ => { },
@@ -95,8 +95,8 @@ internal sealed class PayServer : IAsyncDisposable
             cancellationToken
         );
 
-    /// <summary>Starts a cluster member's server, which forwards the requests that it cannot serve to the leader.</summary>
-    public static Task<PayServer> StartMemberAsync(Socket socket, PayOptions options, MemberToolSales sales, ILoggerFactory loggers) =>
+    /// <summary>Starts a follower's server, which forwards the requests that it cannot serve to the leader.</summary>
+    public static Task<PayServer> StartFollowerAsync(Socket socket, PayOptions options, FollowerToolSales sales, ILoggerFactory loggers) =>
         StartAsync(
             socket,
             forwardedSocket: null,
@@ -108,7 +108,7 @@ internal sealed class PayServer : IAsyncDisposable
                 var forwarder = app.Services.GetRequiredService<PayForwarder>();
                 return new Handlers(forwarder.ServeOrForwardAsync, async context =>
                 {
-                    // Only the leader sells models, so the member has no response of its own.
+                    // Only the leader sells models, so the follower has no response of its own.
                     await forwarder.ForwardAsync(context);
                     return null;
                 });

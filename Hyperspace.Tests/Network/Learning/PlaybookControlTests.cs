@@ -5,7 +5,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 using static Hyperspace.Tests.Learning.TriageDesk;
 using Audience = Hyperspace.Contracts.Circles.Audience;
-using BulletView = Hyperspace.Contracts.SelfImproving.BulletView;
+using LessonInfo = Hyperspace.Contracts.SelfImproving.LessonInfo;
 using ProjectScope = Hyperspace.Contracts.Circles.ProjectScope;
 
 namespace Hyperspace.Tests.Learning;
@@ -132,8 +132,8 @@ public sealed class PlaybookControlTests : VirtualTimeTest
 
         Assert.Equal([old.Id], (await _ada.CallAsync(new PlaybookShow(TaskType, [Tool]))).Lessons);
 
-        Task<BulletView> DeriveAsync(DerivedLesson lesson) =>
-            _ada.AskAsync<ActorKeys.Learning, BulletView>(
+        Task<LessonInfo> DeriveAsync(DerivedLesson lesson) =>
+            _ada.AskAsync<ActorKeys.Learning, LessonInfo>(
                 new PlaybookMessages.Derive(new(TaskType, Audience.Private, null), "reflections", lesson, new('a', 64), ProjectScope.Unrestricted)
             );
     }
@@ -205,7 +205,7 @@ public sealed class PlaybookControlTests : VirtualTimeTest
     private async Task<string> LearnAsync(TestPeer peer, bool isApproved)
     {
         var topic = new ReflectionTopic(TaskType, peer.Get<IPeerDirectory>().DefaultAudience, Project: null);
-        var saved = await peer.AskAsync<ActorKeys.Learning, BulletView>(new PlaybookMessages.Propose(topic, $"Route to queue {_model.Lessons.Count}.", [], []));
+        var saved = await peer.AskAsync<ActorKeys.Learning, LessonInfo>(new PlaybookMessages.Propose(topic, $"Route to queue {_model.Lessons.Count}.", [], []));
         _model.Lessons.Add(new(saved.Id, saved.Text, _model.Circle, peer == _ada) { IsFromFeedback = true, IsApproved = isApproved });
         return $"learn {(isApproved ? await ReviewAsync(peer, _model.Lessons[^1], "approve") : saved.Text)}";
     }

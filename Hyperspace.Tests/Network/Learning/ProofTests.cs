@@ -7,7 +7,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
 using static Hyperspace.Tests.Learning.TriageDesk;
-using BulletView = Hyperspace.Contracts.SelfImproving.BulletView;
+using LessonInfo = Hyperspace.Contracts.SelfImproving.LessonInfo;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -22,7 +22,7 @@ public sealed class ProofTests : VirtualTimeTest
         _ada = await Network.StartAsync("ada", options => options with { Learning = options.Learning with { HoldoutPercent = 50 } });
         await Network.CreateCircleAsync([_ada]);
         var topic = new ReflectionTopic(TaskType, _ada.Get<IPeerDirectory>().DefaultAudience, Project: null);
-        var lesson = await _ada.AskAsync<ActorKeys.Learning, BulletView>(new PlaybookMessages.Propose(topic, "Route fees to billing.", [], []));
+        var lesson = await _ada.AskAsync<ActorKeys.Learning, LessonInfo>(new PlaybookMessages.Propose(topic, "Route fees to billing.", [], []));
         await _ada.CallAsPersonAsync(new LessonsReview([lesson.Id], "approve"));
     }
 

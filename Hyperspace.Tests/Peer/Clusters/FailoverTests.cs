@@ -48,7 +48,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
                 StartTimeout = TimeSpan.FromMinutes(10),
             };
             standing.Add(ChildPeer.StartAsync(options, CancellationToken.None));
-            await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(url), members => members.Count == i + 1);
+            await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(url), followers => followers.Count == i + 1);
         }
 
         Assert.DoesNotContain(standing, peer => peer.IsCompleted);
@@ -128,11 +128,11 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
         {
             await using var successor = await standing;
             await PostgresServer.RunAsync("kill", "-CONT", $"{hanging.ProcessId}");
-            var members = await Eventually.PollAsync(
+            var followers = await Eventually.PollAsync(
                 () => LocalPostgres.ListProcessesAsync(url),
-                members => members is [{ IsLeader: true }, { IsLeader: false } other] && other.ProcessId == hanging.ProcessId
+                followers => followers is [{ IsLeader: true }, { IsLeader: false } other] && other.ProcessId == hanging.ProcessId
             );
-            Assert.Equal(successor.ProcessId, members[0].ProcessId);
+            Assert.Equal(successor.ProcessId, followers[0].ProcessId);
         }
         finally
         {

@@ -7,7 +7,7 @@ using Hyperspace.Tests.Engine;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Tests calls between the processes of a peer, using a gateway that calls itself.</summary>
+/// <summary>Tests calls between the processes of a peer, using a leader that calls itself.</summary>
 public sealed class InterProcessCallTests : IAsyncLifetime
 {
     private EngineFixture _engine = null!;
@@ -32,7 +32,7 @@ public sealed class InterProcessCallTests : IAsyncLifetime
             }
         );
         using var caller = new CancellationTokenSource();
-        var call = Cluster.Outbound.AskAsync<string>(Cluster.Gateway, new Request(), caller.Token);
+        var call = Cluster.Outbound.AskAsync<string>(Cluster.Leader, new Request(), caller.Token);
         await caller.CancelAsync();
         await cancelled.Task.WaitAsync(EngineFixture.Timeout);
         Assert.False(call.IsCompleted);
@@ -72,7 +72,7 @@ public sealed class InterProcessCallTests : IAsyncLifetime
     }
 
     private Task<RpcException> FailureAsync() =>
-        Assert.ThrowsAsync<RpcException>(() => Cluster.Outbound.AskAsync<string>(Cluster.Gateway, new Request(), default).WaitAsync(EngineFixture.Timeout));
+        Assert.ThrowsAsync<RpcException>(() => Cluster.Outbound.AskAsync<string>(Cluster.Leader, new Request(), default).WaitAsync(EngineFixture.Timeout));
 
     private sealed record Request : IInternalMessage;
 }

@@ -18,14 +18,14 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Tests.Clusters;
 
 /// <summary>
-/// A gateway, its members and other peers inside the test process, so that a test can check where an entity is located. Each has its own actor system, and they
-/// share only network connections and PostgreSQL. The gateway and every other peer sell <see cref="Tool"/>.
+/// A leader, its followers and other peers inside the test process, so that a test can check where an entity is located. Each has its own actor system, and
+/// they share only network connections and PostgreSQL. The leader and every other peer sell <see cref="Tool"/>.
 /// </summary>
 internal sealed class LocalCluster : IAsyncDisposable
 {
     public const decimal Price = 0.001m;
 
-    // A new entity is placed on a member unless the member has more shards or the entity's shard is already allocated.
+    // A new entity is placed on a follower unless the follower has more shards or the entity's shard is already allocated.
     private const int Attempts = 8;
     private readonly TemporaryDirectories _directories = new();
     private readonly Stack<IAsyncDisposable> _started = new();
@@ -33,10 +33,10 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public CountingTool Tool { get; private set; } = null!;
 
-    /// <summary>The URL of the gateway's database.</summary>
+    /// <summary>The URL of the leader's database.</summary>
     public string Database { get; private init; } = "";
 
-    public Peer Gateway { get; private set; } = null!;
+    public Peer Leader { get; private set; } = null!;
 
     public static Task<LocalCluster> StartAsync(PostgresServer server, params IReadOnlyList<ChainOptions> chains) => StartAsync(server, chains, pay: null);
 
@@ -58,31 +58,31 @@ internal sealed class LocalCluster : IAsyncDisposable
             RemoteListener = agents,
         };
         cluster._started.Push(cluster.Tool = await CountingTool.StartAsync());
-        cluster.Gateway = await cluster.StartPeerAsync(cluster._options);
+        cluster.Leader = await cluster.StartPeerAsync(cluster._options);
         return cluster;
     }
 
     /// <summary>Starts a process that tries to join the cluster.</summary>
-    public Member StartMember(Func<PeerOptions, PeerOptions>? differs = null, Func<GatewayEntry, GatewayEntry>? shown = null)
+    public Follower StartFollower(Func<PeerOptions, PeerOptions>? differs = null, Func<LeaderEntry, LeaderEntry>? shown = null)
     {
-        var entry = _options.Database!.Status.Gateway!;
+        var entry = _options.Database!.Status.OwnLeaderEntry!;
         var options = _options with
         {
             DataDirectory = _directories.Next(),
-            Database = _options.Database with { Status = new ProcessStatus { LeaderGateway = shown?.Invoke(entry) ?? entry } },
+            Database = _options.Database with { Status = new ProcessStatus { LeaderEntry = shown?.Invoke(entry) ?? entry } },
         };
         ClusterKeys.Read(_options.DataDirectory).WriteTo(options.DataDirectory);
-        var member = new Member(differs?.Invoke(options) ?? options);
-        _started.Push(member);
-        return member;
+        var follower = new Follower(differs?.Invoke(options) ?? options);
+        _started.Push(follower);
+        return follower;
     }
 
-    /// <summary>Starts a member and waits until it has joined and is known to all shard regions of the gateway.</summary>
-    public async Task<Member> JoinAsync(Func<PeerOptions, PeerOptions>? differs = null)
+    /// <summary>Starts a follower and waits until it has joined and is known to all shard regions of the leader.</summary>
+    public async Task<Follower> JoinAsync(Func<PeerOptions, PeerOptions>? differs = null)
     {
-        var member = StartMember(differs);
-        await Eventually.TrueAsync(() => member.Status.IsMember);
-        var (sharding, address) = (ClusterSharding.Get(Gateway.System), Cluster.Get(member.System).SelfAddress);
+        var follower = StartFollower(differs);
+        await Eventually.TrueAsync(() => follower.Status.IsMember);
+        var (sharding, address) = (ClusterSharding.Get(Leader.System), Cluster.Get(follower.System).SelfAddress);
         foreach (var region in sharding.ShardTypeNames.Select(sharding.ShardRegion))
         {
             await Eventually.PollAsync(
@@ -91,51 +91,51 @@ internal sealed class LocalCluster : IAsyncDisposable
             );
         }
 
-        await Eventually.TrueAsync(() => PeerCluster.For(Gateway.System)!.Outbound.Members.Exists(worker => worker.Path.Address == address));
-        await WaitForReplicationAsync(member);
-        return member;
+        await Eventually.TrueAsync(() => PeerCluster.For(Leader.System)!.Outbound.Followers.Exists(worker => worker.Path.Address == address));
+        await WaitForReplicationAsync(follower);
+        return follower;
     }
 
-    /// <summary>Waits until a member has the gateway's tools and circles, and a lease. Until then, the gateway serves all calls.</summary>
-    public Task WaitForReplicationAsync(Member member)
+    /// <summary>Waits until a follower has the leader's tools and circles, and a lease. Until then, the leader serves all calls.</summary>
+    public Task WaitForReplicationAsync(Follower follower)
     {
-        var (original, copy) = (PeerCluster.For(Gateway.System)!, PeerCluster.For(member.System)!);
+        var (original, copy) = (PeerCluster.For(Leader.System)!, PeerCluster.For(follower.System)!);
         return Eventually.TrueAsync(() => copy.Version == original.Version && copy.MaySell);
     }
 
-    /// <summary>Starts another peer that is connected to the gateway.</summary>
+    /// <summary>Starts another peer that is connected to the leader.</summary>
     public Task<Peer> StartOtherAsync() =>
         StartPeerAsync(
             new PeerOptions
             {
                 DataDirectory = _directories.Next(),
-                Bootstrap = [Multiaddr.Parse(Gateway.Process.Listen[0])],
+                Bootstrap = [Multiaddr.Parse(Leader.Process.Listen[0])],
                 Chains = _options.Chains,
             }
         );
 
-    /// <summary>Returns another peer that has paid for one call over a channel hosted on the given member.</summary>
-    public Task<Peer> BuyerAtAsync(Member member) => OtherAtAsync(member, "payee-channels", other => other.BuyAsync(Gateway, -Tool.Served - 1));
+    /// <summary>Returns another peer that has paid for one call over a channel hosted on the given follower.</summary>
+    public Task<Peer> BuyerAtAsync(Follower follower) => OtherAtAsync(follower, "payee-channels", other => other.BuyAsync(Leader, -Tool.Served - 1));
 
-    /// <summary>Buys a tool until the buyer has followed its referral to a member.</summary>
-    public Task ReferAsync(Peer buyer, Member member, string tool = "count") =>
+    /// <summary>Buys a tool until the buyer has followed its referral to a follower.</summary>
+    public Task ReferAsync(Peer buyer, Follower follower, string tool = "count") =>
         Eventually.TrueAsync(async () =>
         {
-            var served = member.Status.ServedCallCount;
-            Assert.True((await buyer.BuyAsync(Gateway, -Tool.Served - 1, tool: tool))["ok"]!.GetValue<bool>());
-            return member.Status.ServedCallCount > served;
+            var served = follower.Status.ServedCallCount;
+            Assert.True((await buyer.BuyAsync(Leader, -Tool.Served - 1, tool: tool))["ok"]!.GetValue<bool>());
+            return follower.Status.ServedCallCount > served;
         });
 
-    /// <summary>Returns another peer that buys directly from the given member.</summary>
-    public async Task<Peer> DirectBuyerAtAsync(Member member)
+    /// <summary>Returns another peer that buys directly from the given follower.</summary>
+    public async Task<Peer> DirectBuyerAtAsync(Follower follower)
     {
-        var buyer = await BuyerAtAsync(member);
-        await ReferAsync(buyer, member);
+        var buyer = await BuyerAtAsync(follower);
+        await ReferAsync(buyer, follower);
         return buyer;
     }
 
-    /// <summary>Returns another peer that was paid for one call over a channel hosted on the given member.</summary>
-    public Task<Peer> SellerAtAsync(Member member) => OtherAtAsync(member, "payer-channels", other => Gateway.BuyAsync(other, -Tool.Served - 1));
+    /// <summary>Returns another peer that was paid for one call over a channel hosted on the given follower.</summary>
+    public Task<Peer> SellerAtAsync(Follower follower) => OtherAtAsync(follower, "payer-channels", other => Leader.BuyAsync(other, -Tool.Served - 1));
 
     public async ValueTask DisposeAsync()
     {
@@ -147,19 +147,19 @@ internal sealed class LocalCluster : IAsyncDisposable
         _directories.Dispose();
     }
 
-    private async Task<Peer> OtherAtAsync(Member member, string region, Func<Peer, Task<JsonNode>> trade)
+    private async Task<Peer> OtherAtAsync(Follower follower, string region, Func<Peer, Task<JsonNode>> trade)
     {
         for (var i = 0; i < Attempts; i++)
         {
-            var (other, before) = (await StartOtherAsync(), member.ChannelsOf(region));
+            var (other, before) = (await StartOtherAsync(), follower.ChannelsOf(region));
             Assert.True((await trade(other))["ok"]!.GetValue<bool>());
-            if (member.ChannelsOf(region) > before)
+            if (follower.ChannelsOf(region) > before)
             {
                 return other;
             }
         }
 
-        throw new InvalidOperationException($"None of {Attempts} channels was placed on the member.");
+        throw new InvalidOperationException($"None of {Attempts} channels was placed on the follower.");
     }
 
     private async Task<Peer> StartPeerAsync(PeerOptions options)
@@ -237,15 +237,15 @@ internal sealed class LocalCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>The cluster member component of a follower process.</summary>
-    internal sealed class Member : IAsyncDisposable
+    /// <summary>The follower component of a follower process.</summary>
+    internal sealed class Follower : IAsyncDisposable
     {
-        private readonly ClusterMember _member;
+        private readonly ClusterFollower _follower;
 
-        public Member(PeerOptions options)
+        public Follower(PeerOptions options)
         {
-            (Status, _member) = (options.Database!.Status, new ClusterMember(options, new LogSettings(LogLevel.Warning), said => JoinProblem = said));
-            _member.Start();
+            (Status, _follower) = (options.Database!.Status, new ClusterFollower(options, new LogSettings(LogLevel.Warning), said => JoinProblem = said));
+            _follower.Start();
         }
 
         public ProcessStatus Status { get; }
@@ -253,7 +253,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         /// <summary>The reason why the process cannot join, or null if none was reported.</summary>
         public string? JoinProblem { get; private set; }
 
-        public IServiceProvider Services => _member.Services!;
+        public IServiceProvider Services => _follower.Services!;
 
         public ActorSystem System => Services.GetRequiredService<ActorSystem>();
 
@@ -265,8 +265,8 @@ internal sealed class LocalCluster : IAsyncDisposable
             ).Shards.Any(shard => shard.EntityIds.Contains(id));
 
         /// <summary>Leaves the cluster gracefully, as on SIGTERM.</summary>
-        public Task LeaveAsync() => _member.StopAsync(hasTermEnded: false);
+        public Task LeaveAsync() => _follower.StopAsync(hasTermEnded: false);
 
-        public ValueTask DisposeAsync() => _member.DisposeAsync();
+        public ValueTask DisposeAsync() => _follower.DisposeAsync();
     }
 }

@@ -72,9 +72,9 @@ public class McpWorkerProcessTests(PostgresServer server, McpServersFixture part
                     }
                 );
 
-            Task<IReadOnlyList<ProcessInfo>> MembersAsync() => LocalPostgres.ListProcessesAsync(url);
+            Task<IReadOnlyList<ProcessInfo>> FollowersAsync() => LocalPostgres.ListProcessesAsync(url);
 
-            var other = (await Eventually.PollAsync(MembersAsync, members => members.Any(member => member.IsMember), 180))[1].ProcessId;
+            var other = (await Eventually.PollAsync(FollowersAsync, followers => followers.Any(follower => follower.IsMember), 180))[1].ProcessId;
             await pair.UntilAsync("a call runs on the follower", async () =>
                 (await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => CallAsync("where")))).Any(result =>
                     result!["content"]!.GetValue<string>().EndsWith($" {other}", StringComparison.Ordinal)
@@ -85,7 +85,7 @@ public class McpWorkerProcessTests(PostgresServer server, McpServersFixture part
             var spent = (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent;
             var calls = Enumerable.Range(0, 4).Select(_ => CallAsync("wait")).ToList();
             await pair.UntilAsync("all calls are paid", async () => (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == spent + (4 * PaidPair.Price));
-            await Eventually.PollAsync(MembersAsync, members => members.Sum(member => member.InFlightCallCount) == 4);
+            await Eventually.PollAsync(FollowersAsync, followers => followers.Sum(follower => follower.InFlightCallCount) == 4);
             var status = await Cli.RunAsync(shared, "cluster", "status", "--json", "--data", pair.PayeeData);
             var onLeader = JsonNode.Parse(status.Output)![0]!["calls"]!.GetValue<int>();
             Assert.InRange(onLeader, 1, 3);

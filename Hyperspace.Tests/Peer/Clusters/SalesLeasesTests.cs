@@ -17,7 +17,7 @@ public class SalesLeasesTests
     [Theory]
     [InlineData(2, 1)]
     [InlineData(1, 2)]
-    public async Task Change_is_acknowledged_when_the_member_has_applied_it(long tools, long circles)
+    public async Task Change_is_acknowledged_when_the_follower_has_applied_it(long tools, long circles)
     {
         Renew(Old);
         _current = new(tools, circles);
@@ -30,7 +30,7 @@ public class SalesLeasesTests
     }
 
     [Fact]
-    public async Task Member_that_is_cut_off_stops_selling_before_a_change_is_acknowledged()
+    public async Task Follower_that_is_cut_off_stops_selling_before_a_change_is_acknowledged()
     {
         var lease = Renew(Old);
         _current = new(2, 1);

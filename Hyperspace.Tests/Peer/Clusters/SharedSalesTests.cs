@@ -14,7 +14,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Tests two real replicas. A peer removes a member that is cut off for five seconds, so these nodes tolerate a longer partition.</summary>
+/// <summary>Tests two real replicas. A peer removes a follower that is cut off for five seconds, so these nodes tolerate a longer partition.</summary>
 [ThoroughClass]
 public sealed class SharedSalesTests
 {

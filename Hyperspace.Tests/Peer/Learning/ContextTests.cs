@@ -46,9 +46,9 @@ public class ContextTests
     public async Task Recorded_run_reports_the_lessons_of_its_context()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var seen = await peer.Ask<BulletView>(new LessonCommands.Add(Runs.TaskType, "Use few words."));
+        var seen = await peer.Ask<LessonInfo>(new LessonCommands.Add(Runs.TaskType, "Use few words."));
         var context = await Context(peer);
-        await peer.Ask<BulletView>(new LessonCommands.Add(Runs.TaskType, "Name the yamux version."));
+        await peer.Ask<LessonInfo>(new LessonCommands.Add(Runs.TaskType, "Name the yamux version."));
 
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux") with { ContextId = context.ContextId });
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "noise"));
@@ -75,7 +75,7 @@ public class ContextTests
         Assert.Equal([best.Text], await SelectAsync("translate a poem", 1));
         Assert.Equal([Linker, best.Text, Proxy], (await SelectAsync(null, 8)).Order(StringComparer.Ordinal));
 
-        Task<BulletView> AddAsync(LessonCommands.Add add) => peer.Ask<BulletView>(add);
+        Task<LessonInfo> AddAsync(LessonCommands.Add add) => peer.Ask<LessonInfo>(add);
 
         async Task<IEnumerable<string>> SelectAsync(string? input, int limit) =>
             (await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, input, limit))).Bullets.Select(bullet => bullet.Text);
@@ -141,7 +141,7 @@ public class ContextTests
 
     private static Task<LearningContext> Context(LearningPeer peer) => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, "yamux", 8));
 
-    private static async Task<BulletView> Insight(LearningPeer peer) =>
+    private static async Task<LessonInfo> Insight(LearningPeer peer) =>
         (await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, null))).Bullets.Single(bullet =>
             bullet.Text == "Use few words."
         );

@@ -144,12 +144,12 @@ public class LearningActorTests
 
         // The repeated report and the author's rating publish nothing.
         await peer.Ask<BulletsReflected>(report with { Insights = ["Chain-of-thought improves accuracy."] });
-        await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, lesson.Id, IsHelpful: true));
+        await peer.Ask<LessonInfo>(new LessonCommands.Rate(Runs.TaskType, lesson.Id, IsHelpful: true));
         var theirs = Runs.Lesson(2, "Ask twice.");
         await Eventually.TrueAsync(async () =>
         {
             peer.Index.Publish(theirs);
-            return await peer.Ask<object>(new LessonCommands.Rate(Runs.TaskType, theirs.Slot, IsHelpful: false)) is BulletView;
+            return await peer.Ask<object>(new LessonCommands.Rate(Runs.TaskType, theirs.Slot, IsHelpful: false)) is LessonInfo;
         });
         var vote = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!.TryParse(LessonVote.Parser);
         Assert.Equal(

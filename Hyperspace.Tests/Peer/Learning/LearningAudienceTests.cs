@@ -111,7 +111,7 @@ public class LearningAudienceTests
         Assert.Equal(second, (await peer.Ask<BulletsReflected>(lesson with { Insights = ["A preview."], IsPreview = true })).Audience);
         var add = new LessonCommands.Add("another-type", "From the second circle.") { TrajectoryId = run.TrajectoryId };
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(add with { Audience = first })).Code);
-        Assert.Equal(second, (await peer.Ask<BulletView>(add)).Audience);
+        Assert.Equal(second, (await peer.Ask<LessonInfo>(add)).Audience);
         await peer.Ask<BulletsReflected>(lesson);
 
         var store = peer.Engine.Services.GetRequiredService<RecordStore>();

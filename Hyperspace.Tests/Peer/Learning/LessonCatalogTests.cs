@@ -46,7 +46,7 @@ public sealed class LessonCatalogTests
     private static LessonEntry Lesson(string id, ulong helpful = 1) =>
         new(
             "a",
-            new BulletView(id, "insights", "Text.", helpful, 0, 0.5, ["run"], 1)
+            new LessonInfo(id, "insights", "Text.", helpful, 0, 0.5, ["run"], 1)
             {
                 Audience = Audience.Public,
                 Tools = [new("peer/tool", "0123")],

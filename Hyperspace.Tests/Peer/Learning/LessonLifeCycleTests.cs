@@ -362,7 +362,15 @@ public sealed class LessonLifeCycleTests : IDisposable
             Records = new RecordExchange(Store, Runs.Author(index), new HybridClock(team._time), team._time, NullLogger.Instance);
             Records.Published += record => team._sent.AddRange(record.Audience.IsPrivate ? [] : [record]);
             SetAuthors(authors => authors);
-            View = new LessonView(Id, Store, Records, Directory, Catalog, new OutcomeLog(Id, Records, team._time, NullLogger.Instance), NullLogger.Instance);
+            View = new LessonProjection(
+                Id,
+                Store,
+                Records,
+                Directory,
+                Catalog,
+                new OutcomeLog(Id, Records, team._time, NullLogger.Instance),
+                NullLogger.Instance
+            );
             _access = new LearningAccess(Directory, new PublicTools(), ShareMode.Outlines);
             _access.Tools.SetSource(tool => tool == "peer/public");
         }
@@ -377,7 +385,7 @@ public sealed class LessonLifeCycleTests : IDisposable
 
         public LessonCatalog Catalog { get; } = new();
 
-        public LessonView View { get; }
+        public LessonProjection View { get; }
 
         public CircleModeration Moderation => new(Id, Store, Records);
 
@@ -397,7 +405,7 @@ public sealed class LessonLifeCycleTests : IDisposable
             return (await selector.FindAsync(new(ProjectScope.Unrestricted), new(Tag), default)).Advice.Select(lesson => lesson.Text);
         }
 
-        public BulletView Get(string id) => ((LessonEntry)Catalog.Find(id).Single()).Lesson;
+        public LessonInfo Get(string id) => ((LessonEntry)Catalog.Find(id).Single()).Lesson;
 
         public void SetAuthors(Func<CircleAuthors, CircleAuthors> change) =>
             Records.SetCircles(

@@ -36,7 +36,7 @@ public sealed class LessonSelectorTests
     private readonly Audience _team;
     private readonly Audience _client;
     private readonly LessonReader _reader;
-    private readonly BulletView _lesson;
+    private readonly LessonInfo _lesson;
 
     public LessonSelectorTests()
     {
@@ -142,7 +142,7 @@ public sealed class LessonSelectorTests
         Assert.InRange(texts.Count, 20, 100);
     }
 
-    private BulletView Create(string text) =>
+    private LessonInfo Create(string text) =>
         new(text, "insights", text, 0, 0, 0.5, [], 1)
         {
             Author = Self,
@@ -150,12 +150,12 @@ public sealed class LessonSelectorTests
             Project = "shop",
         };
 
-    private void Add(IEnumerable<BulletView> lessons) => _catalog.Apply(new([.. lessons.Select(lesson => new LessonEntry("build", lesson))], []));
+    private void Add(IEnumerable<LessonInfo> lessons) => _catalog.Apply(new([.. lessons.Select(lesson => new LessonEntry("build", lesson))], []));
 
     private async Task<IReadOnlyList<SelectedLesson>> SelectAsync(Occasion occasion, LessonReader reader) =>
         occasion is Occasion.Run run ? (await _builder.BuildAsync(reader, run, conversation: null)).Lessons : await _selector.SelectAsync(reader, occasion);
 
-    private async Task<string> DeliverAsync(BulletView lesson, LessonReader? reader = null)
+    private async Task<string> DeliverAsync(LessonInfo lesson, LessonReader? reader = null)
     {
         Add([lesson]);
         var names = new List<string>();

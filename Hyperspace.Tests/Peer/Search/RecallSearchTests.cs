@@ -181,7 +181,7 @@ public sealed class RecallSearchTests
         Assert.Equal(["a"], Ids(LinkerError));
     }
 
-    private static BulletView Lesson(string id, string text) =>
+    private static LessonInfo Lesson(string id, string text) =>
         new(id, "insights", text, 0, 0, 0.5, [], 1)
         {
             Author = "ada",
@@ -189,7 +189,7 @@ public sealed class RecallSearchTests
             LearntAt = MemoryPeer.Now,
         };
 
-    private void Set(params BulletView[] lessons) => Replace("general", lessons.Select(lesson => new LessonEntry("general", lesson)));
+    private void Set(params LessonInfo[] lessons) => Replace("general", lessons.Select(lesson => new LessonEntry("general", lesson)));
 
     private void Replace(string taskType, IEnumerable<CatalogEntry> entries)
     {

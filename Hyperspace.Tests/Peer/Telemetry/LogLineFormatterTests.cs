@@ -81,7 +81,7 @@ public class LogLineFormatterTests
                 (string[])
                     [
                         "Hyperspace.Actors.EngineExtensions",
-                        "Hyperspace.Actors.ClusterMemberExtensions",
+                        "Hyperspace.Actors.ClusterFollowerExtensions",
                         "Hyperspace.Actors.PeerExtensions",
                         "Hyperspace.Actors.Runtime",
                     ]

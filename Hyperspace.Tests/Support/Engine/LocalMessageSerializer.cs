@@ -12,7 +12,14 @@ namespace Hyperspace.Tests.Engine;
 /// </summary>
 internal sealed class LocalMessageSerializer : Serializer
 {
-    private static readonly string[] ClusteredNamespaces = ["State", "Micropayments.Channels", "Micropayments.Metering", "Tools.Members", "Engine.Clustering"];
+    private static readonly string[] ClusteredNamespaces =
+    [
+        "State",
+        "Micropayments.Channels",
+        "Micropayments.Metering",
+        "Tools.Followers",
+        "Engine.Clustering",
+    ];
 
     // Static because Akka serializes with one instance and deserializes with another.
     private static readonly ConcurrentDictionary<long, object> InFlight = new();

@@ -22,7 +22,7 @@ internal sealed class RunContexts(
     TrajectoryServices services,
     ContextBuilder builder,
     LessonSelector selector,
-    LessonView view,
+    LessonProjection view,
     ITrust? trust,
     OutcomeLog outcomes,
     ContextLog contexts,
@@ -126,13 +126,13 @@ internal sealed class RunContexts(
     }
 
     // Strangers' lessons are in no index.
-    private static IEnumerable<BulletView> PutMatchesFirst(List<BulletView> lessons, string task) =>
+    private static IEnumerable<LessonInfo> PutMatchesFirst(List<LessonInfo> lessons, string task) =>
         lessons
             .Zip(new SearchQuery(task).Match(lessons.Select(lesson => SearchTokenizer.GetQueryTerms(lesson.Text, int.MaxValue))))
             .OrderByDescending(pair => pair.Second.Score * pair.First.Score)
             .Select(pair => pair.First);
 
-    private List<BulletView> GetStrangersLessons(string taskType, ProjectScope scope)
+    private List<LessonInfo> GetStrangersLessons(string taskType, ProjectScope scope)
     {
         var lessons = view
             .Public.GetLessons(taskType, services.Access.IsFromStranger, GetWeight)

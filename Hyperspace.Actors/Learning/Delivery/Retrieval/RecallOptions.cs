@@ -31,7 +31,7 @@ public sealed record RecallOptions(string? TaskType = null, string? Project = nu
     public IReadOnlyList<string> Tools { get; init; } = [];
 
     /// <summary>Returns whether the reader may receive a lesson of its scope. The lesson selector sets it.</summary>
-    internal Func<BulletView, bool> Admits { get; init; } = _ => true;
+    internal Func<LessonInfo, bool> Admits { get; init; } = _ => true;
 
     /// <summary>Whether to return lessons.</summary>
     public bool IncludesLessons { get; init; } = true;

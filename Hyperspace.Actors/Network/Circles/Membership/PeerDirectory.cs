@@ -16,7 +16,7 @@ internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<ProjectBi
     /// <summary>See <see cref="IPeerDirectory.LostCircles"/>. Only the leader has them.</summary>
     public IReadOnlyList<string> LostCircles { get; init; } = [];
 
-    /// <summary>Rebuilds the content in a cluster member, which does not need the bindings.</summary>
+    /// <summary>Rebuilds the content in a follower, which does not need the bindings.</summary>
     public static DirectoryCopy From(IReadOnlyList<object> values)
     {
         var peers = values.OfType<ListedPeer>().ToLookup(peer => peer.IsBlocked, peer => peer.Id);

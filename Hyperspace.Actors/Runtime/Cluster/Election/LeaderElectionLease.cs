@@ -200,7 +200,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 if (HasElapsed(lastHeartbeatAt, ClusterLimits.HeartbeatTimeout))
                 {
                     // This process may be the only one that cannot reach the database. Leave the cluster so that its shards move to processes that can.
-                    _database.Status.LeaderGateway = null;
+                    _database.Status.LeaderEntry = null;
                 }
 
                 await CloseAsync().ConfigureAwait(false);
@@ -291,9 +291,9 @@ public sealed class LeaderElectionLease : IAsyncDisposable
 
             await HeartbeatTable.HeartbeatAsync(connection, _instanceId, isLeader: true, _database.Status, _stop.Token).ConfigureAwait(false);
             await HybridClockTable.HeartbeatAsync(connection, _time, _stop.Token).ConfigureAwait(false);
-            if (_database.Status.Gateway is not null)
+            if (_database.Status.OwnLeaderEntry is not null)
             {
-                await HeartbeatTable.TerminateStalledMembersAsync(connection, ClusterLimits.HeartbeatTimeout, _stop.Token).ConfigureAwait(false);
+                await HeartbeatTable.TerminateStalledFollowersAsync(connection, ClusterLimits.HeartbeatTimeout, _stop.Token).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or DbException or InvalidOperationException || PostgresConnection.IsOutage(e))

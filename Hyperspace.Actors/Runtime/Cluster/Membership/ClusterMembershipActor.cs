@@ -11,22 +11,22 @@ namespace Hyperspace.Actors.Runtime.Cluster.Membership;
 
 /// <summary>
 /// Removes failed processes from the cluster, in place of Akka's split-brain resolver. In a network partition, the side that contains the leader survives,
-/// because the database decides who the leader is. The leader marks unresponsive or disconnected members as down. A member that loses contact with the leader
-/// marks itself as down. As a result, messages between the leader and a member are never lost unless that member is removed.
+/// because the database decides who the leader is. The leader marks unresponsive or disconnected followers as down. A follower that loses contact with the
+/// leader marks itself as down. As a result, messages between the leader and a follower are never lost unless that follower is removed.
 /// </summary>
 internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 {
     /// <summary>The actor's name under <c>/user/cluster</c> in every process.</summary>
     public const string Name = "members";
 
-    // A busy shard coordinator can still direct a resent request to the removed member, so the resend is repeated.
+    // A busy shard coordinator can still direct a resent request to the removed follower, so the resend is repeated.
     private const int RemovalRepeats = 6;
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     // Longer than akka.remote.retry-gate-closed-for.
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromSeconds(1);
 
-    // Regions learn of a removal at the same time as this actor. They must discard the member's shard locations before any request is retried.
+    // Regions learn of a removal at the same time as this actor. They must discard the follower's shard locations before any request is retried.
     private static readonly TimeSpan RemovalPropagationDelay = TimeSpan.FromMilliseconds(500);
     private readonly Akka.Cluster.Cluster _akka = Akka.Cluster.Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -35,7 +35,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     // Tracked here because Akka's member state is updated with a delay.
     private readonly HashSet<Address> _downed = [];
 
-    // The members whose worker actor is being looked up.
+    // The followers whose worker actor is being looked up.
     private readonly HashSet<Address> _resolving = [];
     private bool _isShuttingDown;
 
@@ -49,15 +49,15 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         Receive<ClusterEvent.MemberDowned>(downed => RemoveWorker(downed.Member.Address));
         Receive<ClusterEvent.MemberRemoved>(OnRemoved);
 
-        // The member's regions have stopped by now, so a last message sent to them may have been lost.
+        // The follower's regions have stopped by now, so a last message sent to them may have been lost.
         Receive<ClusterEvent.MemberLeft>(left =>
         {
-            _cluster.Outbound.DrainMember(left.Member.Address);
-            _cluster.NotifyMemberRemoved();
+            _cluster.Outbound.DrainFollower(left.Member.Address);
+            _cluster.NotifyFollowerRemoved();
         });
         Receive<RemovalPropagated>(propagated =>
         {
-            _cluster.NotifyMemberRemoved();
+            _cluster.NotifyFollowerRemoved();
             if (propagated.Repeats > 0)
             {
                 Timers.StartSingleTimer(nameof(RemovalRepeats), new RemovalPropagated(propagated.Repeats - 1), RemovalPropagationDelay * 2);
@@ -66,7 +66,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         Receive<Shutdown>(_ =>
         {
             _isShuttingDown = true;
-            ShutdownAsync(Context.System, _cluster.IsGateway ? [.. OtherMembers] : [])
+            ShutdownAsync(Context.System, _cluster.IsLeader ? [.. OtherFollowers] : [])
                 .PipeTo(Sender, success: () => new ShutdownCompleted(), failure: _ => new ShutdownCompleted());
         });
         Receive<ClusterEvent.IClusterDomainEvent>(_ => { });
@@ -83,7 +83,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private IEnumerable<Address> OtherMembers =>
+    private IEnumerable<Address> OtherFollowers =>
         _akka.State.Members.Where(member => member.Address != _akka.SelfAddress && member.Status != MemberStatus.Down).Select(member => member.Address);
 
     protected override void PreStart()
@@ -96,9 +96,9 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     {
         OnProcessLost(process, "disconnected");
 
-        // A broken link between two members loses messages, although neither member is removed.
+        // A broken link between two followers loses messages, although neither follower is removed.
         Timers.StartSingleTimer(process, new RemovalPropagated(), ReconnectDelay);
-        if (_cluster.IsGateway && _akka.State.Members.Any(member => member.Address == process))
+        if (_cluster.IsLeader && _akka.State.Members.Any(member => member.Address == process))
         {
             ConnectionFailureDetector.ReportBroken(_akka, process);
         }
@@ -111,17 +111,17 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
             return;
         }
 
-        if (process == _cluster.GatewayAddress)
+        if (process == _cluster.LeaderAddress)
         {
             _isShuttingDown = true;
             _log.Warning("The leader process {0}; this process is leaving the cluster", reason);
             _akka.Down(_akka.SelfAddress);
         }
-        else if (_cluster.IsGateway && OtherMembers.Contains(process) && _downed.Add(process))
+        else if (_cluster.IsLeader && OtherFollowers.Contains(process) && _downed.Add(process))
         {
             if (_akka.State.Members.Any(member => member.Address == process && member.Status == MemberStatus.Up))
             {
-                _log.Warning("Cluster member {0} {1}; its shards are moving to the remaining processes", process.HostPort(), reason);
+                _log.Warning("Follower {0} {1}; its shards are moving to the remaining processes", process.HostPort(), reason);
             }
 
             _akka.Down(process);
@@ -130,17 +130,17 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 
     private void OnUp(Address process)
     {
-        // A process that rejoins at the same address is a new member.
+        // A process that rejoins at the same address is a new follower.
         _downed.Remove(process);
-        if (_cluster.IsGateway && process != _akka.SelfAddress)
+        if (_cluster.IsLeader && process != _akka.SelfAddress)
         {
-            _log.Info("Cluster member {0} joined", process.HostPort());
+            _log.Info("Follower {0} joined", process.HostPort());
             _resolving.Add(process);
             Context.ActorSelection(process.GetChildPath(Component.Cluster, OutboundCalls.WorkerName)).Tell(new Identify(null));
         }
-        else if (!_cluster.IsGateway && process == _akka.SelfAddress)
+        else if (!_cluster.IsLeader && process == _akka.SelfAddress)
         {
-            _log.Info("This process joined the cluster as member {0}", process.HostPort());
+            _log.Info("This process joined the cluster as follower {0}", process.HostPort());
         }
     }
 
@@ -148,21 +148,21 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     {
         if (identity.Subject is { } worker && _resolving.Remove(worker.Path.Address))
         {
-            _cluster.Outbound.AddMember(worker);
+            _cluster.Outbound.AddFollower(worker);
         }
     }
 
     private void RemoveWorker(Address process)
     {
         _resolving.Remove(process);
-        _cluster.Outbound.RemoveMember(process);
+        _cluster.Outbound.RemoveFollower(process);
     }
 
     private void OnRemoved(ClusterEvent.MemberRemoved removed)
     {
-        if (_cluster.IsGateway && !_isShuttingDown && removed.Member.Address != _akka.SelfAddress)
+        if (_cluster.IsLeader && !_isShuttingDown && removed.Member.Address != _akka.SelfAddress)
         {
-            _log.Info("Cluster member {0} was removed", removed.Member.Address.HostPort());
+            _log.Info("Follower {0} was removed", removed.Member.Address.HostPort());
         }
 
         _downed.Remove(removed.Member.Address);
@@ -175,15 +175,15 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     /// Stops the entities in all processes and leaves the cluster. If a process does not respond in time, the events that it has not yet persisted are lost, as
     /// in a crash.
     /// </summary>
-    private async Task ShutdownAsync(ActorSystem system, IReadOnlyList<Address> members)
+    private async Task ShutdownAsync(ActorSystem system, IReadOnlyList<Address> followers)
     {
         Task[] others =
         [
-            .. members.Select(member =>
-                system.ActorSelection(member.GetChildPath(Component.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout * 2)
+            .. followers.Select(follower =>
+                system.ActorSelection(follower.GetChildPath(Component.Cluster, Name)).AskAsync<object>(new Shutdown(), ShutdownTimeout * 2)
             ),
         ];
-        if (!_cluster.IsGateway)
+        if (!_cluster.IsLeader)
         {
             await _cluster.Inbound.StopAsync(shouldDrain: true).ConfigureAwait(false);
             _cluster.Reporter.Tell(new ReporterActor.Flush(), ActorRefs.NoSender);

@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Runtime.Cluster.Membership;
 
 /// <summary>
 /// A failure detector that marks a process unreachable as soon as its connection is lost, or when its heartbeats time out. Fast detection speeds up
-/// failover, because Akka removes a downed member and moves its shards only after the member is also marked unreachable.
+/// failover, because Akka removes a downed follower and moves its shards only after the follower is also marked unreachable.
 /// </summary>
 internal sealed class ConnectionFailureDetector(Config config, EventStream events) : DeadlineFailureDetector(config, events)
 {
@@ -19,13 +19,13 @@ internal sealed class ConnectionFailureDetector(Config config, EventStream event
 
     public override bool IsAvailable => !_isBroken && base.IsAvailable;
 
-    /// <summary>Reports that the connection to a member was lost. The member is unreachable until its next heartbeat.</summary>
-    public static void ReportBroken(Akka.Cluster.Cluster cluster, Address member)
+    /// <summary>Reports that the connection to a follower was lost. The follower is unreachable until its next heartbeat.</summary>
+    public static void ReportBroken(Akka.Cluster.Cluster cluster, Address follower)
     {
         _isReporting = true;
         try
         {
-            cluster.FailureDetector.Heartbeat(member);
+            cluster.FailureDetector.Heartbeat(follower);
         }
         finally
         {

@@ -13,7 +13,7 @@ internal static class HeartbeatTable
     /// <summary>Records a heartbeat for a process, reads the leader's addresses, and removes processes that have sent no heartbeat for a minute.</summary>
     public static async Task HeartbeatAsync(NpgsqlConnection connection, Guid process, bool isLeader, ProcessStatus status, CancellationToken cancellationToken)
     {
-        var gateway = isLeader ? status.Gateway : null;
+        var entry = isLeader ? status.OwnLeaderEntry : null;
         await using var command = connection.Command(
             """
             WITH gone AS (DELETE FROM hyperspace.processes WHERE seen < now() - interval '1 minute' AND id <> $1),
@@ -31,10 +31,10 @@ internal static class HeartbeatTable
             isLeader,
             status.InFlightCallCount,
             (isLeader ? status.Address : null) ?? "",
-            gateway?.Address ?? "",
-            gateway?.Term ?? 0,
-            gateway?.BuildDigest ?? "",
-            gateway?.Settings ?? "",
+            entry?.Address ?? "",
+            entry?.Term ?? 0,
+            entry?.BuildDigest ?? "",
+            entry?.Settings ?? "",
             !isLeader && status.IsMember,
             status.ServedCallCount,
             (status.IsMember ? null : status.JoinProblem) ?? ""
@@ -42,8 +42,8 @@ internal static class HeartbeatTable
         await using var leader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         var hasLeader = await leader.ReadAsync(cancellationToken).ConfigureAwait(false);
         status.LeaderAddress = hasLeader ? leader[0] as string : null;
-        status.LeaderGateway =
-            hasLeader && leader[1] is string address ? new GatewayEntry(address, leader.GetInt64(2), leader.GetString(3), leader.GetString(4)) : null;
+        status.LeaderEntry =
+            hasLeader && leader[1] is string address ? new LeaderEntry(address, leader.GetInt64(2), leader.GetString(3), leader.GetString(4)) : null;
     }
 
     /// <summary>
@@ -77,10 +77,10 @@ internal static class HeartbeatTable
     }
 
     /// <summary>
-    /// Terminates the database connection of any cluster member whose write has been stalled for longer than the timeout. A stalled write would block readers
+    /// Terminates the database connection of any follower whose write has been stalled for longer than the timeout. A stalled write would block readers
     /// and other writers.
     /// </summary>
-    public static async Task TerminateStalledMembersAsync(NpgsqlConnection connection, TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task TerminateStalledFollowersAsync(NpgsqlConnection connection, TimeSpan timeout, CancellationToken cancellationToken)
     {
         // Call the function directly, because the joins of the pg_stat_activity view would be planned on every heartbeat.
         await using var command = connection.Command(
@@ -89,7 +89,7 @@ internal static class HeartbeatTable
             WHERE datid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND application_name = $1
             AND wait_event = 'ClientRead' AND xact_start < now() - $2
             """,
-            PostgresConnection.MemberApplicationName,
+            PostgresConnection.FollowerApplicationName,
             timeout
         );
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);

@@ -6,10 +6,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
-/// <summary>The calls with which a member serves agents (ADR-0106). They go only to the leader, and hold no token's secret.</summary>
+/// <summary>The calls with which a follower serves agents (ADR-0106). They go only to the leader, and hold no token's secret.</summary>
 internal static class AgentMessages
 {
-    /// <summary>A member's small requests since its last batch. The reply is a batch with one result for each.</summary>
+    /// <summary>A follower's small requests since its last batch. The reply is a batch with one result for each.</summary>
     public sealed record Batch(object[] Items) : IResponsePart
     {
         public bool IsLarge => false;
@@ -25,7 +25,7 @@ internal static class AgentMessages
         : IInternalMessage;
 
     /// <summary>The lessons from feedback and the other lessons that an agent may receive, best first.</summary>
-    public sealed record LessonSnapshot(BulletView[] Conventions, BulletView[] Advice) : IInternalMessage;
+    public sealed record LessonSnapshot(LessonInfo[] Conventions, LessonInfo[] Advice) : IInternalMessage;
 
     /// <summary>Reports the IDs of the lessons that a run received.</summary>
     public sealed record Delivered(ProjectScope Scope, string[] Lessons) : IInternalMessage;

@@ -25,11 +25,11 @@ internal static class ClusterMetricsReporter
 {
     /// <summary>
     /// Sends an event to the peer's metrics or dashboard. The event can be a <see cref="MoneyEarned"/>, <see cref="MoneyRefunded"/>, <see cref="MoneySpent"/>
-    /// or <see cref="Contracts.Activity"/>. If a cluster member is killed, the events that it has not yet sent to the leader are lost.
+    /// or <see cref="Contracts.Activity"/>. If a follower is killed, the events that it has not yet sent to the leader are lost.
     /// </summary>
     public static void Report(this ActorSystem system, object evt)
     {
-        if (PeerCluster.For(system) is { IsGateway: false } cluster)
+        if (PeerCluster.For(system) is { IsLeader: false } cluster)
         {
             cluster.Reporter.Tell(evt, ActorRefs.NoSender);
             return;
@@ -57,7 +57,7 @@ internal static class ClusterMetricsReporter
     }
 }
 
-/// <summary>Sends a cluster member's metrics and dashboard events to the leader in batches.</summary>
+/// <summary>Sends a follower's metrics and dashboard events to the leader in batches.</summary>
 internal sealed class ReporterActor : HandlerActor, IWithTimers
 {
     private const int MaxBatchSize = 1000;
@@ -92,7 +92,7 @@ internal sealed class ReporterActor : HandlerActor, IWithTimers
     {
         if (_events.Count > 0)
         {
-            _cluster.Gateway.Tell(new GatewayCommands.Report([.. _events]), ActorRefs.NoSender);
+            _cluster.Leader.Tell(new LeaderCommands.Report([.. _events]), ActorRefs.NoSender);
             _events.Clear();
         }
     }

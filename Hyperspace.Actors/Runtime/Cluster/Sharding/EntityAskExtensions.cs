@@ -10,8 +10,8 @@ namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 public static class EntityAskExtensions
 {
     /// <summary>
-    /// Sends a command to a local actor or shard region and waits for the reply. In a cluster, the command may be lost when a member is removed. An idempotent
-    /// command is therefore resent after each removal, but other commands are not.
+    /// Sends a command to a local actor or shard region and waits for the reply. In a cluster, the command may be lost when a follower is removed. An
+    /// idempotent command is therefore resent after each removal, but other commands are not.
     /// </summary>
     /// <typeparam name="T">The type of a successful reply. A reply of another type is returned as an INTERNAL refusal.</typeparam>
     /// <param name="actor">The actor or region.</param>

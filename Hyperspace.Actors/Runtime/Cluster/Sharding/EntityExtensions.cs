@@ -128,7 +128,7 @@ internal static class EntityExtensions
         var region = sharding.Start(name, entityProps, settings, extractor, placement, StopEntity.Instance);
         system.StartChild(component, ActorProps.Create(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
 
-        // Akka supervises shard regions under /system. The probe reaches no entity, because the peer does not depend on any one member.
+        // Akka supervises shard regions under /system. The probe reaches no entity, because the peer does not depend on any one follower.
         system.GetRoot(component).Tell(new RootActor.Monitor(region, GetCurrentRegions.Instance));
         return region;
     }

@@ -12,8 +12,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>
-/// Makes calls from the leader to a member, or from a member to the leader. A call can be canceled, and fails if the target process stops. A response consists
-/// of a few messages, called parts. This type is thread-safe.
+/// Makes calls from the leader to a follower, or from a follower to the leader. A call can be canceled, and fails if the target process stops. A response
+/// consists of a few messages, called parts. This type is thread-safe.
 /// </summary>
 internal sealed class OutboundCalls
 {
@@ -21,36 +21,36 @@ internal sealed class OutboundCalls
     public const string WorkerName = "worker";
 
     private readonly ConcurrentDictionary<long, (IActorRef Target, ChannelWriter<ICallEvent> Events)> _pending = new();
-    private ImmutableList<IActorRef> _members = [];
+    private ImmutableList<IActorRef> _followers = [];
     private long _lastCallId;
     private volatile bool _isStopped;
 
     /// <summary>The worker actor of this process.</summary>
     public IActorRef Self { get; private set; } = ActorRefs.Nobody;
 
-    /// <summary>The worker actors of the cluster's members. Only the leader tracks them.</summary>
-    public ImmutableList<IActorRef> Members => Volatile.Read(ref _members);
+    /// <summary>The worker actors of the cluster's followers. Only the leader tracks them.</summary>
+    public ImmutableList<IActorRef> Followers => Volatile.Read(ref _followers);
 
     /// <summary>Starts this process's worker actor.</summary>
     public void Start(ActorSystem system, InboundCalls inbound) =>
         Self = system.StartChild(Component.Cluster, ActorProps.Create(() => new WorkerActor(this, inbound)), WorkerName);
 
-    /// <summary>Adds the worker actor of a member that has joined.</summary>
-    public void AddMember(IActorRef worker) => ImmutableInterlocked.Update(ref _members, members => members.Add(worker));
+    /// <summary>Adds the worker actor of a follower that has joined.</summary>
+    public void AddFollower(IActorRef worker) => ImmutableInterlocked.Update(ref _followers, followers => followers.Add(worker));
 
-    /// <summary>Stops sending new calls to a member that is leaving.</summary>
-    public void DrainMember(Address process) =>
-        ImmutableInterlocked.Update(ref _members, members => members.RemoveAll(worker => worker.Path.Address == process));
+    /// <summary>Stops sending new calls to a follower that is leaving.</summary>
+    public void DrainFollower(Address process) =>
+        ImmutableInterlocked.Update(ref _followers, followers => followers.RemoveAll(worker => worker.Path.Address == process));
 
-    /// <summary>Removes a member and fails the calls that it was serving.</summary>
-    public void RemoveMember(Address process)
+    /// <summary>Removes a follower and fails the calls that it was serving.</summary>
+    public void RemoveFollower(Address process)
     {
-        DrainMember(process);
+        DrainFollower(process);
         Fail(target => target.Path.Address == process);
     }
 
-    /// <summary>Makes a call and yields the parts of the response. The response is empty if the target is a member that is leaving or has left.</summary>
-    /// <param name="target">One of <see cref="Members"/>, or the gateway actor.</param>
+    /// <summary>Makes a call and yields the parts of the response. The response is empty if the target is a follower that is leaving or has left.</summary>
+    /// <param name="target">One of <see cref="Followers"/>, or the leader actor.</param>
     /// <param name="request">The request. Its type must be registered with <see cref="InboundCalls.Handle"/> in the target process.</param>
     /// <param name="cancellationToken">Cancels the call in the target process too. The method throws only after the call has stopped there.</param>
     /// <exception cref="RpcException">The call failed in the target process, or that process stopped.</exception>
@@ -62,7 +62,7 @@ internal sealed class OutboundCalls
         _pending[id] = (target, events.Writer);
 
         // Checked after the call is listed, so that a concurrent removal either prevents the call or fails it.
-        if (target.Path.Name == WorkerName && !Members.Contains(target))
+        if (target.Path.Name == WorkerName && !Followers.Contains(target))
         {
             _pending.TryRemove(id, out _);
             yield break;

@@ -6,19 +6,19 @@ using Akka.Cluster;
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>
-/// A process's view of its Akka cluster (ADR-0066). The leader process creates the cluster and is called the gateway. The other processes are members. The
-/// cluster shuts down when the gateway stops being the leader. This type is thread-safe.
+/// A process's view of its Akka cluster (ADR-0066). The leader process creates the cluster. The other processes are followers. The
+/// cluster shuts down when the leader stops being the leader. This type is thread-safe.
 /// </summary>
 internal sealed class PeerCluster : Setup
 {
-    /// <summary>The agent version of a member's libp2p listener, which only sells and is no peer's neighbor.</summary>
+    /// <summary>The agent version of a follower's libp2p listener, which only sells and is no peer's neighbor.</summary>
     public const string SalesAgent = "hyperspace-sales";
 
     private TaskCompletionSource _removal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public PeerCluster(Address? gateway, TimeProvider time)
+    public PeerCluster(Address? leader, TimeProvider time)
     {
-        GatewayAddress = gateway;
+        LeaderAddress = leader;
         Time = time;
         Inbound = new(time);
         Leases = new(() => Version, time);
@@ -26,24 +26,24 @@ internal sealed class PeerCluster : Setup
 
     public TimeProvider Time { get; }
 
-    /// <summary>Whether this process is the gateway.</summary>
-    public bool IsGateway => GatewayAddress is null;
+    /// <summary>Whether this process is the leader.</summary>
+    public bool IsLeader => LeaderAddress is null;
 
     /// <summary>The Akka address of the leader process, or null if this process is the leader.</summary>
-    public Address? GatewayAddress { get; }
+    public Address? LeaderAddress { get; }
 
     /// <summary>
-    /// The <see cref="GatewayActor"/>, through which cluster members reach the leader process. This property is set before any entity starts.
+    /// The <see cref="LeaderActor"/>, through which followers reach the leader process. This property is set before any entity starts.
     /// </summary>
-    public IActorRef Gateway { get; set; } = ActorRefs.Nobody;
+    public IActorRef Leader { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>The actor that forwards a cluster member's metrics and dashboard events to the leader. See <see cref="ClusterMetricsReporter"/>.</summary>
+    /// <summary>The actor that forwards a follower's metrics and dashboard events to the leader. See <see cref="ClusterMetricsReporter"/>.</summary>
     public IActorRef Reporter { get; set; } = ActorRefs.Nobody;
 
     /// <summary>The placement of each region's shards, by the region's registry key. Only the leader knows the shards' hosts.</summary>
     public ConcurrentDictionary<Type, ShardPlacement> Placements { get; } = new();
 
-    /// <summary>The tools and MCP servers that members can run.</summary>
+    /// <summary>The tools and MCP servers that followers can run.</summary>
     public ReplicatedMap Tools { get; } = new("tools", TimeSpan.FromMilliseconds(20));
 
     /// <summary>The circles, and the trusted and blocked peers.</summary>
@@ -67,10 +67,10 @@ internal sealed class PeerCluster : Setup
     /// <summary>The leases that this process has granted as the leader.</summary>
     public SalesLeases Leases { get; }
 
-    /// <summary>The last lease that this process received as a member.</summary>
+    /// <summary>The last lease that this process received as a follower.</summary>
     public SalesLease? Lease { get; set; }
 
-    /// <summary>Whether this member may begin a sale. Read the tools and circles after this check.</summary>
+    /// <summary>Whether this follower may begin a sale. Read the tools and circles after this check.</summary>
     public bool MaySell => Lease?.Permits(Version, Time) == true;
 
     /// <summary>
@@ -85,8 +85,8 @@ internal sealed class PeerCluster : Setup
     public ConcurrentDictionary<IActorRef, bool> EntitiesWithPendingEvents { get; } = new();
 
     /// <summary>
-    /// A task that completes the next time a member leaves or is removed from the cluster, and once per second for a few seconds afterward. Any messages
-    /// that were sent to the removed member may have been lost.
+    /// A task that completes the next time a follower leaves or is removed from the cluster, and once per second for a few seconds afterward. Any messages
+    /// that were sent to the removed follower may have been lost.
     /// </summary>
     public Task NextRemoval => Volatile.Read(ref _removal).Task;
 
@@ -106,5 +106,5 @@ internal sealed class PeerCluster : Setup
             .State.Members.Any(member => member.UniqueAddress.Uid == processId && member.Status is MemberStatus.Joining or MemberStatus.Up);
 
     /// <summary>Completes the <see cref="NextRemoval"/> task and creates a new one for the next removal.</summary>
-    public void NotifyMemberRemoved() => Interlocked.Exchange(ref _removal, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    public void NotifyFollowerRemoved() => Interlocked.Exchange(ref _removal, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 }

@@ -9,8 +9,8 @@ using Bucket = Akka.DistributedData.LWWDictionary<int, byte[]>;
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
 /// <summary>
-/// A map that the leader writes and every member reads locally. The entries are spread over last-writer-wins maps in Akka.DistributedData, and a change sends
-/// only the affected buckets. A header lists each bucket's version, so a member knows when it has received a whole change.
+/// A map that the leader writes and every follower reads locally. The entries are spread over last-writer-wins maps in Akka.DistributedData, and a change sends
+/// only the affected buckets. A header lists each bucket's version, so a follower knows when it has received a whole change.
 /// </summary>
 /// <remarks>Buckets have integer keys: see findings/akka-ddata-resends-unchanged-maps-with-string-keys.sh.</remarks>
 /// <param name="name">The prefix of the map's DistributedData keys.</param>
@@ -22,7 +22,7 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
     private const int VersionKey = 0;
     private long _version;
 
-    /// <summary>In the leader, the number of changes so far. In a member, the number of those changes that have been applied.</summary>
+    /// <summary>In the leader, the number of changes so far. In a follower, the number of those changes that have been applied.</summary>
     public long Version => Volatile.Read(ref _version);
 
     /// <summary>Starts replication in the leader. Returns the action to call after each change, and before the change is acknowledged.</summary>
@@ -34,13 +34,13 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
         return () => writer.Tell(new Modified(Interlocked.Increment(ref _version)), ActorRefs.NoSender);
     }
 
-    /// <summary>Starts replication in a member. <paramref name="apply"/> receives all values after each change, and is never called concurrently.</summary>
+    /// <summary>Starts replication in a follower. <paramref name="apply"/> receives all values after each change, and is never called concurrently.</summary>
     public void Subscribe(ActorSystem system, Action<IReadOnlyList<object>> apply) =>
         system.StartChild(Component.Cluster, ActorProps.Create(() => new ReaderActor(this, apply)), $"replicated-{name}");
 
     private LWWDictionaryKey<int, byte[]>[] CreateKeys() => [.. Enumerable.Range(0, Header + 1).Select(i => new LWWDictionaryKey<int, byte[]>($"{name}-{i}"))];
 
-    /// <summary>The event that a member publishes after it has applied a change.</summary>
+    /// <summary>The event that a follower publishes after it has applied a change.</summary>
     internal sealed record Applied;
 
     private sealed record Modified(long Version);
@@ -68,7 +68,7 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
             });
             Receive<Flush>(_ => Write(getEntries().ToDictionary(entry => entry.Key, entry => KnownTypesHyperionSerializer.Serialize(entry.Value))));
 
-            // A member that did not acknowledge in time receives the update through gossip.
+            // A follower that did not acknowledge in time receives the update through gossip.
             Receive<IUpdateResponse>(_ => { });
         }
 

@@ -4,7 +4,7 @@ using Hyperspace.Actors.Runtime.Engine;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
-/// <summary>Renews a member's <see cref="SalesLease"/> periodically, and after each replicated change, which the renewal confirms to the leader.</summary>
+/// <summary>Renews a follower's <see cref="SalesLease"/> periodically, and after each replicated change, which the renewal confirms to the leader.</summary>
 internal sealed class SalesLeaseActor : HandlerActor, IWithTimers
 {
     public SalesLeaseActor(PeerCluster cluster, Func<string[]> getAddresses)
@@ -15,11 +15,11 @@ internal sealed class SalesLeaseActor : HandlerActor, IWithTimers
         Receive<ReleaseSalesLease>(release =>
         {
             cluster.Lease = null;
-            cluster.Gateway.Tell(release);
+            cluster.Leader.Tell(release);
             Become(() => ReceiveAny(_ => { }));
         });
 
-        void Renew() => cluster.Gateway.Tell(new RenewSalesLease(cluster.Time.GetTimestamp(), cluster.Version, getAddresses()));
+        void Renew() => cluster.Leader.Tell(new RenewSalesLease(cluster.Time.GetTimestamp(), cluster.Version, getAddresses()));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

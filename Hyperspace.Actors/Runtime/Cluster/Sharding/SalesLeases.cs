@@ -9,37 +9,37 @@ internal sealed record TermsVersion(long Tools, long Circles) : IInternalMessage
     public bool Includes(TermsVersion other) => Tools >= other.Tools && Circles >= other.Circles;
 }
 
-/// <summary>A member's request for a <see cref="SalesLease"/>.</summary>
-/// <param name="SentAt">A timestamp of the member's monotonic clock.</param>
-/// <param name="Applied">The versions that the member has applied.</param>
-/// <param name="Addresses">The multiaddrs at which the member sells, each with its temporary peer ID.</param>
+/// <summary>A follower's request for a <see cref="SalesLease"/>.</summary>
+/// <param name="SentAt">A timestamp of the follower's monotonic clock.</param>
+/// <param name="Applied">The versions that the follower has applied.</param>
+/// <param name="Addresses">The multiaddrs at which the follower sells, each with its temporary peer ID.</param>
 internal sealed record RenewSalesLease(long SentAt, TermsVersion Applied, string[] Addresses) : IInternalMessage;
 
-/// <summary>A leaving member's notice that it no longer sells, so that nothing waits for its lease to expire.</summary>
+/// <summary>A leaving follower's notice that it no longer sells, so that nothing waits for its lease to expire.</summary>
 internal sealed record ReleaseSalesLease : IInternalMessage;
 
-/// <summary>A member's permission to sell. It counts from the request, so a delayed grant never outlasts the leader's record of it.</summary>
+/// <summary>A follower's permission to sell. It counts from the request, so a delayed grant never outlasts the leader's record of it.</summary>
 internal sealed record SalesLease(long RequestedAt, TermsVersion Required) : IInternalMessage
 {
     public bool Permits(TermsVersion applied, TimeProvider time) =>
         applied.Includes(Required) && time.GetElapsedTime(RequestedAt) < ClusterLimits.SalesLeaseDuration;
 }
 
-/// <summary>The leader's record of the members that may be selling. This type is thread-safe.</summary>
+/// <summary>The leader's record of the followers that may be selling. This type is thread-safe.</summary>
 /// <param name="getVersion">Returns the leader's current versions.</param>
 /// <param name="time">The time provider.</param>
 internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider time)
 {
-    /// <summary>The time after which a granted lease has certainly expired, even if the member's clock runs slower.</summary>
+    /// <summary>The time after which a granted lease has certainly expired, even if the follower's clock runs slower.</summary>
     public static readonly TimeSpan Expiry = ClusterLimits.SalesLeaseDuration * 1.05;
 
     private readonly Lock _gate = new();
 
-    // A removed member stays listed until its lease expires, because it may not know of its removal.
+    // A removed follower stays listed until its lease expires, because it may not know of its removal.
     private readonly Dictionary<IActorRef, Grant> _grants = [];
 
-    /// <summary>Grants a lease, which is valid only once the member has applied every change so far.</summary>
-    public SalesLease Renew(IActorRef member, RenewSalesLease request)
+    /// <summary>Grants a lease, which is valid only once the follower has applied every change so far.</summary>
+    public SalesLease Renew(IActorRef follower, RenewSalesLease request)
     {
         lock (_gate)
         {
@@ -49,8 +49,8 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
             }
 
             var grant = new Grant(time.GetTimestamp(), request);
-            _grants.GetValueOrDefault(member)?.Next.SetResult(grant);
-            _grants[member] = grant;
+            _grants.GetValueOrDefault(follower)?.Next.SetResult(grant);
+            _grants[follower] = grant;
             return new SalesLease(request.SentAt, getVersion());
         }
     }
@@ -65,7 +65,7 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
         }
     }
 
-    /// <summary>Waits until every member has applied all changes so far, or can no longer sell without them. Takes at most <see cref="Expiry"/>.</summary>
+    /// <summary>Waits until every follower has applied all changes so far, or can no longer sell without them. Takes at most <see cref="Expiry"/>.</summary>
     public Task WaitUntilAppliedAsync()
     {
         lock (_gate)
@@ -75,12 +75,12 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
         }
     }
 
-    /// <summary>Ends the lease of a member that has stopped selling for good.</summary>
-    public void Release(IActorRef member)
+    /// <summary>Ends the lease of a follower that has stopped selling for good.</summary>
+    public void Release(IActorRef follower)
     {
         lock (_gate)
         {
-            if (_grants.Remove(member, out var grant))
+            if (_grants.Remove(follower, out var grant))
             {
                 grant.Next.SetResult(null);
             }
@@ -96,7 +96,7 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
         }
     }
 
-    // Follows a member's renewals until one confirms the change, or the lease is released or expires.
+    // Follows a follower's renewals until one confirms the change, or the lease is released or expires.
     // Later leases require the change, so only the current lease must expire.
     private async Task WaitUntilAppliedAsync(Grant current, TermsVersion required)
     {
@@ -118,7 +118,7 @@ internal sealed class SalesLeases(Func<TermsVersion> getVersion, TimeProvider ti
 
     private sealed record Grant(long At, RenewSalesLease Request)
     {
-        /// <summary>Completes with the member's next grant, or with null if the member releases its lease.</summary>
+        /// <summary>Completes with the follower's next grant, or with null if the follower releases its lease.</summary>
         public TaskCompletionSource<Grant?> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

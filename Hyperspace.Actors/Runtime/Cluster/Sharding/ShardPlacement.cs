@@ -7,8 +7,8 @@ using Allocations = System.Collections.Immutable.IImmutableDictionary<Akka.Actor
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
-/// <summary>Spreads a region's shards evenly, and keeps them off the leader if there are enough members. Runs in the leader.</summary>
-/// <param name="rebalances">Whether shards move to new members. If false, a shard moves only when its process leaves.</param>
+/// <summary>Spreads a region's shards evenly, and keeps them off the leader if there are enough followers. Runs in the leader.</summary>
+/// <param name="rebalances">Whether shards move to new followers. If false, a shard moves only when its process leaves.</param>
 internal sealed class ShardPlacement(bool rebalances) : IActorSystemDependentAllocationStrategy
 {
     private static readonly IMessageExtractor Hash = HashCodeMessageExtractor.Create(ClusterLimits.ShardCount, _ => null);
@@ -40,7 +40,7 @@ internal sealed class ShardPlacement(bool rebalances) : IActorSystemDependentAll
     }
 
     private static Allocations GetEligible(Allocations all) =>
-        all.RemoveRange(all.Keys.Where(region => region.Path.Address.HasLocalScope)) is { Count: >= ClusterLimits.MembersForDedicatedLeader } members
-            ? members
+        all.RemoveRange(all.Keys.Where(region => region.Path.Address.HasLocalScope)) is { Count: >= ClusterLimits.FollowersForDedicatedLeader } followers
+            ? followers
             : all;
 }

@@ -11,10 +11,10 @@ internal static class ClusterConnection
     /// <summary>The ALPN protocol id for forwarded API connections.</summary>
     public static readonly SslApplicationProtocol ApiProtocol = new("hyperspace-api/1");
 
-    /// <summary>The ALPN protocol id for the HTTP 402 requests that a member forwards.</summary>
+    /// <summary>The ALPN protocol id for the HTTP 402 requests that a follower forwards.</summary>
     public static readonly SslApplicationProtocol PayProtocol = new("hyperspace-pay/1");
 
-    /// <summary>The ALPN protocol id for the requests of remote agents that a member forwards.</summary>
+    /// <summary>The ALPN protocol id for the requests of remote agents that a follower forwards.</summary>
     public static readonly SslApplicationProtocol AgentProtocol = new("hyperspace-agents/1");
 
     private const int KeepAliveIdleSeconds = 10;

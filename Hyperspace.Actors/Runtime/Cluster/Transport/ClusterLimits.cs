@@ -23,13 +23,15 @@ internal static class ClusterLimits
     /// </summary>
     public static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The number of members from which the leader passes on all work that a member can do.</summary>
-    public const int MembersForDedicatedLeader = 2;
+    /// <summary>The number of followers from which the leader passes on all work that a follower can do.</summary>
+    public const int FollowersForDedicatedLeader = 2;
 
-    /// <summary>How long a member may sell without contact to the leader. A change of tools or circles waits this long for a member that is cut off.</summary>
+    /// <summary>
+    /// How long a follower may sell without contact to the leader. A change of tools or circles waits this long for a follower that is cut off.
+    /// </summary>
     public static readonly TimeSpan SalesLeaseDuration = TimeSpan.FromSeconds(4);
 
-    /// <summary>How long a buyer uses a member before one of its calls involves the leader again.</summary>
+    /// <summary>How long a buyer uses a follower before one of its calls involves the leader again.</summary>
     public static readonly TimeSpan ReferralLifetime = TimeSpan.FromMinutes(1);
 
     /// <summary>The maximum number of referrals that a buyer remembers. Without a referral, it calls the seller's leader.</summary>

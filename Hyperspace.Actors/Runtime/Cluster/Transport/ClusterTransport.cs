@@ -27,7 +27,7 @@ internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certif
 
 /// <summary>
 /// An Akka.Remote transport that uses mutual TLS with the <see cref="ClusterCertificate"/>. Akka's built-in transport is not used, because it terminates the
-/// actor system when an outbound handshake fails. A cluster member that crashed during a handshake would then stop the whole peer.
+/// actor system when an outbound handshake fails. A follower that crashed during a handshake would then stop the whole peer.
 /// </summary>
 internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 {

@@ -35,7 +35,7 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
     );
 
     /// <summary>
-    /// Precompiles the serializers for session, channel and cluster messages. Otherwise the first calls that a new cluster member handles would have to wait
+    /// Precompiles the serializers for session, channel and cluster messages. Otherwise the first calls that a new follower handles would have to wait
     /// for compilation.
     /// </summary>
     public static void WarmUp()

@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Runtime.Persistence.Postgres;
 /// <summary>Opens connections to a peer's PostgreSQL database and classifies their failures.</summary>
 internal static class PostgresConnection
 {
-    /// <summary>The PostgreSQL application name that a cluster member uses for its journal connections.</summary>
-    public const string MemberApplicationName = "hyperspace member";
+    /// <summary>The PostgreSQL application name that a follower uses for its journal connections.</summary>
+    public const string FollowerApplicationName = "hyperspace member";
 
     /// <summary>The maximum number of connections in one pool.</summary>
     public const int MaxPoolSize = 10;

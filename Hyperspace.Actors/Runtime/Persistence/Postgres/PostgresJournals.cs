@@ -40,7 +40,7 @@ internal static class PostgresJournals
     public static AkkaConfigurationBuilder WithPostgresJournals(this AkkaConfigurationBuilder builder, DatabaseOptions database, bool isMember)
     {
         var connection = isMember
-            ? PostgresConnection.BuildConnectionString(database.Url, applicationName: PostgresConnection.MemberApplicationName, term: database.Term)
+            ? PostgresConnection.BuildConnectionString(database.Url, applicationName: PostgresConnection.FollowerApplicationName, term: database.Term)
             : PostgresConnection.BuildConnectionString(database.Url, term: database.Term);
         return builder
             .AddHocon(Settings, HoconAddMode.Prepend)

@@ -32,8 +32,8 @@ public sealed class DailyQuotaTests : IAsyncLifetime
     [Fact]
     public async Task Concurrent_processes_use_the_whole_limit_and_no_more()
     {
-        using var member = StartMember();
-        var taken = await Task.WhenAll(Enumerable.Range(0, 16).Select(i => Task.Run(() => DrainAsync(i % 2 == 0 ? Leader : member, 10))));
+        using var follower = StartFollower();
+        var taken = await Task.WhenAll(Enumerable.Range(0, 16).Select(i => Task.Run(() => DrainAsync(i % 2 == 0 ? Leader : follower, 10))));
         Assert.Equal(Limit, taken.Aggregate((a, b) => a + b));
         Assert.Equal(Limit, await SpentAsync());
     }
@@ -72,11 +72,11 @@ public sealed class DailyQuotaTests : IAsyncLifetime
     [Fact]
     public async Task Process_holds_at_most_one_percent_of_the_limit_and_returns_it_when_idle()
     {
-        using var member = StartMember();
-        Assert.Null(await member.TakeAsync(49_990));
-        Assert.Null(await member.TakeAsync(10_000));
-        Assert.Null(await member.TakeAsync(10));
-        member.Refund(10_000);
+        using var follower = StartFollower();
+        Assert.Null(await follower.TakeAsync(49_990));
+        Assert.Null(await follower.TakeAsync(10_000));
+        Assert.Null(await follower.TakeAsync(10));
+        follower.Refund(10_000);
         Assert.Equal(50_000 + (Limit / 100), await SpentAsync());
         _time.Advance(2 * DailyQuota.IdleTimeout);
         Assert.Equal(50_000UL, await SpentAsync());
@@ -113,7 +113,7 @@ public sealed class DailyQuotaTests : IAsyncLifetime
         return taken;
     }
 
-    private DailyQuota StartMember() => new(QuotaKind.Spending, Limit, _engine.Services.GetRequiredService<IReadOnlyActorRegistry>(), _time);
+    private DailyQuota StartFollower() => new(QuotaKind.Spending, Limit, _engine.Services.GetRequiredService<IReadOnlyActorRegistry>(), _time);
 
     private async Task<ulong> SpentAsync() =>
         (await _engine.Get<ActorKeys.Quotas>().Ask<QuotaUsage>(new QuotaCommands.Get(), EngineFixture.Timeout)).Spending.Used;

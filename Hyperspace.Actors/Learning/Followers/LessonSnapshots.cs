@@ -7,9 +7,9 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.SelfImproving;
 
-namespace Hyperspace.Actors.Learning.Members;
+namespace Hyperspace.Actors.Learning.Followers;
 
-/// <summary>A member's copies of the lessons that its agents may receive. A pass with a later version renews one. This type is thread-safe.</summary>
+/// <summary>A follower's copies of the lessons that its agents may receive. A pass with a later version renews one. This type is thread-safe.</summary>
 internal sealed class LessonSnapshots(LeaderLink leader, IPeerDirectory directory, TimeProvider time)
 {
     private const int MaxSnapshots = 16_384;
@@ -22,9 +22,9 @@ internal sealed class LessonSnapshots(LeaderLink leader, IPeerDirectory director
     private int _fetchedLessons;
 
     /// <summary>Returns the lessons for a run's offer, which are at least as new as the pass.</summary>
-    public Task<Reply<RankedOffer>> GetAsync(AgentPass pass, Occasion.Run run)
+    public Task<Reply<RankedLessons>> GetAsync(AgentPass pass, Occasion.Run run)
     {
-        var key = (pass.Scope!.Partition, RunKeys.HashToNumber(RankedOffer.GetKey(run)));
+        var key = (pass.Scope!.Partition, RunKeys.HashToNumber(RankedLessons.GetKey(run)));
         lock (_gate)
         {
             if (_snapshots.TryGetValue(key, out var known) && known.Version >= pass.LessonsVersion && !known.HasFailed)
@@ -43,9 +43,9 @@ internal sealed class LessonSnapshots(LeaderLink leader, IPeerDirectory director
         }
     }
 
-    private static List<LessonEntry> ToEntries(BulletView[] lessons) => [.. lessons.Select(lesson => new LessonEntry(lesson.TaskType, lesson))];
+    private static List<LessonEntry> ToEntries(LessonInfo[] lessons) => [.. lessons.Select(lesson => new LessonEntry(lesson.TaskType, lesson))];
 
-    private async Task<Reply<RankedOffer>> FetchAsync(AgentMessages.GetLessons request)
+    private async Task<Reply<RankedLessons>> FetchAsync(AgentMessages.GetLessons request)
     {
         var reply = await leader.AskAsync<AgentMessages.LessonSnapshot>(request).ConfigureAwait(false);
         if (reply.IsRefused)
@@ -58,10 +58,10 @@ internal sealed class LessonSnapshots(LeaderLink leader, IPeerDirectory director
         var catalog = new LessonCatalog();
         catalog.Apply(new([.. conventions, .. advice], []));
         Interlocked.Add(ref _fetchedLessons, conventions.Count + advice.Count);
-        return new RankedOffer(conventions, advice, new RecallSearch(catalog, directory, time));
+        return new RankedLessons(conventions, advice, new RecallSearch(catalog, directory, time));
     }
 
-    private sealed record Snapshot(long Version, Task<Reply<RankedOffer>> Offer)
+    private sealed record Snapshot(long Version, Task<Reply<RankedLessons>> Offer)
     {
         public bool HasFailed => Offer is { IsFaulted: true } or { IsCompletedSuccessfully: true, Result.IsRefused: true };
     }

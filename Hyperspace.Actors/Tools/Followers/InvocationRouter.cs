@@ -5,7 +5,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Actors.Tools.Members.Wire;
+using Hyperspace.Actors.Tools.Followers.Wire;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
@@ -13,11 +13,11 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
 /// <summary>
-/// Serves <c>tool.invoke</c> in a cluster's leader, and refers each paying buyer to the member that hosts its channel. Only the retry or cancellation of a call
-/// that a member is running is forwarded.
+/// Serves <c>tool.invoke</c> in a cluster's leader, and refers each paying buyer to the follower that hosts its channel. Only the retry or cancellation of a
+/// call that a follower is running is forwarded.
 /// </summary>
 internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, ToolRpc local, Seller seller, ISwitch network)
 {
@@ -54,26 +54,26 @@ internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, 
         }
     }
 
-    /// <summary>Forwards <c>tool.stop</c> to the member that was paid for the call, if there is one.</summary>
+    /// <summary>Forwards <c>tool.stop</c> to the follower that was paid for the call, if there is one.</summary>
     public async Task StopAsync(RpcCall call, ToolInvocation request, CancellationToken stop)
     {
-        if (await FindPaidMemberAsync(call).ConfigureAwait(false) is { } member)
+        if (await FindPaidFollowerAsync(call).ConfigureAwait(false) is { } follower)
         {
             var forwarded = new StopInvocation(call.Caller.ToString(), request.RequestId, request.KeepIfCharged);
-            await cluster.Outbound.AskAsync<object>(member, forwarded, stop).ConfigureAwait(false);
+            await cluster.Outbound.AskAsync<object>(follower, forwarded, stop).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Returns the response of the member that was paid for a call. Throws <paramref name="unknown"/> if there is no such member.</summary>
+    /// <summary>Returns the response of the follower that was paid for a call. Throws <paramref name="unknown"/> if there is no such follower.</summary>
     private async IAsyncEnumerable<byte[]> JoinAsync(RpcCall call, RpcException unknown, [EnumeratorCancellation] CancellationToken stop)
     {
-        var member = await FindPaidMemberAsync(call).ConfigureAwait(false) ?? throw unknown;
+        var follower = await FindPaidFollowerAsync(call).ConfigureAwait(false) ?? throw unknown;
         var join = new JoinInvocation(call.Caller.ToString(), call.Payload.ToArray(), call.Deadline);
 
-        // Call limits do not count a canceled call, so the request counts toward the response budget until the member has released it.
+        // Call limits do not count a canceled call, so the request counts toward the response budget until the follower has released it.
         using var forwarded = seller.Responses.Track(join.Caller, Math.Max(call.Payload.Length, UnsentResponseLimiter.LargeThresholdBytes));
         var isDeclined = true;
-        await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(member, join, stop).ConfigureAwait(false))
+        await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(follower, join, stop).ConfigureAwait(false))
         {
             isDeclined = false;
             using var unsent = seller.Responses.Track(join.Caller, frame.Payload.Length);
@@ -86,7 +86,7 @@ internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, 
         }
     }
 
-    private async Task<IActorRef?> FindPaidMemberAsync(RpcCall call)
+    private async Task<IActorRef?> FindPaidFollowerAsync(RpcCall call)
     {
         if (ReadHeader(call) is not { Voucher: { ChannelId.Length: 32 } voucher } request)
         {
@@ -101,7 +101,7 @@ internal sealed class InvocationRouter(ActorSystem system, PeerCluster cluster, 
         }
 
         var process = Akka.Cluster.Cluster.Get(system).State.Members.FirstOrDefault(member => member.UniqueAddress.Uid == channel.RequestProcess);
-        return cluster.Outbound.Members.Find(worker => worker.Path.Address == process?.Address);
+        return cluster.Outbound.Followers.Find(worker => worker.Path.Address == process?.Address);
     }
 
     private MemberReferral? Refer(RpcCall call)

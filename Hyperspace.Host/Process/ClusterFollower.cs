@@ -3,10 +3,10 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Hyperspace.Actors;
-using Hyperspace.Actors.Learning.Members;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Actors.Tools.Members;
+using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Common.Telemetry;
@@ -23,35 +23,35 @@ namespace Hyperspace.Host.Process;
 /// After a failover, it joins the new leader's cluster (ADR-0066).
 /// </summary>
 /// <param name="options">This process's options, which must include a database and a listen address.</param>
-/// <param name="log">The member's logging settings.</param>
+/// <param name="log">The follower's logging settings.</param>
 /// <param name="warn">Receives a message that explains why the process cannot join.</param>
-internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action<string> warn) : IAsyncDisposable
+internal sealed class ClusterFollower(PeerOptions options, LogSettings log, Action<string> warn) : IAsyncDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
-    // A new gateway needs the CPU first. Also, each removal of a member disrupts the calls on its shards, so repeated joins back off.
+    // A new leader needs the CPU first. Also, each removal of a follower disrupts the calls on its shards, so repeated joins back off.
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(5);
     private readonly ProcessStatus _status = options.Database!.Status;
     private readonly CancellationTokenSource _stop = new();
     private Task _running = Task.CompletedTask;
 
-    /// <summary>The service provider that this process uses while it is a cluster member, or null if it is not a member. Used by tests.</summary>
+    /// <summary>The service provider that this process uses after it has joined the cluster, or null. Used by tests.</summary>
     internal IServiceProvider? Services { get; private set; }
 
     /// <summary>Starts the background loop that joins the leader's Akka cluster. Call this method only once.</summary>
     public void Start() => _running = Task.Run(RunAsync);
 
     /// <summary>
-    /// Leaves the cluster and waits until this member's port is free. If the leader is still running, this member hands over its shards first.
+    /// Leaves the cluster and waits until this follower's port is free. If the leader is still running, this follower hands over its shards first.
     /// </summary>
-    /// <param name="hasTermEnded">Whether the leader whose cluster this member joined is known to have lost its leadership.</param>
+    /// <param name="hasTermEnded">Whether the leader whose cluster this follower joined is known to have lost its leadership.</param>
     public async Task StopAsync(bool hasTermEnded)
     {
         if (hasTermEnded)
         {
-            _status.LeaderGateway = null;
+            _status.LeaderEntry = null;
         }
 
         await _stop.CancelAsync();
@@ -68,7 +68,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     /// Returns the endpoint on which the leader forms its Akka cluster. Returns null if no endpoint is configured or the endpoint cannot be bound. Without an
     /// endpoint, followers cannot join, so the leader does all the work itself.
     /// </summary>
-    public static ClusterEndpoint? GetGatewayEndpoint(DatabaseOptions database, Action<string> warn)
+    public static ClusterEndpoint? GetLeaderEndpoint(DatabaseOptions database, Action<string> warn)
     {
         if (database.Listen is not { } listen)
         {
@@ -85,12 +85,12 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     /// <summary>Publishes a started peer's Akka cluster address, if it has one, so that followers can join.</summary>
-    public static void PublishGateway(PeerOptions gateway, ActorSystem system)
+    public static void PublishLeader(PeerOptions leader, ActorSystem system)
     {
-        if (gateway is { Cluster: not null, Database: { } database })
+        if (leader is { Cluster: not null, Database: { } database })
         {
             var address = Cluster.Get(system).SelfAddress.ToString();
-            database.Status.Gateway = new GatewayEntry(address, database.Term, ClusterMemberExtensions.BuildDigest, ClusterSettings.Serialize(gateway));
+            database.Status.OwnLeaderEntry = new LeaderEntry(address, database.Term, ClusterFollowerExtensions.BuildDigest, ClusterSettings.Serialize(leader));
         }
     }
 
@@ -113,30 +113,30 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     private async Task RunAsync()
     {
         var delay = InitialBackoff;
-        GatewayEntry? previousGateway = null;
+        LeaderEntry? previousLeader = null;
         string? lastProblem = null;
         while (await DelayAsync(PollInterval))
         {
-            if (_status is not { IsWarmingUp: false, LeaderGateway: { } gateway })
+            if (_status is not { IsWarmingUp: false, LeaderEntry: { } leader })
             {
                 continue;
             }
 
-            delay = gateway == previousGateway ? TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, MaxBackoff.Ticks)) : InitialBackoff;
-            if (!await DelayAsync(previousGateway is null ? TimeSpan.Zero : delay, gateway))
+            delay = leader == previousLeader ? TimeSpan.FromTicks(Math.Min(delay.Ticks * 2, MaxBackoff.Ticks)) : InitialBackoff;
+            if (!await DelayAsync(previousLeader is null ? TimeSpan.Zero : delay, leader))
             {
                 continue;
             }
 
             var started = RealTime.Clock.GetTimestamp();
-            var problem = ValidateGateway(gateway) ?? await TryServeAsync(gateway);
-            _status.JoinProblem = _status.LeaderGateway == gateway ? problem : null;
-            if (problem is not null && problem != lastProblem && _status.LeaderGateway == gateway)
+            var problem = ValidateLeader(leader) ?? await TryServeAsync(leader);
+            _status.JoinProblem = _status.LeaderEntry == leader ? problem : null;
+            if (problem is not null && problem != lastProblem && _status.LeaderEntry == leader)
             {
                 warn($"This follower process can still replace the leader in a failover, but does not share the leader's work. {problem}");
             }
 
-            previousGateway = gateway;
+            previousLeader = leader;
             lastProblem = problem;
             if (RealTime.Clock.GetElapsedTime(started) > MaxBackoff)
             {
@@ -147,10 +147,10 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     /// <summary>
-    /// Waits for the given time. Returns false if this cluster member is stopping, or if the leader has changed and no longer matches
-    /// <paramref name="gateway"/>.
+    /// Waits for the given time. Returns false if this follower is stopping, or if the leader has changed and no longer matches
+    /// <paramref name="leader"/>.
     /// </summary>
-    private async Task<bool> DelayAsync(TimeSpan delay, GatewayEntry? gateway = null)
+    private async Task<bool> DelayAsync(TimeSpan delay, LeaderEntry? leader = null)
     {
         for (var remaining = delay; remaining > TimeSpan.Zero && ShouldContinue(); remaining -= PollInterval)
         {
@@ -159,17 +159,17 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         return ShouldContinue();
 
-        bool ShouldContinue() => !_stop.IsCancellationRequested && (gateway is null || _status.LeaderGateway == gateway);
+        bool ShouldContinue() => !_stop.IsCancellationRequested && (leader is null || _status.LeaderEntry == leader);
     }
 
-    private string? ValidateGateway(GatewayEntry gateway)
+    private string? ValidateLeader(LeaderEntry leader)
     {
-        if (gateway.BuildDigest != ClusterMemberExtensions.BuildDigest)
+        if (leader.BuildDigest != ClusterFollowerExtensions.BuildDigest)
         {
             return "This process runs a different build than the leader. This process will join the cluster once both run the same build.";
         }
 
-        if (IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!))
+        if (IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(leader.Address).Host!))
         {
             return "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen.";
         }
@@ -179,22 +179,22 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
     private static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
-    /// <summary>Runs as a cluster member until the membership ends. Returns an error message if it fails, or null otherwise.</summary>
-    private async Task<string?> TryServeAsync(GatewayEntry gateway)
+    /// <summary>Runs as a follower until the membership ends. Returns an error message if it fails, or null otherwise.</summary>
+    private async Task<string?> TryServeAsync(LeaderEntry leader)
     {
         try
         {
-            await ServeAsync(gateway);
+            await ServeAsync(leader);
             return null;
         }
         catch (Exception e) when (e is TimeoutException or ActorNotFoundException or AskTimeoutException)
         {
-            return $"Failed to join the cluster at {Address.Parse(gateway.Address).HostPort()}. "
+            return $"Failed to join the cluster at {Address.Parse(leader.Address).HostPort()}. "
                 + "Check that all processes can reach each other on that port and have the same cluster.pfx.";
         }
         catch (OperationCanceledException)
         {
-            // The member or the gateway stopped during the join.
+            // The follower or the leader stopped during the join.
             return null;
         }
         catch (Exception e)
@@ -204,13 +204,13 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
     }
 
-    private async Task ServeAsync(GatewayEntry gateway)
+    private async Task ServeAsync(LeaderEntry leader)
     {
-        using var host = Build(gateway);
+        using var host = Build(leader);
         var system = host.Services.GetRequiredService<ActorSystem>();
         await host.StartAsync(CancellationToken.None);
         var joining = JoinAsync(host.Services);
-        while (!system.WhenTerminated.IsCompleted && !joining.IsFaulted && !joining.IsCanceled && await DelayAsync(PollInterval, gateway))
+        while (!system.WhenTerminated.IsCompleted && !joining.IsFaulted && !joining.IsCanceled && await DelayAsync(PollInterval, leader))
         {
             var hasJoined = joining.IsCompletedSuccessfully;
             Services = hasJoined ? host.Services : null;
@@ -221,16 +221,16 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         _status.IsMember = false;
         try
         {
-            var canDrain = _status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted;
+            var canDrain = _status.LeaderEntry == leader && !system.WhenTerminated.IsCompleted;
             using var drained = new CancellationTokenSource(canDrain ? DrainTimeout : TimeSpan.Zero, RealTime.Clock);
             await host.Services.GetRequiredService<RemoteListener>().StopAsync(drained.Token);
             if (joining.IsCompletedSuccessfully && await joining is { } selling)
             {
                 await selling.StopAsync(canDrain ? DrainTimeout : TimeSpan.Zero);
-                host.Services.GetRequiredService<MemberToolSales>().OnServerStopped();
+                host.Services.GetRequiredService<FollowerToolSales>().OnServerStopped();
             }
 
-            await LeaveAsync(system, gateway);
+            await LeaveAsync(system, leader);
             await host.StopAsync(CancellationToken.None);
         }
         finally
@@ -243,9 +243,9 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
     }
 
-    private async Task LeaveAsync(ActorSystem system, GatewayEntry gateway)
+    private async Task LeaveAsync(ActorSystem system, LeaderEntry leader)
     {
-        if (_status.LeaderGateway != gateway && CoordinatedShutdown.Get(system).ShutdownReason is null)
+        if (_status.LeaderEntry != leader && CoordinatedShutdown.Get(system).ShutdownReason is null)
         {
             // No node is left to receive the shards, so a graceful leave would keep waiting for the handover.
             Cluster.Get(system).Down(Cluster.Get(system).SelfAddress);
@@ -254,20 +254,20 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);
     }
 
-    /// <summary>Joins the cluster. Returns the member's HTTP 402 server, or null if the member does not sell over HTTP.</summary>
-    private async Task<PayServer?> JoinAsync(IServiceProvider member)
+    /// <summary>Joins the cluster. Returns the follower's HTTP 402 server, or null if the follower does not sell over HTTP.</summary>
+    private async Task<PayServer?> JoinAsync(IServiceProvider follower)
     {
-        await member.JoinGatewayAsync();
+        await follower.JoinLeaderAsync();
         try
         {
-            await member.GetRequiredService<RemoteListener>().StartAsync(CancellationToken.None);
+            await follower.GetRequiredService<RemoteListener>().StartAsync(CancellationToken.None);
         }
         catch (CommandException e)
         {
-            warn($"This member does not serve remote agents. {e.Message}");
+            warn($"This follower does not serve remote agents. {e.Message}");
         }
 
-        var sales = member.GetRequiredService<MemberToolSales>();
+        var sales = follower.GetRequiredService<FollowerToolSales>();
         try
         {
             if (options.Pay is not { } pay || !await sales.TryStartAsync(pay))
@@ -276,16 +276,16 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             }
 
             var socket = PayServer.Bind(options);
-            return await PayServer.StartMemberAsync(socket, pay, sales, member.GetRequiredService<ILoggerFactory>());
+            return await PayServer.StartFollowerAsync(socket, pay, sales, follower.GetRequiredService<ILoggerFactory>());
         }
         catch (CommandException e)
         {
-            warn($"This member does not sell over HTTP. {e.Message}");
+            warn($"This follower does not sell over HTTP. {e.Message}");
             return null;
         }
     }
 
-    private IHost Build(GatewayEntry gateway)
+    private IHost Build(LeaderEntry leader)
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         log.AddTo(builder.Logging);
@@ -294,19 +294,19 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         builder.Services.AddSingleton<IHostLifetime, NoOpHostLifetime>();
         if (TelemetrySettings.Read(Terminal.GetVariable, _ => { }) is { IsEnabled: true } telemetry)
         {
-            // Only the gateway exports the peer's metrics.
+            // Only the leader exports the peer's metrics.
             TelemetryExport.AddTo(builder.Services, telemetry with { Metrics = null });
         }
 
-        builder.Services.AddHyperspaceMember(
-            ClusterSettings.Apply(options, gateway.Settings) with
+        builder.Services.AddHyperspaceFollower(
+            ClusterSettings.Apply(options, leader.Settings) with
             {
                 Cluster = options.Database!.Listen!,
-                Gateway = gateway.Address,
-                Database = options.Database with { Term = gateway.Term },
+                Leader = leader.Address,
+                Database = options.Database with { Term = leader.Term },
             }
         );
-        builder.Services.AddHttpForwarder().AddSingleton<MemberAgents>().AddSingleton<MemberListener>().AddSingleton<RemoteListener>();
+        builder.Services.AddHttpForwarder().AddSingleton<FollowerAgents>().AddSingleton<FollowerListener>().AddSingleton<RemoteListener>();
         return builder.Build();
     }
 }

@@ -4,7 +4,7 @@ using Hyperspace.Actors.Learning.Lessons;
 namespace Hyperspace.Actors.Learning.Delivery;
 
 /// <summary>The lessons for an agent's task type and tools, best first. A run's task chooses among them if not all fit.</summary>
-internal sealed class RankedOffer(List<LessonEntry> conventions, List<LessonEntry> advice, RecallSearch search)
+internal sealed class RankedLessons(List<LessonEntry> conventions, List<LessonEntry> advice, RecallSearch search)
 {
     /// <summary>The number of a task's characters that are searched for.</summary>
     public const int MaxTaskLength = 2000;

@@ -15,16 +15,16 @@ using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
-namespace Hyperspace.Actors.Learning.Members;
+namespace Hyperspace.Actors.Learning.Followers;
 
 /// <summary>Returns the pass of a valid token, with the scope and the warnings that the API gives its requests.</summary>
 public delegate AgentPass PassIssuer(ScopedToken token);
 
-/// <summary>Answers the <see cref="MemberAgents"/> of a cluster. This type is thread-safe.</summary>
+/// <summary>Answers the <see cref="FollowerAgents"/> of a cluster. This type is thread-safe.</summary>
 internal sealed class LeaderAgents(
     ScopedTokens tokens,
     PassIssuer issue,
-    LessonView view,
+    LessonProjection view,
     LessonSelector selector,
     ContextBuilder builder,
     LessonOutcomes outcomes,
@@ -39,7 +39,7 @@ internal sealed class LeaderAgents(
 
     private IPeerDirectory Directory => services.Access.Directory;
 
-    /// <summary>Starts to serve the members' calls.</summary>
+    /// <summary>Starts to serve the followers' calls.</summary>
     public void Register(InboundCalls calls, IActorRef learning)
     {
         calls.HandleUnary<AgentMessages.Batch, object>(async (batch, _) => await ServeAsync(batch).ConfigureAwait(false));

@@ -4,7 +4,7 @@ using System.Net;
 using System.Text.Json;
 using Akka.Hosting;
 using Hyperspace.Actors.Guard.Tokens;
-using Hyperspace.Actors.Learning.Members;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
@@ -18,28 +18,28 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Hyperspace.Host.Process;
 
-/// <summary>Handles a member's <see cref="RemoteListener"/>. It serves the calls of every run, and forwards all others to the leader.</summary>
-internal sealed class MemberListener : IDisposable
+/// <summary>Handles a follower's <see cref="RemoteListener"/>. It serves the calls of every run, and forwards all others to the leader.</summary>
+internal sealed class FollowerListener : IDisposable
 {
     private const int MaxRoutineBytes = 256 * 1024;
 
     // The leader enforces each request's own timeout.
     private static readonly ForwarderRequestConfig Settings = new() { ActivityTimeout = TimeSpan.FromMinutes(15) };
 
-    private readonly MemberAgents _agents;
+    private readonly FollowerAgents _agents;
     private readonly JsonRpcDispatcher _dispatcher;
     private readonly HttpMessageInvoker _leader;
     private readonly IHttpForwarder _proxy;
 
-    public MemberListener(
-        MemberAgents agents,
+    public FollowerListener(
+        FollowerAgents agents,
         IReadOnlyActorRegistry registry,
         IPeerDirectory directory,
         IHttpForwarder proxy,
         ILogger<JsonRpcDispatcher> logger
     )
     {
-        var methods = ApiMethods.ForEveryRun(new MemberAgentBackend(agents, registry), directory, () => RequestScope.Caller.Pass!.Warnings);
+        var methods = ApiMethods.ForEveryRun(new FollowerAgentBackend(agents, registry), directory, () => RequestScope.Caller.Pass!.Warnings);
         _agents = agents;
         _dispatcher = new(
             methods.Select(method => method.ConfinedBy((request, _) => Task.FromResult(TenantAccess.ConfineTaskType(request, RequestScope.Caller.Grant!)))),

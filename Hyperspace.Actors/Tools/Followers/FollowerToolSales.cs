@@ -13,39 +13,39 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p.Rpc;
-using static Hyperspace.Actors.Tools.Members.LeaderSalesHandlers;
+using static Hyperspace.Actors.Tools.Followers.LeaderSalesHandlers;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
 /// <summary>
-/// Sells tools over HTTP in a cluster member. The member issues payment challenges, and serves x402 <c>batch-settlement</c> vouchers for open channels. Other
+/// Sells tools over HTTP in a follower. The follower issues payment challenges, and serves x402 <c>batch-settlement</c> vouchers for open channels. Other
 /// payments need the leader, because they submit transactions or use state that is not sharded.
 /// </summary>
-public sealed class MemberToolSales(ActorSystem system)
+public sealed class FollowerToolSales(ActorSystem system)
 {
     private readonly PeerCluster _cluster = PeerCluster.For(system)!;
     private readonly ToolSales _sales = new();
     private readonly BorrowedLocks _locks = new(system);
     private Dependencies? _dependencies;
 
-    private Dependencies Member => _dependencies ?? throw new InvalidOperationException("The member's actor system has not started.");
+    private Dependencies Follower => _dependencies ?? throw new InvalidOperationException("The follower's actor system has not started.");
 
-    private HttpShop Shop => _sales.Shop ?? throw new InvalidOperationException("The member has not started selling over HTTP.");
+    private HttpShop Shop => _sales.Shop ?? throw new InvalidOperationException("The follower has not started selling over HTTP.");
 
-    /// <summary>Supplies the member's tools and the factory of its payment methods, which exist only after the actor system has started.</summary>
-    internal void Initialize(MemberToolServer tools, Func<PayOptions, HttpShop> createShop) => _dependencies = new Dependencies(tools, createShop);
+    /// <summary>Supplies the follower's tools and the factory of its payment methods, which exist only after the actor system has started.</summary>
+    internal void Initialize(FollowerToolServer tools, Func<PayOptions, HttpShop> createShop) => _dependencies = new Dependencies(tools, createShop);
 
-    /// <summary>Starts selling, after the member has joined. Returns false if the leader does not sell over HTTP.</summary>
+    /// <summary>Starts selling, after the follower has joined. Returns false if the leader does not sell over HTTP.</summary>
     public async Task<bool> TryStartAsync(PayOptions options)
     {
         // The leader accepts only the challenges that name its own URL.
-        var leader = await _cluster.Outbound.AskAsync<PayUrl>(_cluster.Gateway, new GetPayUrl(), CancellationToken.None).ConfigureAwait(false);
+        var leader = await _cluster.Outbound.AskAsync<PayUrl>(_cluster.Leader, new GetPayUrl(), CancellationToken.None).ConfigureAwait(false);
         if (leader is null)
         {
             return false;
         }
 
-        _sales.Shop = Member.CreateShop(options with { PublicUrl = new Uri(leader.Url) });
+        _sales.Shop = Follower.CreateShop(options with { PublicUrl = new Uri(leader.Url) });
         Shop.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
         return true;
     }
@@ -60,7 +60,7 @@ public sealed class MemberToolSales(ActorSystem system)
     /// <summary>Serves a request, or returns null if the leader must serve it. Cancellation stops only the wait for a sale that has started.</summary>
     public async Task<SaleResponse?> TryServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
-        var ready = await Member.Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false);
+        var ready = await Follower.Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false);
         var tool = ready?.Definition;
         if (tool is null || tool.Streams || tool.Price.IsZero || !tool.Audience.IsPublic)
         {
@@ -130,9 +130,9 @@ public sealed class MemberToolSales(ActorSystem system)
 
         var response = await _sales.ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
         system.Report(new HttpResponseSent());
-        Member.Tools.CountServedCall();
+        Follower.Tools.CountServedCall();
         return response;
     }
 
-    private sealed record Dependencies(MemberToolServer Tools, Func<PayOptions, HttpShop> CreateShop);
+    private sealed record Dependencies(FollowerToolServer Tools, Func<PayOptions, HttpShop> CreateShop);
 }

@@ -5,8 +5,8 @@ using Hyperspace.Actors.Runtime.Engine;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
 
-/// <summary>The commands that cluster members send to the leader process (the gateway).</summary>
-internal static class GatewayCommands
+/// <summary>The commands that followers send to the leader process.</summary>
+internal static class LeaderCommands
 {
     /// <summary>
     /// A message that asks the leader process for an actor, identified by the name of its <see cref="ActorKeys"/> class. The reply is an
@@ -21,7 +21,7 @@ internal static class GatewayCommands
     public sealed record FindEndedCalls(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
     /// <summary>
-    /// A message in which a cluster member sends a batch of metrics and dashboard events to the leader. See <see cref="ClusterMetricsReporter"/>.
+    /// A message in which a follower sends a batch of metrics and dashboard events to the leader. See <see cref="ClusterMetricsReporter"/>.
     /// </summary>
     public sealed record Report(object[] Events) : IInternalMessage;
 }
@@ -33,31 +33,31 @@ internal static class GatewayCommands
 internal sealed record CallsEnded(IReadOnlyList<string> ReservationIds) : IInternalMessage;
 
 /// <summary>
-/// The actor through which cluster members reach the leader process (the gateway). It looks up the peer's singleton actors and accepts the calls that only the
+/// The actor through which followers reach the leader process. It looks up the peer's singleton actors and accepts the calls that only the
 /// leader can serve.
 /// </summary>
-internal sealed class GatewayActor : HandlerActor
+internal sealed class LeaderActor : HandlerActor
 {
     /// <summary>The actor's name under <c>/user/cluster</c>.</summary>
-    public const string Name = "gateway";
+    public const string Name = "leader";
 
-    public GatewayActor(PeerCluster cluster, IReadOnlyActorRegistry registry)
+    public LeaderActor(PeerCluster cluster, IReadOnlyActorRegistry registry)
     {
         Receive<ICallCommand>(command => cluster.Inbound.Receive(command, Sender));
-        Receive<GatewayCommands.FindActor>(find =>
+        Receive<LeaderCommands.FindActor>(find =>
             Sender.Tell(new ActorIdentity(find.Key, typeof(ActorKeys).GetNestedType(find.Key) is { } key && registry.TryGet(key, out var actor) ? actor : null))
         );
-        Receive<GatewayCommands.FindEndedCalls>(find =>
+        Receive<LeaderCommands.FindEndedCalls>(find =>
             Sender.Tell(new CallsEnded([.. find.ReservationIds.Where(id => !cluster.RunningCalls.ContainsKey(id))]))
         );
         Receive<RenewSalesLease>(renew =>
         {
-            if (cluster.Outbound.Members.Exists(member => member.Path.Address == Sender.Path.Address))
+            if (cluster.Outbound.Followers.Exists(follower => follower.Path.Address == Sender.Path.Address))
             {
                 Sender.Tell(cluster.Leases.Renew(Sender, renew));
             }
         });
         Receive<ReleaseSalesLease>(_ => cluster.Leases.Release(Sender));
-        Receive<GatewayCommands.Report>(report => Array.ForEach(report.Events, Context.System.Report));
+        Receive<LeaderCommands.Report>(report => Array.ForEach(report.Events, Context.System.Report));
     }
 }

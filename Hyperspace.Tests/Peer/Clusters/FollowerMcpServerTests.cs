@@ -7,17 +7,17 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Tests a local agent's calls to a real, stateless MCP server that runs on a member.</summary>
+/// <summary>Tests a local agent's calls to a real, stateless MCP server that runs on a follower.</summary>
 [Collection(PostgresCollection.Name)]
 [Nightly]
-public class MemberMcpServerTests(PostgresServer server, McpServersFixture partner) : IClassFixture<McpServersFixture>
+public class FollowerMcpServerTests(PostgresServer server, McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     [ThoroughFact]
-    public async Task Member_runs_calls_in_a_sandbox_until_it_leaves_and_the_leader_runs_them_otherwise()
+    public async Task Follower_runs_calls_in_a_sandbox_until_it_leaves_and_the_leader_runs_them_otherwise()
     {
         var spec = partner.Node("working-server.mjs");
         await using var cluster = await LocalCluster.StartAsync(server);
-        var (gateway, number) = (cluster.Gateway, 0);
+        var (leader, number) = (cluster.Leader, 0);
         var registration = new JsonObject
         {
             ["url"] = spec.Url,
@@ -27,22 +27,22 @@ public class MemberMcpServerTests(PostgresServer server, McpServersFixture partn
             ["audience"] = "public",
             ["noSandbox"] = SandboxNetwork.UnavailableReason is not null,
         };
-        await gateway.CallAsync("bridge.registerMCPServer", registration);
+        await leader.CallAsync("bridge.registerMCPServer", registration);
 
-        // Each instance of the server counts its own calls, so the member's first result is 1 again.
+        // Each instance of the server counts its own calls, so the follower's first result is 1 again.
         Assert.Equal("1", await CountAsync());
-        var member = await cluster.JoinAsync();
+        var follower = await cluster.JoinAsync();
         await Eventually.PollAsync(CountAsync, count => count == "1");
-        var homes = Path.Combine(member.Services.GetRequiredService<PeerOptions>().DataDirectory, McpSandbox.HomesFolder);
+        var homes = Path.Combine(follower.Services.GetRequiredService<PeerOptions>().DataDirectory, McpSandbox.HomesFolder);
         Assert.Equal(SandboxStatus.UnavailableReason is null, Directory.Exists(homes));
 
         var running = CallAsync("wait");
-        await Eventually.TrueAsync(() => member.Status.InFlightCallCount == 1);
-        await member.LeaveAsync();
+        await Eventually.TrueAsync(() => follower.Status.InFlightCallCount == 1);
+        await follower.LeaveAsync();
         Assert.StartsWith(ErrorCodes.BridgeFailed, (await running)["error"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.NotEqual("1", await CountAsync());
 
-        Task<JsonNode> CallAsync(string tool) => gateway.BuyAsync(gateway, ++number, tool: $"working.{tool}");
+        Task<JsonNode> CallAsync(string tool) => leader.BuyAsync(leader, ++number, tool: $"working.{tool}");
 
         async Task<string> CountAsync()
         {

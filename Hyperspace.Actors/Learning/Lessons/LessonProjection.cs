@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// The in-memory view of all lessons. It follows the record store and keeps the <see cref="LessonCatalog"/> current. It tells a playbook's curator
 /// when the playbook's records change. This type is thread-safe.
 /// </summary>
-internal sealed class LessonView : IDisposable
+internal sealed class LessonProjection : IDisposable
 {
     private static readonly TimeSpan CuratorTimeout = TimeSpan.FromSeconds(4);
 
@@ -35,7 +35,15 @@ internal sealed class LessonView : IDisposable
     private volatile IActorRef? _curators;
     private string _rules = "";
 
-    public LessonView(string self, RecordStore store, RecordExchange records, IPeerDirectory directory, LessonCatalog catalog, OutcomeLog outcomes, ILogger log)
+    public LessonProjection(
+        string self,
+        RecordStore store,
+        RecordExchange records,
+        IPeerDirectory directory,
+        LessonCatalog catalog,
+        OutcomeLog outcomes,
+        ILogger log
+    )
     {
         _state = new LessonState(self, directory);
         _store = store;
@@ -89,7 +97,7 @@ internal sealed class LessonView : IDisposable
     public bool CompleteChange(string taskType, long change) => _stale.TryRemove(new(taskType, change));
 
     /// <summary>Returns a task type's lessons with the stages that they have in a scope.</summary>
-    public IEnumerable<BulletView> List(string taskType, ProjectScope scope) =>
+    public IEnumerable<LessonInfo> List(string taskType, ProjectScope scope) =>
         Catalog.GetAll(taskType).Select(entry => entry.In(scope, _directory, Catalog)).OfType<LessonEntry>().Select(entry => entry.Lesson);
 
     /// <summary>Returns the latest selection and controls of one circle or private scope.</summary>
@@ -99,7 +107,7 @@ internal sealed class LessonView : IDisposable
     public bool IsPaused(PlaybookKey key) => Catalog.GetPlaybook(key.TaskType).GetBinding(_directory.GetReaderScope(key.Audience)).Any(part => part.IsPaused);
 
     /// <summary>Returns the lessons from feedback of one circle or private scope, in all stages.</summary>
-    public List<BulletView> ListFromFeedback(PlaybookKey key) =>
+    public List<LessonInfo> ListFromFeedback(PlaybookKey key) =>
         [
             .. List(key.TaskType, ProjectScope.Unrestricted)
                 .Where(lesson => PlaybookSections.IsFromFeedback(lesson) && GetPlaybook(key).Selections.ContainsKey(lesson.Id)),

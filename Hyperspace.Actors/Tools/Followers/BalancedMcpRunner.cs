@@ -8,7 +8,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
 /// <summary>Spreads the stateless MCP calls that reach the leader across the cluster.</summary>
 internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, PeerCluster cluster) : IToolRunner
@@ -36,7 +36,7 @@ internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, 
         var worker = AddCall(canRunAnywhere && call is not null);
         try
         {
-            // A declined call still counts for its member, which would otherwise always look idle.
+            // A declined call still counts for its follower, which would otherwise always look idle.
             var result = worker.Equals(cluster.Outbound.Self)
                 ? null
                 : await TryRunAsync(
@@ -54,13 +54,13 @@ internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, 
         }
     }
 
-    /// <summary>Runs a tool on a member. Returns null if the member declines.</summary>
-    private async Task<ToolRunResult?> TryRunAsync(IActorRef member, RunTool run, PricedCall call, CancellationToken cancellationToken)
+    /// <summary>Runs a tool on a follower. Returns null if the follower declines.</summary>
+    private async Task<ToolRunResult?> TryRunAsync(IActorRef follower, RunTool run, PricedCall call, CancellationToken cancellationToken)
     {
         try
         {
             ToolRan? ran = null;
-            await foreach (var part in cluster.Outbound.CallAsync(member, run, cancellationToken).ConfigureAwait(false))
+            await foreach (var part in cluster.Outbound.CallAsync(follower, run, cancellationToken).ConfigureAwait(false))
             {
                 ran = part as ToolRan;
                 if (part is ToolProgress progress)
@@ -80,8 +80,8 @@ internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, 
     /// <summary>Counts a call for the least busy process, and returns that process's worker.</summary>
     private IActorRef AddCall(bool canRunAnywhere)
     {
-        var members = canRunAnywhere ? cluster.Outbound.Members : [];
-        var candidates = members.Count < ClusterLimits.MembersForDedicatedLeader ? members.Add(cluster.Outbound.Self) : members;
+        var followers = canRunAnywhere ? cluster.Outbound.Followers : [];
+        var candidates = followers.Count < ClusterLimits.FollowersForDedicatedLeader ? followers.Add(cluster.Outbound.Self) : followers;
         lock (_gate)
         {
             var worker = candidates.MinBy(_load.GetValueOrDefault)!;

@@ -4,18 +4,18 @@ using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
-/// <summary>The part of the tool registry that is replicated to cluster members: the tools that can run in any process, and their MCP servers.</summary>
+/// <summary>The part of the tool registry that is replicated to followers: the tools that can run in any process, and their MCP servers.</summary>
 internal static class ReplicatedTools
 {
     /// <summary>Returns whether a tool can run in any process. Other tools need the leader's files, agents, logins or MCP sessions.</summary>
     public static bool Contains(ToolRegistryState state, RegisteredTool tool) =>
         tool.Provider.Type == HttpRunner.TypeName || FindServer(state, tool) is not null;
 
-    /// <summary>Returns whether a member can reach a tool's backend. A loopback URL refers to the leader's machine.</summary>
-    public static bool IsReachable(RegisteredTool tool, string? memberHost, string? leaderHost) =>
-        memberHost == leaderHost || tool.Provider.Type != HttpRunner.TypeName || !HttpRunner.HasMachineLocalUrl(tool.Provider.Configuration);
+    /// <summary>Returns whether a follower can reach a tool's backend. A loopback URL refers to the leader's machine.</summary>
+    public static bool IsReachable(RegisteredTool tool, string? followerHost, string? leaderHost) =>
+        followerHost == leaderHost || tool.Provider.Type != HttpRunner.TypeName || !HttpRunner.HasMachineLocalUrl(tool.Provider.Configuration);
 
     /// <summary>Returns a tool's MCP server if the server is stateless and is started as a command. Otherwise returns null.</summary>
     public static McpServerAdded? FindServer(ToolRegistryState state, RegisteredTool tool) =>
@@ -36,7 +36,7 @@ internal static class ReplicatedTools
                 .Select(server => (server.Spec.Key, Encode(server))),
         ];
 
-    /// <summary>Builds a member's registry from the values of <see cref="ToEntries"/>.</summary>
+    /// <summary>Builds a follower's registry from the values of <see cref="ToEntries"/>.</summary>
     public static ToolRegistryState From(IReadOnlyList<object> values) =>
         values
             .Cast<Entry>()

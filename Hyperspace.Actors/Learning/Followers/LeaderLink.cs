@@ -7,10 +7,10 @@ using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Learning.Members;
+namespace Hyperspace.Actors.Learning.Followers;
 
 /// <summary>
-/// A member's calls to the leader. Small requests share a batch, so the leader handles a bounded number of messages per member, however many agents it has.
+/// A follower's calls to the leader. Small requests share a batch, so the leader handles a bounded number of messages per follower, however many agents it has.
 /// This type is thread-safe.
 /// </summary>
 internal sealed class LeaderLink : IDisposable
@@ -39,7 +39,7 @@ internal sealed class LeaderLink : IDisposable
     {
         try
         {
-            var asking = _cluster.Outbound.AskAsync<object>(_cluster.Gateway, request, CancellationToken.None);
+            var asking = _cluster.Outbound.AskAsync<object>(_cluster.Leader, request, CancellationToken.None);
             var reply = await asking.WaitAsync(ClusterLimits.HeartbeatTimeout, _cluster.Time).ConfigureAwait(false);
             return ToReply<T>(reply);
         }

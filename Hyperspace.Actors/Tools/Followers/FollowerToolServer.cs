@@ -14,13 +14,13 @@ using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
 /// <summary>
-/// Serves the tool calls of buyers and of the leader. The member declines a call if its replicated state is outdated or the tool is not ready here. The
+/// Serves the tool calls of buyers and of the leader. The follower declines a call if its replicated state is outdated or the tool is not ready here. The
 /// leader then serves the call, so a caller never waits for replication or for a server's download.
 /// </summary>
-internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, Seller seller, ProviderServices peer)
+internal sealed class FollowerToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, Seller seller, ProviderServices peer)
 {
     /// <summary>Applies a change of the replicated registry.</summary>
     public void Update(ToolRegistryState state)
@@ -62,7 +62,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
     }
 
-    /// <summary>Serves the retry or cancellation of a call that this member has sold.</summary>
+    /// <summary>Serves the retry or cancellation of a call that this follower has sold.</summary>
     public async IAsyncEnumerable<object> JoinAsync(JoinInvocation call, [EnumeratorCancellation] CancellationToken stop)
     {
         CountServedCall();
@@ -73,7 +73,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
     }
 
-    /// <summary>Stops a call that this member has sold.</summary>
+    /// <summary>Stops a call that this follower has sold.</summary>
     public IAsyncEnumerable<object> StopAsync(StopInvocation call)
     {
         seller.Running.GetValueOrDefault(new(call.Caller, call.RequestId))?.Cancel(call.KeepsChargedRun);
@@ -102,7 +102,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
     }
 
-    /// <summary>Returns what this member offers to strangers.</summary>
+    /// <summary>Returns what this follower offers to strangers.</summary>
     public PublicOffers GetOffers() => new() { HasTools = catalog.State.Tools.Values.Any(tool => tool.Definition.Audience.IsPublic) };
 
     /// <summary>Counts a call for <c>hyperspace cluster status</c>.</summary>
@@ -114,7 +114,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         && peer.Directory.IsInAudience(buyer, found.Definition.Audience)
         && (peer.Options.Network != NetworkMode.Circles || peer.Directory.IsKnown(buyer));
 
-    /// <summary>Returns a tool if this member can run it now. Starts the tool's MCP server in the background if necessary.</summary>
+    /// <summary>Returns a tool if this follower can run it now. Starts the tool's MCP server in the background if necessary.</summary>
     public async ValueTask<RegisteredTool?> FindReadyToolAsync(string name, CancellationToken stop)
     {
         if (!catalog.State.Tools.TryGetValue(name, out var tool))
@@ -125,7 +125,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         var configuration = tool.Provider.Configuration;
         if (tool.Provider.Type == HttpRunner.TypeName)
         {
-            return ReplicatedTools.IsReachable(tool, peer.Options.Cluster!.Host, cluster.GatewayAddress!.Host) ? tool : null;
+            return ReplicatedTools.IsReachable(tool, peer.Options.Cluster!.Host, cluster.LeaderAddress!.Host) ? tool : null;
         }
 
         var server = servers.Find(McpToolConfiguration.Parse(configuration).Server);

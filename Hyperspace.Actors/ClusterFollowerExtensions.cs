@@ -15,7 +15,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.State;
-using Hyperspace.Actors.Tools.Members;
+using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,10 +25,10 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors;
 
 /// <summary>
-/// Extension methods that host a cluster member (ADR-0066). A peer can run as several processes, one of which is the leader. A member is one of the other
+/// Extension methods that host a follower (ADR-0066). A peer can run as several processes, one of which is the leader. A follower is one of the other
 /// processes, and handles a share of the peer's sessions, channels and inbound calls.
 /// </summary>
-public static class ClusterMemberExtensions
+public static class ClusterFollowerExtensions
 {
     /// <summary>
     /// A digest that identifies this build. All processes in a cluster must have the same digest, because different builds cannot read each other's cluster
@@ -37,26 +37,26 @@ public static class ClusterMemberExtensions
     public static string BuildDigest { get; } = Digest($"{typeof(PeerOptions).Module.ModuleVersionId} {typeof(Refusal).Module.ModuleVersionId}");
 
     /// <summary>
-    /// Adds a cluster member to a host. The host must already have logging configured. <paramref name="options"/> must specify the member's address, the
-    /// leader's address, the database and the leader's election term. The member's actor system terminates when the member leaves the cluster.
+    /// Adds a follower to a host. The host must already have logging configured. <paramref name="options"/> must specify the follower's address, the
+    /// leader's address, the database and the leader's election term. The follower's actor system terminates when the follower leaves the cluster.
     /// </summary>
-    public static IServiceCollection AddHyperspaceMember(this IServiceCollection services, PeerOptions options)
+    public static IServiceCollection AddHyperspaceFollower(this IServiceCollection services, PeerOptions options)
     {
         services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
         services.AddSingleton(options);
         services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
 
-        // A member signs only receipts and refunds, which never supersede each other. Only the gateway signs records that supersede earlier ones.
+        // A follower signs only receipts and refunds, which never supersede each other. Only the leader signs records that supersede earlier ones.
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>()));
         services.AddChains();
         services.AddSingleton(s =>
             Escrows.Create(s, (peer, method, payload, deadline) =>
-                GatewayRpcProxy.CreateClient(s.GetRequiredService<ActorSystem>())(peer, method, payload, deadline)
+                LeaderRpcProxy.CreateClient(s.GetRequiredService<ActorSystem>())(peer, method, payload, deadline)
             )
         );
         services.AddPeerDirectory();
         services.AddSingleton<DailyQuotas>();
-        services.AddSingleton<MemberToolSales>();
+        services.AddSingleton<FollowerToolSales>();
         services.AddTrust();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
@@ -68,22 +68,22 @@ public static class ClusterMemberExtensions
                 )
                 .WithSessions()
                 .WithQuotaLeases()
-                .WithChannels(new PayerTimeouts(), (system, _) => GatewayRpcProxy.CreateClient(system))
+                .WithChannels(new PayerTimeouts(), (system, _) => LeaderRpcProxy.CreateClient(system))
                 .WithDirectoryCopy()
                 .WithTrustCopy()
-                .WithMemberTools(SalesListener.ListenAsync)
+                .WithFollowerTools(SalesListener.ListenAsync)
         );
     }
 
     /// <summary>Joins this process to the leader's cluster. Call this after the host has started.</summary>
-    /// <exception cref="TimeoutException">The gateway did not accept the member in time.</exception>
-    /// <exception cref="ActorNotFoundException">The gateway is unreachable.</exception>
-    /// <exception cref="OperationCanceledException">The member terminated before it joined.</exception>
-    public static Task JoinGatewayAsync(this IServiceProvider member) =>
-        member
+    /// <exception cref="TimeoutException">The leader did not accept the follower in time.</exception>
+    /// <exception cref="ActorNotFoundException">The leader is unreachable.</exception>
+    /// <exception cref="OperationCanceledException">The follower terminated before it joined.</exception>
+    public static Task JoinLeaderAsync(this IServiceProvider follower) =>
+        follower
             .GetRequiredService<ActorSystem>()
-            .JoinGatewayAsync(
-                member.GetRequiredService<ActorRegistry>(),
+            .JoinLeaderAsync(
+                follower.GetRequiredService<ActorRegistry>(),
                 typeof(ActorKeys.Gossip),
                 typeof(ActorKeys.Channels),
                 typeof(ActorKeys.Quotas),

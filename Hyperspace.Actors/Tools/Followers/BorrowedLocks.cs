@@ -9,11 +9,11 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
 /// <summary>
-/// A member's use of the leader's <see cref="ChannelLocks"/>. The member keeps a lock until the leader recalls it, so a buyer that stays with one member costs
-/// the leader no message. A borrowed lock is valid only under a sales lease. This type is thread-safe.
+/// A follower's use of the leader's <see cref="ChannelLocks"/>. The follower keeps a lock until the leader recalls it, so a buyer that stays with one follower
+/// costs the leader no message. A borrowed lock is valid only under a sales lease. This type is thread-safe.
 /// </summary>
 internal sealed class BorrowedLocks(ActorSystem system)
 {
@@ -75,7 +75,7 @@ internal sealed class BorrowedLocks(ActorSystem system)
         var borrow = new Borrow(channel, self.Uid, self.Address.ToString());
         try
         {
-            await foreach (var part in _cluster.Outbound.CallAsync(_cluster.Gateway, borrow, CancellationToken.None).ConfigureAwait(false))
+            await foreach (var part in _cluster.Outbound.CallAsync(_cluster.Leader, borrow, CancellationToken.None).ConfigureAwait(false))
             {
                 if (part is Recalled)
                 {
@@ -99,7 +99,7 @@ internal sealed class BorrowedLocks(ActorSystem system)
         }
     }
 
-    /// <summary>Holds a channel's lock in the leader until the member cancels the call or can no longer sell.</summary>
+    /// <summary>Holds a channel's lock in the leader until the follower cancels the call or can no longer sell.</summary>
     internal sealed record Borrow(ChannelId Channel, long Process, string Address) : IInternalMessage;
 
     internal sealed record Lent : IInternalMessage;

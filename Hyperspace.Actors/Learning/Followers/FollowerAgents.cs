@@ -20,13 +20,13 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 
-namespace Hyperspace.Actors.Learning.Members;
+namespace Hyperspace.Actors.Learning.Followers;
 
 /// <summary>
-/// Serves remote agents in a cluster member (ADR-0106). It chooses their lessons from snapshots, and redacts and stores their runs and feedback. The leader
+/// Serves remote agents in a follower (ADR-0106). It chooses their lessons from snapshots, and redacts and stores their runs and feedback. The leader
 /// confirms each token, and learns of each change before it is acknowledged. This type is thread-safe.
 /// </summary>
-public sealed class MemberAgents : IDisposable
+public sealed class FollowerAgents : IDisposable
 {
     private const int MaxIdleAdapters = 16_384;
 
@@ -45,8 +45,8 @@ public sealed class MemberAgents : IDisposable
     private readonly Dictionary<(string? TokenId, string TaskType, string Model), long> _askedAt = [];
     private readonly ConcurrentDictionary<string, bool> _admitted = [];
 
-    /// <summary>Creates the service. The member must have joined its cluster.</summary>
-    public MemberAgents(ActorSystem system, PeerIdentity identity, IPeerDirectory directory, PeerOptions options, TimeProvider time)
+    /// <summary>Creates the service. The follower must have joined its cluster.</summary>
+    public FollowerAgents(ActorSystem system, PeerIdentity identity, IPeerDirectory directory, PeerOptions options, TimeProvider time)
     {
         _system = system;
         _leader = new(system);
@@ -80,7 +80,7 @@ public sealed class MemberAgents : IDisposable
             _admitted.Clear();
         }
 
-        // Without its lease, a member may have outdated circles.
+        // Without its lease, a follower may have outdated circles.
         return pass.IsRefused || PeerCluster.For(_system)!.MaySell ? pass : pass.Value with { Scope = null };
     }
 
@@ -94,7 +94,7 @@ public sealed class MemberAgents : IDisposable
         }
 
         var playbook = new PlaybookKey(run.TaskType, pass.Scope!.Audience);
-        var candidates = new RunCandidates(
+        var candidates = new EligibleLessons(
             SelectedLesson.From(offer.RankConventions(run)),
             SelectedLesson.From(offer.Advice),
             SelectedLesson.From(offer.FindRelated(run))

@@ -12,25 +12,25 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Tests remote agents whose requests reach a member.</summary>
+/// <summary>Tests remote agents whose requests reach a follower.</summary>
 [Collection(PostgresCollection.Name)]
-public sealed class MemberAgentTests(PostgresServer server)
+public sealed class FollowerAgentTests(PostgresServer server)
 {
     private static readonly AgentStep Advice = new(Model: "m", Tools: ["refund"], Task: "Refund order 7.");
 
     [ThoroughFact]
-    public async Task Member_serves_a_tenant_and_follows_every_acknowledged_change()
+    public async Task Follower_serves_a_tenant_and_follows_every_acknowledged_change()
     {
         await using var cluster = await LocalCluster.StartAsync(server, [], pay: null, new(new IPEndPoint(IPAddress.Loopback, 0)) { IsBehindProxy = true });
-        var member = await cluster.JoinAsync();
-        var leader = cluster.Gateway.Process;
+        var follower = await cluster.JoinAsync();
+        var leader = cluster.Leader.Process;
         using var owner = new ApiClient(
             new HttpClient { DefaultRequestHeaders = { { RequestScope.UserHeader, "person" } } },
             leader.Api,
             await File.ReadAllTextAsync(leader.TokenFile)
         );
         var token = await owner.CallAsync(new TokenCreate("acme", "remote", TaskTypes: ["acme"]));
-        using var agent = new ApiClient(new HttpClient(), member.Services.GetRequiredService<RemoteListener>().Url!, token.Secret);
+        using var agent = new ApiClient(new HttpClient(), follower.Services.GetRequiredService<RemoteListener>().Url!, token.Secret);
 
         await AssertLessonsFollowAsync(owner, agent);
         await AssertRunsTeachAsync(owner, agent);
@@ -61,13 +61,13 @@ public sealed class MemberAgentTests(PostgresServer server)
         await AssertBodyIsNotAwaitedAsync(agent.Address.Url, token.Secret);
     }
 
-    private static async Task AssertBodyIsNotAwaitedAsync(Uri member, string revoked)
+    private static async Task AssertBodyIsNotAwaitedAsync(Uri follower, string revoked)
     {
         foreach (var secret in (string[])[revoked, "sk-hs-unknown", ""])
         {
             foreach (var framing in (string[])["Content-Length: 1000", "Transfer-Encoding: chunked"])
             {
-                using var client = new TcpClient("127.0.0.1", member.Port);
+                using var client = new TcpClient("127.0.0.1", follower.Port);
                 using var response = new StreamReader(client.GetStream());
                 client.Client.Send(Encoding.UTF8.GetBytes($"POST /rpc HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {secret}\r\n{framing}\r\n\r\n"));
                 Assert.Contains("401", await response.ReadLineAsync());
@@ -75,7 +75,7 @@ public sealed class MemberAgentTests(PostgresServer server)
         }
 
         using var balancer = new HttpClient();
-        Assert.Empty(await balancer.GetStringAsync(new Uri(member, "readyz")));
+        Assert.Empty(await balancer.GetStringAsync(new Uri(follower, "readyz")));
     }
 
     private static async Task AssertLessonsFollowAsync(ApiClient owner, ApiClient agent)

@@ -8,11 +8,11 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Network.Transport;
 
 /// <summary>
-/// Lets cluster members make RPC calls to other peers. The calls go through the gateway, which is the only process in the cluster that connects to other peers.
+/// Lets followers make RPC calls to other peers. The calls go through the leader, which is the only process in the cluster that connects to other peers.
 /// </summary>
-internal static class GatewayRpcProxy
+internal static class LeaderRpcProxy
 {
-    /// <summary>Registers the handler with which the gateway process makes RPC calls on behalf of cluster members.</summary>
+    /// <summary>Registers the handler with which the leader process makes RPC calls on behalf of followers.</summary>
     public static void Serve(PeerCluster cluster, IRpc rpc) =>
         cluster.Inbound.HandleUnary<CallPeer, PeerAnswer>(
             async (call, stop) =>
@@ -21,14 +21,14 @@ internal static class GatewayRpcProxy
                 )
         );
 
-    /// <summary>Returns the delegate that a cluster member uses to make RPC calls through the gateway process.</summary>
+    /// <summary>Returns the delegate that a follower uses to make RPC calls through the leader process.</summary>
     public static UnaryCall CreateClient(ActorSystem system)
     {
         var cluster = PeerCluster.For(system)!;
         return async (peer, method, payload, deadline) =>
             (
                 await cluster
-                    .Outbound.AskAsync<PeerAnswer>(cluster.Gateway, new CallPeer(peer.ToString(), method, payload.ToArray(), deadline), default)
+                    .Outbound.AskAsync<PeerAnswer>(cluster.Leader, new CallPeer(peer.ToString(), method, payload.ToArray(), deadline), default)
                     .ConfigureAwait(false)
             )!.Payload;
     }

@@ -7,12 +7,12 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Sales;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
-/// <summary>The leader's side of <see cref="MemberToolSales"/>: provides the public URL, lends channel locks and records the members' sales.</summary>
+/// <summary>The leader's side of <see cref="FollowerToolSales"/>: provides the public URL, lends channel locks and records the followers' sales.</summary>
 internal static class LeaderSalesHandlers
 {
-    /// <summary>Registers the leader's handlers for its members' sales. <paramref name="shop"/> is null if the leader does not sell.</summary>
+    /// <summary>Registers the leader's handlers for its followers' sales. <paramref name="shop"/> is null if the leader does not sell.</summary>
     public static void Register(ActorSystem system, PeerCluster cluster, PayOptions? pay, HttpShop? shop, IHttpTrafficLog? traffic)
     {
         var url = pay is null ? null : new PayUrl(pay.PublicUrl?.AbsoluteUri ?? $"http://{pay.Listen}");
@@ -20,7 +20,7 @@ internal static class LeaderSalesHandlers
         if (shop is not null)
         {
             BorrowedLocks.Lend(system, shop.Locks);
-            var recorder = system.StartChild(Component.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
+            var recorder = system.StartChild(Component.Tools, ActorProps.Create(() => new RecorderActor(shop, traffic)), "follower-sales");
             system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
             system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
         }

@@ -20,16 +20,16 @@ using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Libp2p.Rpc;
 
-namespace Hyperspace.Actors.Tools.Members;
+namespace Hyperspace.Actors.Tools.Followers;
 
 /// <summary>Extension methods that distribute incoming tool calls across the processes of a cluster.</summary>
-internal static class MemberToolsExtensions
+internal static class FollowerToolsExtensions
 {
     /// <summary>
-    /// Configures a cluster member to serve the calls of buyers and of the leader. Requires the services <see cref="PeerIdentity"/>,
+    /// Configures a follower to serve the calls of buyers and of the leader. Requires the services <see cref="PeerIdentity"/>,
     /// <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="IPeerDirectory"/>.
     /// </summary>
-    public static AkkaConfigurationBuilder WithMemberTools(
+    public static AkkaConfigurationBuilder WithFollowerTools(
         this AkkaConfigurationBuilder builder,
         Func<ActorSystem, IDependencyResolver, RpcHandler, PublicOffersSource, Task> listen
     ) =>
@@ -44,19 +44,19 @@ internal static class MemberToolsExtensions
                     resolver.GetService<IPeerDirectory>()
                 )
                 {
-                    Log = Logging.GetLogger(system, typeof(MemberToolsExtensions)),
+                    Log = Logging.GetLogger(system, typeof(FollowerToolsExtensions)),
                 };
                 var cluster = PeerCluster.For(system)!;
                 var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));
                 system.CloseAfterTermination(http.Dispose);
 
-                var log = Logging.GetLogger(system, typeof(MemberToolServer));
+                var log = Logging.GetLogger(system, typeof(FollowerToolServer));
                 var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning));
                 var runners = new ToolRunners([http, new McpRunner(servers, peer.Directory, peer.Options.Database?.Status)]);
                 var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
                 var seller = Seller.Create(system, resolver, peer, catalog);
-                var server = new MemberToolServer(cluster, catalog, servers, seller, peer);
-                resolver.GetService<MemberToolSales>().Initialize(server, pay => HttpShop.Create(seller, pay, resolver, log));
+                var server = new FollowerToolServer(cluster, catalog, servers, seller, peer);
+                resolver.GetService<FollowerToolSales>().Initialize(server, pay => HttpShop.Create(seller, pay, resolver, log));
                 cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
                 cluster.Inbound.Handle<JoinInvocation>(server.JoinAsync);
                 cluster.Inbound.Handle<StopInvocation>((call, _) => server.StopAsync(call));
@@ -68,7 +68,7 @@ internal static class MemberToolsExtensions
                         // A failover must not wait for the servers to exit.
                         var stopped = servers.DisposeAsync().AsTask();
                         var isLeaving =
-                            peer.Options.Database?.Status.LeaderGateway?.Address == peer.Options.Gateway
+                            peer.Options.Database?.Status.LeaderEntry?.Address == peer.Options.Leader
                             && PeerCluster.IsAlive(system, PeerCluster.GetProcessId(system)!.Value);
                         await (isLeaving ? stopped : Task.CompletedTask).ConfigureAwait(false);
                         return Akka.Done.Instance;
