@@ -175,6 +175,22 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
         }
     }
 
+    [ThoroughTheory]
+    [InlineData("langchain-js")]
+    [InlineData("langchain-python")]
+    public async Task Middleware_and_gateway_with_a_limited_token_record_a_run_once(string adapter)
+    {
+        var peer = await Network.StartAsync("peer");
+        await peer.CallAsync(new ModelsSell(_server.Urls.Single(), "operator-key", PriceIn: 1, Audience: "private"));
+        var token = await peer.CallAsync(new TokenCreate("shop", "models", Limit: 1));
+        var agent = await CreateAgentAsync(adapter, peer, "refund 1") with { Url = new(peer.Process.Api, "/v1"), ApiKey = token.Secret };
+
+        var report = await agent.RunAsync();
+
+        Assert.Null(report.Code);
+        Assert.Equal(Assert.Single(report.Runs).RunId, Assert.Single(await peer.CallAsync(new RunsList())).RunId);
+    }
+
     [ThoroughFact]
     public async Task JavaScript_adapters_follow_hosted_tools_handoffs_and_stored_conversations()
     {

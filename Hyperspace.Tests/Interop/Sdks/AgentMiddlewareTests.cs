@@ -207,7 +207,7 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
 
         Assert.Equal(["BUDGET_EXCEEDED"], report.Answers);
         Assert.Equal(2, _model.Requests.Count);
-        var warnings = report.Warnings.Where(warning => !warning.Contains("were lost"));
+        var warnings = report.Warnings.Where(warning => !warning.Contains("were lost") && !warning.Contains("budget covers only"));
         Assert.Collection(warnings, first => Assert.Contains("did not respond in time", first), second => Assert.Contains("limit of output", second));
     }
 
@@ -236,7 +236,7 @@ public sealed class AgentMiddlewareTests(TypeScriptSdk sdk) : RealTimeTest(usesT
         var report = await (CreateAgent(peer, "refund 1", "refund 2", "refund 3") with { MaxTokens = 1500, Streams = true }).RunAsync(language);
 
         Assert.Equal(Enumerable.Repeat("Done after 1 calls.", 3), report.Answers);
-        Assert.Empty(report.Warnings);
+        Assert.All(report.Warnings, warning => Assert.Contains("budget covers only", warning));
     }
 
     [ThoroughFact]

@@ -26,6 +26,8 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
 
     public string Server { get; } = Path.Combine(NpmFolder.PathOf(Folder), "database-server.mjs");
 
+    public string ApiKey { get; init; } = "none";
+
     public bool Streams { get; init; }
 
     public bool Reflect { get; init; }
@@ -75,7 +77,7 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
     {
         var warnings = new ConcurrentQueue<string>();
         using var client = new HyperspaceClient(new() { DataDirectory = Data });
-        using var model = new OpenAI.Chat.ChatClient("support", new ApiKeyCredential("none"), new() { Endpoint = Url }).AsIChatClient();
+        using var model = new OpenAI.Chat.ChatClient("support", new ApiKeyCredential(ApiKey), new() { Endpoint = Url }).AsIChatClient();
         await using var mcp = await McpClient.CreateAsync(new StdioClientTransport(new() { Command = Node, Arguments = [Server] }));
         var hyperspace = new HyperspaceMiddleware(
             new()

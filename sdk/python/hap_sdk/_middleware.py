@@ -48,7 +48,7 @@ class Middleware:
         client: The client of the peer. Default: a new client of the local peer.
         task_type: The kind of task that the agent does, such as "support". Feedback needs it. By default, the agent receives only the
             lessons about its tools.
-        budget: The maximum cost of model calls and paid tools, in USDC. A model in a plain thread counts only if it is passed through wrap().
+        budget: The maximum cost of the agent's own model, the models passed to wrap(), and paid tools, in USDC. Other models are not counted.
         max_tokens: The maximum number of input and output tokens.
         price: The model's prices in USDC per million tokens, such as {"input": 3, "output": 15}.
         session_id: A session whose limits apply instead of budget and max_tokens. Several processes can share it.

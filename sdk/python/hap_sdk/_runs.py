@@ -233,8 +233,8 @@ class RunTracker:
 
         if reservation.max_output:
             end(None)
-            remedy = "Give that model a lower limit, pass it through hyperspace.wrap(), or set a larger budget."
-            raise HAPError("BUDGET_EXCEEDED", f"The budget does not cover the {max_output} output tokens of a middleware's or tool's model. {remedy}")
+            remedy = "Give that model a lower limit, or set a larger budget."
+            raise HAPError("BUDGET_EXCEEDED", f"The budget does not cover the {max_output} output tokens of a wrapped model. {remedy}")
         return end
 
     def send(self, request: Callable[[], _T]) -> _T:

@@ -7,26 +7,20 @@ from base64 import b64encode
 from contextlib import ExitStack, contextmanager
 from contextvars import Context, ContextVar
 from dataclasses import asdict, replace
-from functools import cached_property
-from types import SimpleNamespace
-from typing import Annotated, Any, Awaitable, Callable, Iterator, NamedTuple
+from typing import Any, Awaitable, Callable, Iterator, NamedTuple
 
 from langchain.agents.middleware import AgentMiddleware, ModelRequest, ModelResponse
-from langchain.agents.middleware.types import AgentState, PrivateStateAttr
 from langchain.agents.structured_output import StructuredOutputError
 from langchain_core.callbacks import BaseCallbackHandler
 from langchain_core.language_models import BaseChatModel
 from langchain_core.messages import AIMessage, HumanMessage, SystemMessage, ToolMessage
 from langchain_core.messages.utils import count_tokens_approximately
 from langchain_core.runnables import RunnableBinding, RunnableWithFallbacks
-from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tools import BaseTool, StructuredTool, ToolException
 from langchain_core.tracers.context import register_configure_hook
-from langgraph.channels import UntrackedValue
 from langgraph.config import get_config
 from langgraph.errors import GraphBubbleUp
 from langgraph.prebuilt.tool_node import ToolCallRequest
-from typing_extensions import TypedDict
 
 from . import api
 from ._calls import ToolCall, read_hosted_calls, read_hosted_tools
@@ -41,7 +35,10 @@ from .files import File
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
 
 _RUN = "hyperspace"
-_BUDGET = "hyperspace_budget"
+_BUDGET_BOUNDARY = (
+    "The budget covers only the agent's own model calls and paid tools. Pass the models of summaries, subagents and tools through hyperspace.wrap(), "
+    "or send all requests through the gateway with a limited token."
+)
 _ROLES = {"human": "user", "ai": "assistant", "AIMessageChunk": "assistant"}
 _EXECUTED = "hyperspace_executed"
 _UNFINISHED = Reply("", is_unfinished=True)
@@ -59,31 +56,21 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
     A call names its end user and its conversation with {"configurable": {"hyperspace": {"user": ..., "conversation": ...}}}. The default
     conversation is the thread. The only error that the middleware adds to a model call is a HAPError with the code BUDGET_EXCEEDED.
 
-    The budget also covers the chat models of tools, of other middleware, and of subagents without their own budget. If such a call is left unfinished,
-    its whole output limit counts. Embeddings and text completion models are not covered.
-
-    A plain thread lacks the run's context, so the budget can neither see its model calls nor warn of them. Pass its model through wrap(), or use
-    asyncio.to_thread or LangChain's ContextThreadPoolExecutor.
+    The budget covers the agent's own model calls, the models passed to wrap(), and paid tools. To limit every call, use the gateway with a limited token.
     """
 
-    @cached_property
-    def state_schema(self) -> type:
-        """Adds an empty channel to the agent's graph, through which each of its steps finds the budget."""
-        if not self._runs.has_limit:
-            return AgentState
-        channel = type("BudgetChannel", (UntrackedValue,), {"side_calls": self._side_calls})
-        return TypedDict("BudgetState", {_BUDGET: Annotated[Any, PrivateStateAttr, channel]}, total=False)
-
-    @cached_property
-    def _side_calls(self) -> _SideCalls:
-        return _SideCalls(self._runs)
+    _side_calls: _SideCalls | None = None
 
     def wrap(self, model: BaseChatModel) -> BaseChatModel:
-        """Return a copy of another model, such as that of summaries, that the budget covers even outside a run. Its default limit is 4,096 output tokens."""
+        """Return a copy of another model, such as that of summaries, that the budget covers.
+
+        Its default limit is 4,096 output tokens. That whole limit counts if a call is left unfinished.
+        """
         if not isinstance(model, BaseChatModel):
             raise TypeError("Expected a provider's chat model, such as ChatOpenAI().")
         if not self._runs.has_limit:
             return model
+        self._side_calls = self._side_calls or _SideCalls(self._runs)
         limit = read_limit(vars(model)) or SAFE_MAX_OUTPUT
         handlers = getattr(model.callbacks, "handlers", model.callbacks) or []
         return _limit_model(model, limit).model_copy(update={"callbacks": [*handlers, self._side_calls.async_start, self._side_calls]})
@@ -127,8 +114,8 @@ class HyperspaceMiddleware(Middleware, AgentMiddleware):
 
     @contextmanager
     def _watch(self, call: ModelCall, request: ModelRequest) -> Iterator[_RequestCheck]:
-        if self._runs.has_limit and _find_side_calls() is None:
-            self._runs.warn("The budget cannot see the model calls of other middleware. Pass their models through hyperspace.wrap().")
+        if self._runs.has_limit and self._side_calls is None:
+            self._runs.warn(_BUDGET_BOUNDARY)
         check = _RequestCheck(self._runs, call, call.reservation.max_output or _read_limit(request) or MAX_MODEL_OUTPUT)
         token = _request_check.set(check)
         try:
@@ -186,24 +173,13 @@ class _Handler(BaseCallbackHandler):
     ignore_chain = True
 
 
-class _BudgetMarker(_Handler):
-    """Passes a budget to the steps of subagents, which inherit their caller's handlers."""
-
-    def __init__(self, side_calls: _SideCalls) -> None:
-        self.side_calls = side_calls
-
-    def on_chat_model_start(self, *_: Any, **__: Any) -> None:
-        """Do nothing. Without this method, LangChain would convert each prompt to text."""
-
-
 class _SideCalls(_Handler):
-    """Reserves and counts the model calls beside the agent's own: those of its steps, and of wrapped models."""
+    """Reserves and counts the calls of wrapped models."""
 
     def __init__(self, runs: RunTracker) -> None:
         self._runs = runs
         self._calls: dict[str, Callable[[Reply | None], None] | None] = {}
         self._streaming: set[str] = set()
-        self.marker = _BudgetMarker(self)
         # An asynchronous call awaits this handler first, and so blocks no thread. A synchronous call runs it last, and ignores its errors.
         self.async_start = _Handler()
         self.async_start.on_chat_model_start = self._astart
@@ -217,9 +193,6 @@ class _SideCalls(_Handler):
         if self._claim(run_id):
             with _protect_conversation(**details):
                 self._calls[str(run_id)] = await self._runs.abegin_side_call(*_read_size(serialized, messages, **details))
-
-    def on_llm_start(self, *_: Any, **__: Any) -> None:
-        self._runs.warn("The budget does not cover text completion models. Use a chat model.")
 
     def on_llm_end(self, response: Any, *, run_id: Any, **_: Any) -> None:
         self._end(str(run_id), _read_result(response))
@@ -314,45 +287,32 @@ def _read_result(response: Any) -> Reply | None:
     return next((_read_reply(choice.message) for choice in response.generations[0] if hasattr(choice, "message")), None)
 
 
-def _get_step() -> dict[str, Any]:
-    return (var_child_runnable_config.get() or {}).get("configurable", {})
-
-
-def _find_side_calls() -> _SideCalls | None:
-    # Only a step's function for reading has its graph's channels.
-    arguments = getattr(_get_step().get("__pregel_read"), "args", ())
-    own = next((getattr(channels[_BUDGET], "side_calls", None) for channels in arguments if isinstance(channels, dict) and _BUDGET in channels), None)
-    handlers = getattr((var_child_runnable_config.get() or {}).get("callbacks"), "handlers", [])
-    return own or next((handler.side_calls for handler in reversed(handlers) if isinstance(handler, _BudgetMarker)), None)
-
-
 def _is_reserved() -> bool:
     """Return whether an agent's own call is in flight in this context, within that agent's budget."""
     check = _request_check.get()
     return check is not None and check.has_limit
 
 
+class _SummaryError(Exception):
+    """LangChain replaces the conversation with the text of a summary's error. This error has no text, so the step fails and changes nothing."""
+
+    def __str__(self) -> str:
+        raise self.args[0] from None
+
+
 @contextmanager
 def _protect_conversation(metadata: Any = None, **_: Any) -> Iterator[None]:
-    """Fail the step of a rejected summary, because LangChain would replace the conversation with the error's text."""
     try:
         yield
     except HAPError as error:
-
-        def reject_writes(_: Any, cause: HAPError = error) -> None:
-            raise cause
-
         if (metadata or {}).get("lc_source") == "summarization":
-            _get_step()["__pregel_send"] = reject_writes
+            raise _SummaryError(error) from None
         raise
 
 
+# LangChain's public way to add a handler within a context. The variable is set only during the agent's own call.
 _request_check: ContextVar[_RequestCheck | None] = ContextVar("hyperspace", default=None)
 register_configure_hook(_request_check, inheritable=False)
-# A middleware cannot set a variable for the steps of the others, so these hooks look their handlers up.
-register_configure_hook(SimpleNamespace(get=lambda: None if _is_reserved() else getattr(_find_side_calls(), "async_start", None)), inheritable=False)
-register_configure_hook(SimpleNamespace(get=lambda: None if _is_reserved() else _find_side_calls()), inheritable=False)
-register_configure_hook(SimpleNamespace(get=lambda: getattr(_find_side_calls(), "marker", None)), inheritable=True)
 
 
 def _to_block(file: File) -> dict[str, Any]:
@@ -430,6 +390,9 @@ def _complete(model: BaseChatModel, settings: dict[str, Any], prompt: str, max_t
     fields = {name: for_reflection(value) for name in _REQUEST_FIELDS if (value := getattr(model, name, None))}
     fields |= {name: None for name in _RUN_FIELDS if getattr(model, name, None)}
     fields |= {"n": 1} if getattr(model, "n", None) else {}
+    # The tracker counts a reflection itself, even if the model is wrapped.
+    if isinstance(handlers := getattr(model, "callbacks", None), list):
+        fields["callbacks"] = [handler for handler in handlers if not isinstance(handler, _Handler)]
     options = for_reflection(settings)
     # Anthropic rejects a limit below the thinking budget.
     thinking = options.get("thinking") or getattr(model, "thinking", None) or {}

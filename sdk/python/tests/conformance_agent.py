@@ -67,7 +67,7 @@ async def create_langchain_agent():
 
     hyperspace = HyperspaceMiddleware(**options)
     agent = create_agent(
-        ChatOpenAI(model="support", base_url=job["url"], api_key="none", streaming=job["streams"], store=False, model_kwargs={"user": "provider-user"}),
+        ChatOpenAI(model="support", base_url=job["url"], api_key=job["apiKey"], streaming=job["streams"], store=False, model_kwargs={"user": "provider-user"}),
         [StructuredTool.from_function(f, handle_tool_error=True, return_direct=f is route) for f in (refund, query, total, cancel, route)],
         system_prompt=SystemMessage([{"type": "text", "text": INSTRUCTIONS, "cache_control": {"type": "ephemeral"}}]),
         middleware=[hyperspace, HumanInTheLoopMiddleware({"cancel": True})],
@@ -101,7 +101,7 @@ async def create_openai_agent():
         mcp_servers=[server],
         tool_use_behavior={"stop_at_tool_names": ["route"]},
     )
-    provider = hyperspace.wrap_provider(OpenAIProvider(base_url=job["url"], api_key="none", use_responses=False))
+    provider = hyperspace.wrap_provider(OpenAIProvider(base_url=job["url"], api_key=job["apiKey"], use_responses=False))
     config = RunConfig(model_provider=provider, tracing_disabled=True, model_settings=ModelSettings(extra_args={"hyperspace": RUN_OPTIONS}))
 
     async def run(task):

@@ -153,7 +153,7 @@ class LangChainTests(FeatureTest):
         logging.disable(logging.NOTSET)
         with self.assertLogs("hap_sdk") as logs:
             self.create(later=[dynamic_prompt(lambda _: "Replaced.")])("Hi.")
-        self.assertIn("lacks the lessons", logs.output[0])
+        self.assertIn("lacks the lessons", logs.output[-1])
 
     def test_later_fallback_without_the_limit_is_not_called(self):
         from langchain.agents.middleware import ModelFallbackMiddleware
@@ -168,7 +168,7 @@ class LangChainTests(FeatureTest):
         clients = {"http_client": httpx.Client(transport=self.transport), "http_async_client": httpx.AsyncClient(transport=self.transport)}
         return ChatOpenAI(model="m", api_key="none", use_responses_api=True, max_tokens=max_tokens, **clients)
 
-    async def test_model_of_another_middleware_is_counted_once_or_rejected_unpaid(self):
+    async def test_wrapped_model_of_another_middleware_is_counted_once_or_rejected_unpaid(self):
         from langchain.agents import create_agent
         from langchain.agents.middleware import LLMToolSelectorMiddleware, SummarizationMiddleware, before_agent
         from langgraph.checkpoint.memory import InMemorySaver
@@ -192,14 +192,13 @@ class LangChainTests(FeatureTest):
             with self.subTest(name=name, order=order, is_async=is_async):
                 self.create()
                 self.requests.clear()
-                unlimited = build(self.create_model())
+                unaffordable = build(self.hyperspace.wrap(self.create_model(10_000)))
                 with self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED"):
-                    await run(unlimited)
-                self.assertEqual((self.requests, [message.text for message in unlimited.get_state(thread).values["messages"]]), ([], texts))
-                for model in (self.create_model(100), self.hyperspace.wrap(self.create_model())):
-                    self.assertEqual(list(await run(build(model))), ["messages"])
+                    await run(unaffordable)
+                self.assertEqual((self.requests, [message.text for message in unaffordable.get_state(thread).values["messages"]]), ([], texts))
+                await run(build(self.hyperspace.wrap(self.create_model())))
                 self.hyperspace.flush()
-                self.assertEqual((len(self.requests), max(usage["tokens"] for usage in self.sent("usage"))), (4, 360))
+                self.assertEqual((len(self.requests), max(usage["tokens"] for usage in self.sent("usage"))), (2, 180))
                 self.calls.clear()
 
     def test_configurable_model_and_fallbacks_receive_the_limit(self):
@@ -245,46 +244,26 @@ class LangChainTests(FeatureTest):
         self.hyperspace.flush()
         return max(usage["tokens"] for usage in self.sent("usage"))
 
-    async def test_subagent_is_counted_in_the_nearest_budget_or_rejected_unpaid(self):
-        from langchain.agents import create_agent
+    def test_model_that_is_not_wrapped_is_not_counted_and_one_warning_says_so(self):
         from langchain.agents.middleware import before_agent
-        from langchain_core.tools import tool
 
-        from hap_sdk.langchain import HyperspaceMiddleware
+        logging.disable(logging.NOTSET)
+        run = self.create(later=[before_agent(lambda state, runtime: self.create_model().invoke("Is it safe?") and None, name="guard")])
+        with self.assertLogs("hap_sdk") as logs:
+            run("Hi.")
+            run("Hello.")
+        self.assertEqual((len(self.requests), self.count_tokens(), ["covers only" in line for line in logs.output]), (4, 180, [True]))
 
-        other = SyncHAPClient()
-        other._caller = SimpleNamespace(call=lambda *_, **__: self.call("agent.step", {}))
-        kinds = {
-            "plain": lambda: [],
-            "same budget": lambda: [self.hyperspace],
-            "no budget": lambda: [HyperspaceMiddleware(client=other, reflect=False)],
-            "own budget": lambda: [HyperspaceMiddleware(client=other, reflect=False, max_tokens=9000)],
-        }
-        arguments = {"messages": ["Help."]}, {"callbacks": [], "configurable": {"thread_id": "own"}}
+    def test_reflection_stays_out_of_the_stream_and_a_wrapped_agent_model_counts_once(self):
+        from langchain.agents import create_agent
+        from langchain.agents.middleware import after_agent
 
-        async def run(limit, middleware):
-            subagent = create_agent(self.create_model(limit), middleware=middleware)
-
-            async def adelegate(state=None, runtime=None):
-                await subagent.ainvoke(*arguments)
-
-            delegate = adelegate if is_async else lambda state=None, runtime=None: subagent.invoke(*arguments) and None
-            hooks = [] if is_tool else [before_agent(delegate, name="delegating")]
-            agent = create_agent(self.create_model(100), [tool("ask", description="Ask.")(delegate)], middleware=[*hooks, self.hyperspace])
-            self.outputs = [[call_of("ask", "{}")]] if is_tool else []
-            self.requests.clear()
-            return await agent.ainvoke({"messages": ["Hi."]}) if is_async else agent.invoke({"messages": ["Hi."]})
-
-        for kind, is_tool, is_async in itertools.product(kinds, (True, False), (False, True)):
-            with self.subTest(kind=kind, is_tool=is_tool, is_async=is_async):
-                self.create()
-                self.calls.clear()
-                await run(100, kinds[kind]())
-                self.assertEqual(self.count_tokens(), 90 * (len(self.requests) - (kind == "own budget")))
-                with self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED"):
-                    await run(None, [])
-                self.assertNotIn("Help.", str(self.requests))
-                self.hyperspace.close()
+        self.create()
+        self.prompts = ["Reflect."]
+        model = self.hyperspace.wrap(self.create_model(100).model_copy(update={"disable_streaming": True}))
+        agent = create_agent(model, middleware=[after_agent(lambda state, runtime: self.hyperspace.flush(), name="flushing"), self.hyperspace])
+        streamed = list(agent.stream({"messages": ["Hi."]}, stream_mode="messages"))
+        self.assertEqual((len(self.requests), len(streamed), self.count_tokens()), (2, 1, 180))
 
     async def test_unfinished_stream_counts_its_whole_limit_and_a_rejected_request_nothing(self):
         for kind in ("dropped", "broken", "closed"):
@@ -317,29 +296,6 @@ class LangChainTests(FeatureTest):
         retry = ModelRetryMiddleware(max_retries=1, initial_delay=0, on_failure="error")
         self.assertRaisesRegex(Exception, "BUDGET_EXCEEDED", self.create(later=[retry], streaming=True), "Hi.")
         self.assertAlmostEqual(self.count_tokens(), 900, delta=50)
-
-    def test_thread_needs_the_context_of_its_run_to_be_counted(self):
-        from langchain.agents.middleware import before_agent
-        from langchain_core.runnables.config import ContextThreadPoolExecutor
-
-        @before_agent
-        def guard(state, runtime):
-            with executor(1) as pool:
-                pool.submit(self.create_model(100).invoke, "Is it safe?").result()
-
-        for executor, tokens in ((ThreadPoolExecutor, 90), (ContextThreadPoolExecutor, 180)):
-            self.create(later=[guard])("Hi.")
-            self.assertEqual(self.count_tokens(), tokens)
-
-    def test_text_completion_model_causes_a_warning(self):
-        from langchain.agents.middleware import before_agent
-        from langchain_core.language_models import FakeListLLM
-
-        logging.disable(logging.NOTSET)
-        guard = before_agent(lambda state, runtime: FakeListLLM(responses=["Yes."]).invoke("Is it safe?") and None, name="guard")
-        with self.assertLogs("hap_sdk") as logs:
-            self.create(later=[guard])("Hi.")
-        self.assertIn("Use a chat model", logs.output[0])
 
     def test_hosted_failure_is_recorded(self):
         self.outputs = [[FAILURE, ANSWER]]

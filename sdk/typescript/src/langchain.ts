@@ -1,7 +1,7 @@
 // LangChain's types are declared by their shapes, so that the package needs no copy of LangChain.
+import { AsyncLocalStorage } from '#node'
 import { type ToolCall, readHostedCall, readHostedTools } from './calls.js'
 import { describeContent } from './conversations.js'
-import { type StepHandler, declareChannel, getStepConfig, getStepHandler, leaveStep, observeSteps } from './langchain-steps.js'
 import { safeMaxOutput } from './meter.js'
 import { Middleware, copyOptions, copySettings, lowerLimits, readChoices, readLimit } from './middleware.js'
 import type { MiddlewareOptions, ModelCall, Reply, RunOptions, SideCall, Turn } from './runs.js'
@@ -34,10 +34,12 @@ interface Model extends Record<string, unknown> {
   fields?: Record<string, unknown>
   caller: { onFailedAttempt(error: Error): unknown }
   bound?: Model
-  config?: { configurable?: object }
-  withConfig(config: object): { bound: Required<Model> }
+  config?: { configurable?: object; callbacks?: unknown }
+  withConfig(config: object): Model & { bound: Required<Model> }
+  withListeners(listeners: object): Model
+  bindTools?(...toolsAndOptions: unknown[]): Model
   _getModelInstance?(): Promise<Model>
-  invoke(prompt: string, options: object): Promise<Message>
+  invoke(prompt: string, options?: object): Promise<Message>
 }
 
 interface ModelResult {
@@ -50,8 +52,6 @@ type ModelStart = [
   id: string,
   parent?: string,
   extra?: { invocation_params?: object },
-  tags?: string[],
-  metadata?: { lc_source?: string },
 ]
 
 /** The prompts of one call. LangChain sends none before all are admitted, so they have one reservation. */
@@ -60,15 +60,6 @@ interface Batch {
   replies: Reply[]
   ended: number
   reservation?: ReturnType<RunTracker['beginSideCall']>
-}
-
-interface Registry {
-  /** The prompts of the calls that a handler has reserved. A side call has the function that ends it. */
-  prompts: WeakMap<object, ((reply: Reply) => void) | undefined>
-  /** The trackers that have a budget, by the channel that their middleware adds to a graph. */
-  budgets: Map<string, WeakRef<RunTracker>>
-  /** The prototypes whose streams are observed. */
-  prototypes: WeakSet<object>
 }
 
 interface Request {
@@ -84,49 +75,52 @@ interface Request {
 // LangChain has no common name for a model's limit of output tokens.
 const outputLimits = ['maxTokens', 'maxCompletionTokens', 'maxOutputTokens', 'numPredict']
 const unfinished: Reply = { text: '', isUnfinished: true }
-// A process can load this module twice, as ESM and as CommonJS.
-const registry: Registry = (Object(globalThis)[Symbol.for('hyperspace.langchain')] ??= {
-  prompts: new WeakMap(),
-  budgets: new Map(),
-  prototypes: new WeakSet(),
-})
+// No callback reports a stream that its reader leaves. This timeout is shorter than the time for which other calls wait for its reservation.
+const idleTimeoutMs = 100_000
+const budgetBoundary =
+  "The budget covers only the agent's own model calls and paid tools. Pass the models of summaries, subagents and tools through hyperspace.wrap(), " +
+  'or send all requests through the gateway with a limited token.'
 
 /**
  * Middleware for LangChain's `createAgent` that records the agent's runs, adds its lessons to its instructions, and enforces a budget. A call passes its
  * `RunOptions` in `configurable.hyperspace`. The only error that it adds to a model call has BUDGET_EXCEEDED as its `cause`.
  *
- * The budget also covers the chat models of tools, of other middleware, and of subagents without their own budget. If such a call is left unfinished,
- * its whole output limit counts. Embeddings and text completion models are not covered.
+ * The budget covers the agent's own model calls, the models passed to `wrap`, and paid tools. To limit every call, use the gateway with a limited token.
  */
 export class HyperspaceMiddleware extends Middleware<AgentResult> {
   // Checkpoints store this name, so another instance can resume a run only if it is constant.
   readonly name = 'HyperspaceMiddleware'
+  #sideCalls: SideCalls | undefined
 
   constructor(options: MiddlewareOptions = {}) {
     super(new RunTracker(options, true))
-    if (this.runs.meter.hasLimit) Object.assign(this, { stateSchema: declareChannel(registerBudget(this.runs)) })
   }
 
-  /** Returns a copy of another model, such as that of summaries, that the budget covers even outside a run. Its default limit is 4,096 output tokens. */
+  /**
+   * Returns a copy of another model, such as that of summaries, that the budget covers. Its default limit is 4,096 output tokens. That whole limit counts if
+   * a call is aborted, or has no output for 100 seconds.
+   */
   wrap<M extends { invoke: unknown }>(model: M): M {
     const inner = model as unknown as Model
     if (!inner.invoke || inner.bound || inner._getModelInstance) throw new TypeError("Expected a provider's chat model, such as new ChatOpenAI().")
     if (!this.runs.meter.hasLimit) return model
-    observeStreams(inner)
-    const callbacks = addHandler(inner.callbacks, new SideCalls('hyperspace-model', () => this.runs))
-    return copyModel(inner, readLimit(inner) ?? safeMaxOutput, false, { callbacks }) as unknown as M
+    this.#sideCalls ??= new SideCalls(this.runs)
+    const callbacks = addHandler(inner.callbacks, this.#sideCalls)
+    return protectConversation(copyModel(inner, readLimit(inner) ?? safeMaxOutput, false, { callbacks })) as unknown as M
+  }
+
+  override close(): Promise<void> {
+    this.#sideCalls?.abandonAll()
+    return super.close()
   }
 
   // A wrapToolCall hook would make the exceptions of tools fatal, so the results are read from the messages.
   readonly wrapModelCall = async <Response>(input: object, handler: (request: never) => Response | Promise<Response>): Promise<Response> => {
     const request = input as Request
     const model = await resolveModel(request.model, request.runtime.configurable)
-    if (this.runs.meter.hasLimit) observeStreams(model)
     const content = [request.systemMessage.content, request.messages.map(message => [message.content, message.tool_calls])]
     const tools = request.tools.map(tool => [tool.name, tool.description])
-    if (this.runs.meter.usage && getStep()?.findRuns() !== this.runs) {
-      this.runs.warn('The budget cannot see the model calls of other middleware. Pass their models through hyperspace.wrap().')
-    }
+    if (this.runs.meter.hasLimit && !this.#sideCalls) this.runs.warn(budgetBoundary)
     const call = await this.runs.beginCall(readTurn(model, request), [content, tools], readLimit(model), request.runtime.signal)
     const changed = {
       ...request,
@@ -139,7 +133,9 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     try {
       const fields = countsRejected ? this.#countRejectedAnswers(model, call) : undefined
       if (call.maxOutput || fields) changed.model = rebind(request.model, copyModel(model, call.maxOutput, false, fields), call.maxOutput)
-      response = await call.send(() => observer.observe(() => handler(changed as never)))
+      changed.model = observe(changed.model, observer)
+      const send = () => call.send(() => handler(changed as never))
+      response = await (this.#sideCalls?.agentCall.run(observer, send) ?? send())
     } catch (error) {
       const rejected = findRejectedAnswer(error)
       if (rejected) observer.finish({ ...rejected, requested: [], hasFailed: true })
@@ -154,8 +150,9 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const message = structured.messages?.[0] ?? (response as Message)
     message.response_metadata.hyperspace = call.info
     const reply = readReply(message)
-    // A later middleware can turn the model's error into an answer.
-    if (observer.hasFailed) observer.fail()
+    reply.isCounted = this.#sideCalls?.counted.has(message) ?? false
+    // A later middleware can turn the model's error into an answer. Unlike a fallback model's answer, that one has no usage.
+    if (observer.hasFailed && !reply.usage) observer.fail()
     else observer.finish(structured.messages ? { ...reply, text: JSON.stringify(structured.structuredResponse) ?? '', requested: [] } : reply)
     return response
   }
@@ -195,62 +192,60 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
   }
 }
 
-/** A callback handler that reserves and counts the model calls beside the agent's own: those of one step, or of a wrapped model. */
-class SideCalls implements StepHandler {
+/** A callback handler that reserves and counts the calls of wrapped models. */
+class SideCalls {
+  readonly name = 'hyperspace-model'
   readonly awaitHandlers = true
   readonly raiseError = true
-  /** Whether the step holds the reservation of the agent's own call. */
-  isInAgentCall = false
-  readonly #calls = new Map<string, (reply?: Reply) => void>()
+  /** The agent's call that is in flight in the current context. A call inside it cannot wait for its reservation. */
+  readonly agentCall = new AsyncLocalStorage<ModelObserver>()
+  /** The answers that this handler has counted. */
+  readonly counted = new WeakSet<Message>()
+  readonly #calls = new Map<string, { end(reply?: Reply): void; idleTimer: NodeJS.Timeout; hasOutput?: true }>()
   readonly #batches = new WeakMap<object, Batch>()
-  readonly #streaming = new Set<string>()
-  #summaryError: unknown
 
-  constructor(
-    readonly name: 'hyperspace-step' | 'hyperspace-model',
-    readonly findRuns: () => RunTracker | undefined,
-  ) {}
+  constructor(private readonly runs: RunTracker) {}
 
   copy(): this {
     return this
   }
 
   async handleChatModelStart(...start: ModelStart): Promise<void> {
-    const [, [prompt], id, , extra = {}, , metadata] = start
+    const [, [prompt], id, , extra = {}] = start
     const batch = this.#batches.get(extra) ?? { starts: [], replies: [], ended: 0 }
     this.#batches.set(extra, batch)
     batch.starts.push(start)
-    // LangChain starts all handlers together. The agent's observer has the first choice, then the step, and then the model.
+    // LangChain starts all handlers together. If the agent's own model is wrapped, its observer counts the call.
     await Promise.resolve()
-    if (this.name === 'hyperspace-model') await Promise.resolve()
-    const runs = registry.prompts.has(prompt) ? undefined : this.findRuns()
-    if (!runs) return
-    registry.prompts.set(prompt, reply => this.#calls.get(id)?.(reply))
-    try {
-      batch.reservation ??= runs.beginSideCall(readBatch(batch), this.isInAgentCall)
-      const release = await batch.reservation
-      this.#calls.set(id, reply => {
-        this.#calls.delete(id)
-        this.#streaming.delete(id)
-        if (reply) batch.replies.push(reply)
-        if (++batch.ended === batch.starts.length) release(...batch.replies)
-      })
-    } catch (error) {
-      if (metadata?.lc_source === 'summarization') this.#summaryError = error
-      throw error
+    const observer = this.agentCall.getStore()
+    if (observer?.prompt === prompt) return
+    batch.reservation ??= this.runs.beginSideCall(readBatch(batch), observer !== undefined)
+    const release = await batch.reservation
+    const idleTimer = setTimeout(() => end(unfinished), idleTimeoutMs).unref()
+    const end = (reply?: Reply) => {
+      clearTimeout(idleTimer)
+      this.#calls.delete(id)
+      if (reply) batch.replies.push(reply)
+      if (++batch.ended === batch.starts.length) release(...batch.replies)
     }
+    this.#calls.set(id, { end, idleTimer })
   }
 
   handleLLMStart(): void {
-    this.findRuns()?.warn('The budget does not cover text completion models. Use a chat model.')
+    this.runs.warn('The budget does not cover text completion models. Use a chat model.')
   }
 
   handleLLMEnd(result: ModelResult, id: string): void {
-    this.#calls.get(id)?.(readResult(result))
+    const message = result.generations[0]?.[0]?.message
+    if (message && this.#calls.has(id)) this.counted.add(message)
+    this.#calls.get(id)?.end(readResult(result))
   }
 
   handleLLMNewToken(_: unknown, __: unknown, id: string): void {
-    if (this.#calls.has(id)) this.#streaming.add(id)
+    const call = this.#calls.get(id)
+    if (!call) return
+    call.hasOutput = true
+    call.idleTimer.refresh()
   }
 
   handleChatModelStreamEvent(event: unknown, id: string): void {
@@ -258,19 +253,17 @@ class SideCalls implements StepHandler {
   }
 
   handleLLMError(error: unknown, id: string): void {
-    const isPaid = this.#streaming.has(id) || /Abort|Timeout/.test(Object(error).name)
-    this.#calls.get(id)?.(isPaid ? unfinished : undefined)
+    const call = this.#calls.get(id)
+    const isPaid = call?.hasOutput || /Abort|Timeout/.test(Object(error).name)
+    call?.end(isPaid ? unfinished : undefined)
   }
 
-  end(): void {
-    // A stream that is dropped without being closed has no end.
-    for (const end of this.#calls.values()) end(unfinished)
-    // LangChain would replace the conversation with the error's text.
-    if (this.#summaryError) throw new Error(`The summary was not requested. ${this.#summaryError}`, { cause: this.#summaryError })
+  abandonAll(): void {
+    for (const call of this.#calls.values()) call.end(unfinished)
   }
 }
 
-/** A callback handler that sees the model calls below all later middleware, and reserves those that the agent's reservation does not cover. */
+/** A callback handler that sees the calls of the agent's model below all later middleware, and reserves their repetitions. */
 class ModelObserver {
   readonly name = `hyperspace-${crypto.randomUUID()}`
   readonly awaitHandlers = true
@@ -290,21 +283,8 @@ class ModelObserver {
     private reserved: number | undefined,
   ) {}
 
-  async observe<T>(callModel: () => T | Promise<T>): Promise<T> {
-    const config = getStepConfig()
-    const step = this.runs.meter.hasLimit ? getStep() : undefined
-    const { callbacks } = config
-    config.callbacks = addHandler(callbacks, this)
-    if (step) step.isInAgentCall = true
-    try {
-      return await callModel()
-    } finally {
-      config.callbacks = callbacks
-      if (step) step.isInAgentCall = false
-    }
-  }
-
   finish(reply: Reply): void {
+    if (reply.isCounted) this.#countPaid()
     // The last call need not be the one that gave the answer.
     this.call.finish({ ...reply, usage: this.#paid?.usage ?? reply.usage })
     for (const release of this.#releases) release()
@@ -318,7 +298,6 @@ class ModelObserver {
 
   async handleChatModelStart(...start: ModelStart): Promise<void> {
     this.prompt = start[1][0]
-    if (this.runs.meter.hasLimit) registry.prompts.set(this.prompt, undefined)
     this.#countPaid()
     if (this.#partial) this.call.count({ text: this.#partial })
     this.#partial = ''
@@ -355,41 +334,36 @@ class ModelObserver {
   }
 }
 
-function registerBudget(runs: RunTracker): string {
-  let number = 1
-  while (registry.budgets.get(`_hyperspaceBudget${number}`)?.deref()) number++
-  const channel = `_hyperspaceBudget${number}`
-  registry.budgets.set(channel, new WeakRef(runs))
-  observeSteps(createStep)
-  return channel
+/** Returns a model that reports an agent's calls to a callback handler. */
+function observe(model: Model, observer: ModelObserver): Model {
+  if (model.bound) return model.withConfig({ callbacks: addHandler(model.config?.callbacks, observer) })
+  if (!model.bindTools) return model
+  // A binding would hide the model's profile from the agent, so it is created last. Only a binding, which withListeners returns, merges callbacks.
+  return decorate(model, { bindTools: (...tools: unknown[]) => observe(model.bindTools!(...tools).withListeners({}), observer) })
 }
 
-function createStep(hasChannel: (name: string) => boolean): SideCalls {
-  // A subagent without a budget has that of the step that calls it.
-  const caller = getStep()
-  const findOwn = () => [...registry.budgets].find(([channel]) => hasChannel(channel))?.[1].deref()
-  const step = new SideCalls('hyperspace-step', () => findOwn() ?? caller?.findRuns())
-  step.isInAgentCall = caller?.isInAgentCall ?? false
-  return step
-}
-
-// No callback reports a stream that its reader leaves early, so this extends the base class of all chat models.
-function observeStreams(model: Model): void {
-  let base = Object.getPrototypeOf(model)
-  while (base && !Object.hasOwn(base, '_generateUncached')) base = Object.getPrototypeOf(base)
-  if (!base || registry.prototypes.has(base)) return
-  registry.prototypes.add(base)
-  const stream = base._streamIterator
-  base._streamIterator = async function* (input: unknown, options?: { callbacks?: unknown }) {
-    let prompt: Message[] = []
-    const handleChatModelStart = (...start: ModelStart) => void (prompt = start[1][0])
-    const callbacks = addHandler(options?.callbacks ?? getStepConfig().callbacks, { name: 'hyperspace-stream', awaitHandlers: true, handleChatModelStart })
+/** LangChain replaces the conversation with the text of a summary's error. This model's error has no text, so the step fails and changes nothing. */
+function protectConversation(model: Model): Model {
+  async function invoke(prompt: string, options?: { metadata?: { lc_source?: string } }): Promise<Message> {
     try {
-      yield* stream.call(this, input, { ...options, callbacks })
-    } finally {
-      registry.prompts.get(prompt)?.(unfinished)
+      return await model.invoke(prompt, options)
+    } catch (cause) {
+      if (options?.metadata?.lc_source !== 'summarization') throw cause
+      throw new SummaryError(`The summary failed. ${cause}`, { cause })
     }
   }
+  return decorate(model, { invoke })
+}
+
+class SummaryError extends Error {
+  override toString(): never {
+    throw new Error(this.message, { cause: this.cause })
+  }
+}
+
+/** Returns a view of a model with some other methods. The model does not change. */
+function decorate(model: Model, methods: Record<string, unknown>): Model {
+  return new Proxy(model, { get: (_, name: string) => (Object.hasOwn(methods, name) ? methods[name] : model[name]) })
 }
 
 /** Returns the provider's model that a binding or a configurable model calls in this run. */
@@ -404,10 +378,6 @@ function rebind(original: Model, model: Model, limit: number | undefined): Model
   if (!original.bound) return model
   const kwargs = limit ? lowerLimits(original.kwargs ?? {}, limit) : original.kwargs
   return new original.constructor({ ...original.lc_kwargs, kwargs, bound: rebind(original.bound, model, limit) })
-}
-
-function getStep(): SideCalls | undefined {
-  return getStepHandler() as SideCalls | undefined
 }
 
 function readSideCall([model, [prompt], , , extra]: ModelStart): SideCall {
@@ -447,7 +417,10 @@ function readTurn(model: Model, { systemMessage, messages, tools, modelSettings,
       const options = { ...copyOptions(modelSettings), callbacks: [], signal: new AbortController().signal }
       // Anthropic rejects a limit below the thinking budget.
       const thinking = (model.thinking as { budget_tokens?: number } | undefined)?.budget_tokens ?? 0
-      return readReply(await leaveStep(() => copyModel(model, maxTokens + thinking, true).invoke(prompt, options)))
+      // The tracker counts a reflection itself, even if the model is wrapped.
+      const handlers: object[] = Object(model.callbacks).handlers ?? model.callbacks ?? []
+      const callbacks = handlers.filter(handler => !(handler instanceof SideCalls))
+      return readReply(await copyModel(model, maxTokens + thinking, true, { callbacks }).invoke(prompt, options))
     },
   }
 }

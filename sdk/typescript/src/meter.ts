@@ -3,7 +3,7 @@ import { HyperspaceError } from './errors.js'
 
 /** The limits of all runs of one middleware together. By default, there are none. */
 export interface BudgetOptions {
-  /** The maximum cost of model calls and paid tools, in USDC. */
+  /** The maximum cost of the agent's own model, the models passed to `wrap`, and paid tools, in USDC. Other models are not counted. */
   budget?: number
   /** The maximum number of input and output tokens. */
   maxTokens?: number

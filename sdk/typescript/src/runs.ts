@@ -105,6 +105,8 @@ export interface Reply {
   hasFailed?: boolean
   /** Whether a side call ended before its usage arrived. The provider may charge for output that nobody read. */
   isUnfinished?: boolean
+  /** Whether the answer is that of a side call, which has counted it. */
+  isCounted?: boolean
   /** The reported tokens. The input includes cached tokens, and the output includes reasoning. */
   usage?: { input: number | undefined; output: number | undefined; cacheWrite?: number | undefined; total?: number | undefined } | undefined
 }
@@ -291,7 +293,7 @@ export class RunTracker {
       send: async request => (this.#poller ? this.#poller.protect(request, signal) : request()),
       count: reply => this.#count(size, reply),
       finish: reply => {
-        this.#count(size, reply)
+        if (!reply.isCounted) this.#count(size, reply)
         this.meter.release(reservation)
         const output = (reply.usage?.output ?? 0) / (turn.choices ?? 1)
         if (this.meter.usage && output > (reservation.maxOutput ?? maxOutput ?? Infinity) + (turn.reasoning ?? 0)) {
@@ -330,8 +332,8 @@ export class RunTracker {
     const reservation = await this.meter.reserve(size)
     if (reservation.maxOutput) {
       this.meter.release(reservation)
-      const remedy = 'Give that model a lower limit, pass it through hyperspace.wrap(), or set a larger budget.'
-      throw new HyperspaceError('BUDGET_EXCEEDED', `The budget cannot cover ${choices * maxOutput} output tokens of a middleware's or tool's model. ${remedy}`)
+      const remedy = 'Give that model a lower limit, or set a larger budget.'
+      throw new HyperspaceError('BUDGET_EXCEEDED', `The budget cannot cover ${choices * maxOutput} output tokens of a wrapped model. ${remedy}`)
     }
     return (...replies) => {
       if (replies.some(reply => reply.isUnfinished)) {

@@ -8,7 +8,8 @@ export const folderOf = (): undefined => undefined
 
 export class AsyncLocalStorage {
   constructor() {
-    throw new HyperspaceError('OPERATION_DENIED', 'watch() requires Node.js. Call the agent without it, and rate a run that throws with reward: false.')
+    const remedy = 'Rate a run that throws with reward: false, and limit other models with a token of the gateway.'
+    throw new HyperspaceError('OPERATION_DENIED', `watch() requires Node.js, and so does wrap() for LangChain. ${remedy}`)
   }
 }
 

@@ -298,7 +298,7 @@ test('an MCP tool that is not wrapped causes one warning with the remedy', async
 })
 
 test('the middleware uses no Node.js module', () => {
-  for (const name of 'ai calls claude-agent conversations langchain langchain-steps meter middleware openai-agents outbox reflection reporter runs'.split(' ')) {
+  for (const name of 'ai calls claude-agent conversations langchain meter middleware openai-agents outbox reflection reporter runs'.split(' ')) {
     assert.doesNotMatch(readFileSync(new URL(`../dist/esm/${name}.js`, import.meta.url), 'utf8'), /'node:|(?<!\.)\b(process|Buffer)\.\w/)
   }
 })

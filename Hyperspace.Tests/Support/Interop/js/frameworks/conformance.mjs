@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { z } from 'zod'
 
-const { adapter, url, tasks, streams, server, rates, ...options } = JSON.parse(process.argv[2])
+const { adapter, url, apiKey, tasks, streams, server, rates, ...options } = JSON.parse(process.argv[2])
 // A framework must not reach the internet, where LangChain looks for a tokenizer.
 const { fetch } = globalThis
 globalThis.fetch = (target, init) => (String(target).startsWith(url) ? fetch(target, init) : Promise.resolve(new Response('', { status: 404 })))
@@ -58,13 +58,13 @@ async function createAiSdkAgent(model, providerOptions) {
 const adapters = {
   async 'ai-sdk'() {
     const { createOpenAI } = await import('@ai-sdk/openai')
-    return createAiSdkAgent(createOpenAI({ baseURL: url, apiKey: 'none' }).chat('support'), { openai: { store: false, user: 'provider-user' } })
+    return createAiSdkAgent(createOpenAI({ baseURL: url, apiKey }).chat('support'), { openai: { store: false, user: 'provider-user' } })
   },
 
   async 'ai-sdk-anthropic'() {
     const { createAnthropic } = await import('@ai-sdk/anthropic')
     const anthropic = { thinking: { type: 'enabled', budgetTokens: 1024 }, metadata: { userId: 'provider-user' } }
-    return createAiSdkAgent(createAnthropic({ baseURL: new URL('v1', url).href, apiKey: 'none' })('claude-sonnet-4-5'), { anthropic })
+    return createAiSdkAgent(createAnthropic({ baseURL: new URL('v1', url).href, apiKey })('claude-sonnet-4-5'), { anthropic })
   },
 
   async 'langchain-js'() {
@@ -74,7 +74,7 @@ const adapters = {
     const { ChatOpenAI } = await import('@langchain/openai')
     const hyperspace = await createMiddleware('langchain')
     const mcp = new MultiServerMCPClient({ database: { transport: 'stdio', command: process.execPath, args: [server] } })
-    const fields = { model: 'support', apiKey: 'none', configuration: { baseURL: url }, user: 'provider-user', modelKwargs: { store: false } }
+    const fields = { model: 'support', apiKey, configuration: { baseURL: url }, user: 'provider-user', modelKwargs: { store: false } }
     const tools = mapFunctions((name, execute) => tool(execute, { name, description: name, schema, returnDirect: name === 'route' }))
     const agent = createAgent({
       model: new ChatOpenAI(fields),
@@ -111,7 +111,7 @@ const adapters = {
       mcpServers: [mcp],
       toolUseBehavior: { stopAtToolNames: ['route'] },
     })
-    const modelProvider = hyperspace.wrapProvider(new OpenAIProvider({ baseURL: url, apiKey: 'none', useResponses: false }))
+    const modelProvider = hyperspace.wrapProvider(new OpenAIProvider({ baseURL: url, apiKey, useResponses: false }))
     const runner = new Runner({ modelProvider, tracingDisabled: true, modelSettings: { providerData: { user: 'provider-user', hyperspace: runOptions } } })
     async function run(input) {
       const result = await hyperspace.watch(() => runner.run(agent, input, { stream: streams }))

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { experimental_codeModeTool as codeModeTool } from '@ai-sdk/code-mode'
 import { createOpenAI } from '@ai-sdk/openai'
-import { RunnableBinding, RunnableLambda } from '@langchain/core/runnables'
+import { RunnableBinding } from '@langchain/core/runnables'
 import { Command, MemorySaver } from '@langchain/langgraph'
 import { ChatOpenAI, OpenAI } from '@langchain/openai'
 import { Agent, OpenAIProvider, Runner, applyPatchTool, handoff, hostedMcpTool, shellTool, tool as agentsTool, webSearchTool } from '@openai/agents'
@@ -39,13 +39,15 @@ const start = {
   langchain: (hyperspace, agent) => createAgent({ model: createChat(), middleware: [hyperspace], ...agent }).invoke({ messages: ['Hi.'] }),
 }
 
-async function attach(adapter, taskType = 'triage', maxTokens, format = 'esm') {
-  const { HyperspaceMiddleware } = await import(`../../../../../sdk/typescript/dist/${format}/${adapter}.js`)
-  const [sent, warnings] = [[], []]
+async function attach(adapter, taskType = 'triage', maxTokens, prompts) {
+  const { HyperspaceMiddleware } = await import(`../../../../../sdk/typescript/dist/esm/${adapter}.js`)
+  const [sent, warnings, boundaries] = [[], [], []]
   const call = async request => sent.push(request) && { instructions: 'A lesson.', exposure: { lessons: [], share: 0.1 }, warnings: [], runId: request.run?.id }
-  const client = { agent: { step: call }, learning: { feedback: call } }
-  const options = { client, taskType, maxTokens, reflect: false, onWarning: warning => warnings.push(warning) }
-  return { sent, warnings, hyperspace: new HyperspaceMiddleware(options) }
+  const beginReflection = async () => ({ id: 'reflection', prompt: prompts.pop(), maxTokens: 100 })
+  const client = { agent: { step: call }, learning: { feedback: call, beginReflection, endReflection: call } }
+  const onWarning = warning => (warning.includes('budget covers only') ? boundaries : warnings).push(warning)
+  const options = { client, taskType, maxTokens, reflect: Boolean(prompts), onWarning }
+  return { sent, warnings, boundaries, hyperspace: new HyperspaceMiddleware(options) }
 }
 
 // Each agent has a hosted MCP server, and returns the ID of its response.
@@ -197,15 +199,27 @@ test('langchain warns if a later middleware drops the lessons', async () => {
   }
 })
 
-test('langchain limits an earlier fallback, and rejects a later fallback or repetition', async () => {
+test('langchain limits an earlier fallback, and rejects a later wrapped fallback or repetition', async () => {
   const fallback = modelFallbackMiddleware(createChat())
   const repeating = { name: 'repeating', wrapModelCall: (request, handler) => handler(request).then(() => handler(request)) }
   const { hyperspace } = await attach('langchain', 'triage', 3000)
   requests.length = 0
   outputs.push(Response.json({}, { status: 500 }), [answer], Response.json({}, { status: 500 }))
   await start.langchain(hyperspace, { middleware: [fallback, hyperspace] })
-  for (const later of [fallback, repeating]) await assert.rejects(start.langchain(hyperspace, { middleware: [hyperspace, later] }), /BUDGET_EXCEEDED/)
+  const wrapped = modelFallbackMiddleware(hyperspace.wrap(createChat()))
+  for (const later of [wrapped, repeating]) await assert.rejects(start.langchain(hyperspace, { middleware: [hyperspace, later] }), /BUDGET_EXCEEDED/)
   assert.deepEqual(requests.map(request => request.max_output_tokens < 3000), [true, true, true, true])
+})
+
+test("langchain counts a later fallback's answer once, and records no crash", async () => {
+  for (const isWrapped of [true, false]) {
+    const { sent, hyperspace } = await attach('langchain', 'triage', 9000)
+    const model = createChat({ maxTokens: 100 })
+    outputs.push(Response.json({}, { status: 500 }))
+    await start.langchain(hyperspace, { middleware: [hyperspace, modelFallbackMiddleware(isWrapped ? hyperspace.wrap(model) : model)] })
+    await hyperspace.close()
+    assert.deepEqual([sent.at(-1).usage.tokens, sent.at(-1).run.crashed], [usage.total_tokens, false])
+  }
 })
 
 const summarizing = model => summarizationMiddleware({ model, trigger: { messages: 2 }, keep: { messages: 1 } })
@@ -214,23 +228,21 @@ const guarding = model => ({ name: 'guarding', beforeAgent: async () => void (aw
 const drafting = model => ({ name: 'drafting', wrapModelCall: (request, handler) => model.invoke('Draft it.').then(() => handler(request)) })
 
 for (const create of [summarizing, selecting, guarding, drafting]) {
-  test(`langchain counts the model of a ${create.name} middleware once, or rejects it unpaid`, async () => {
+  test(`langchain counts the wrapped model of a ${create.name} middleware once, or rejects it and keeps the conversation`, async () => {
     for (const order of ['slice', 'toReversed']) {
       const { sent, warnings, hyperspace } = await attach('langchain', 'triage', 9000)
       const thread = { configurable: { thread_id: 'thread' } }
       const build = model =>
         createAgent({ ...routing, model: createChat({ maxTokens: 100 }), middleware: [create(model), hyperspace][order](), checkpointer: new MemorySaver() })
       const input = { messages: ['One.', 'Two.', 'Three.'] }
-      const unlimited = build(createChat())
+      const unaffordable = build(hyperspace.wrap(createChat({ maxTokens: 10_000 })))
       requests.length = 0
-      await assert.rejects(unlimited.invoke(input, thread), /BUDGET_EXCEEDED/)
-      assert.deepEqual([requests, (await unlimited.graph.getState(thread)).values.messages.map(({ text }) => text)], [[], input.messages])
-      for (const model of [createChat({ maxTokens: 100 }), hyperspace.wrap(createChat())]) {
-        outputs.push([say('{"tools":["route"]}')])
-        await build(model).invoke(input, thread)
-      }
+      await assert.rejects(unaffordable.invoke(input, thread), /BUDGET_EXCEEDED/)
+      assert.deepEqual([requests, (await unaffordable.graph.getState(thread)).values.messages.map(({ text }) => text)], [[], input.messages])
+      outputs.push([say('{"tools":["route"]}')])
+      await build(hyperspace.wrap(createChat())).invoke(input, thread)
       await hyperspace.flush()
-      assert.deepEqual([requests.length, sent.at(-1).usage.tokens, warnings], [4, 4 * usage.total_tokens, []])
+      assert.deepEqual([requests.length, sent.at(-1).usage.tokens, warnings], [2, 2 * usage.total_tokens, []])
     }
   })
 }
@@ -238,7 +250,7 @@ for (const create of [summarizing, selecting, guarding, drafting]) {
 test("langchain counts a tool emulator's model in a stream that resumes after an approval", async () => {
   const { sent, hyperspace } = await attach('langchain', 'triage', 3000)
   const model = createChat({ maxTokens: 100 })
-  const middleware = [humanInTheLoopMiddleware({ interruptOn: { route: true } }), toolEmulatorMiddleware({ model }), hyperspace]
+  const middleware = [humanInTheLoopMiddleware({ interruptOn: { route: true } }), toolEmulatorMiddleware({ model: hyperspace.wrap(model) }), hyperspace]
   const agent = createAgent({ ...routing, model, middleware, checkpointer: new MemorySaver() })
   const thread = { configurable: { thread_id: 'thread' } }
   outputs.push(route('fraud'))
@@ -267,12 +279,21 @@ test('langchain resumes the run of another instance, and stores no trace of eith
   assert.doesNotMatch(JSON.stringify([Object.keys(result), await checkpointer.get(thread)]), /budget/i)
 })
 
-test('langchain separates the budgets of its ESM and CommonJS copies', async () => {
-  for (const { sent, warnings, hyperspace } of [await attach('langchain', 'triage', 9000), await attach('langchain', 'triage', 9000, 'cjs')]) {
-    await start.langchain(hyperspace, { middleware: [guarding(createChat({ maxTokens: 100 })), hyperspace] })
-    await hyperspace.flush()
-    assert.deepEqual([sent.at(-1).usage.tokens, warnings], [2 * usage.total_tokens, []])
-  }
+test('langchain counts no model that is not wrapped, and warns of that once', async () => {
+  const { sent, boundaries, hyperspace } = await attach('langchain', 'triage', 9000)
+  for (let run = 0; run < 2; run++) await start.langchain(hyperspace, { middleware: [guarding(createChat()), hyperspace] })
+  await hyperspace.flush()
+  assert.deepEqual([sent.at(-1).usage.tokens, boundaries.length], [2 * usage.total_tokens, 1])
+})
+
+test("langchain keeps a reflection out of the agent's stream, and counts a wrapped agent model once", async () => {
+  const { sent, hyperspace } = await attach('langchain', 'triage', 9000, ['Reflect.'])
+  const middleware = [{ name: 'flushing', afterAgent: () => hyperspace.flush() }, hyperspace]
+  const agent = createAgent({ model: hyperspace.wrap(createChat()), middleware })
+  requests.length = 0
+  const events = await Array.fromAsync(agent.streamEvents({ messages: ['Hi.'] }, { version: 'v2' }))
+  const streamed = events.filter(({ event }) => event === 'on_chat_model_start')
+  assert.deepEqual([requests.length, streamed.length, sent.at(-1).usage.tokens], [2, 1, 2 * usage.total_tokens])
 })
 
 test('langchain limits a configurable or bound model, and keeps its settings', async () => {
@@ -298,23 +319,27 @@ for (const [kind, abandon] of Object.entries({
     return assert.rejects(Array.fromAsync(stream))
   },
 })) {
-  test(`langchain counts the whole limit of a stream that is ${kind}, and releases it`, async () => {
+  test(`langchain counts the whole limit of a stream that is ${kind}, and releases it`, async ({ mock }) => {
+    mock.timers.enable({ apis: ['setTimeout'] })
     const { sent, warnings, hyperspace } = await attach('langchain', 'triage', 9000)
     const controller = new AbortController()
-    const beforeAgent = async () => void (await abandon(await createChat({ maxTokens: 5000 }).stream('Hi.', { signal: controller.signal }), controller))
     outputs.push(brokenStream())
-    await start.langchain(hyperspace, { middleware: [{ name: 'peeking', beforeAgent }, hyperspace] })
+    await abandon(await hyperspace.wrap(createChat({ maxTokens: 5000 })).stream('Hi.', { signal: controller.signal }), controller)
+    if (kind !== 'broken') mock.timers.tick(100_000)
+    await start.langchain(hyperspace)
     await hyperspace.flush()
     assert.equal(Math.floor(sent.at(-1).usage.tokens / 100), 50)
     assert.match(warnings.join(), /whole output limit/)
   })
 }
 
-test('langchain counts a closed stream outside a run, but no rejected request', async () => {
-  const model = (await attach('langchain', 'triage', 9000)).hyperspace.wrap(createChat({ maxTokens: 5000 }))
+test('langchain counts an abandoned stream when it closes, but no rejected request', async () => {
+  const { hyperspace } = await attach('langchain', 'triage', 9000)
+  const model = hyperspace.wrap(createChat({ maxTokens: 5000 }))
   outputs.push(Response.json({}, { status: 400 }), new Response(deltas))
   await assert.rejects(model.stream('Hi.'), /400/)
   for await (const _ of await model.stream('Hi.')) break
+  await hyperspace.close()
   await assert.rejects(model.invoke('Hi.'), /cannot cover/)
 })
 
@@ -331,40 +356,6 @@ test("langchain estimates the agent's own unfinished stream", async () => {
   }
 })
 
-test('langchain sends no call if the lookup of its budget fails', async () => {
-  await attach('langchain', 'triage', 9000)
-  const step = RunnableLambda.from(() => createChat().invoke('Hi.'))
-  for (const error of [new Error('Unreadable.'), new TypeError('Unreadable.')]) {
-    await assert.rejects(step.invoke('', { configurable: { __pregel_read: () => assert.fail(error) } }), error)
-  }
-})
-
-for (const [caller, createOptions] of Object.entries({
-  tool: (hyperspace, delegate) => ({ tools: [chainTool(delegate, { name: 'route', schema })] }),
-  middleware: (hyperspace, beforeAgent) => ({ middleware: [{ name: 'delegating', beforeAgent }, hyperspace] }),
-})) {
-  test(`langchain counts the subagent of a ${caller} in the nearest budget, or rejects it unpaid`, async () => {
-    for (const [maxTokens, createMiddleware, sentCalls, countedCalls] of [
-      [undefined, () => [], 0, 0],
-      [100, () => [guarding(createChat({ maxTokens: 100 }))], 2, 2],
-      [100, hyperspace => [hyperspace], 1, 1],
-      [100, async () => [(await attach('langchain')).hyperspace], 1, 1],
-      [100, async () => [(await attach('langchain', 'triage', 9000)).hyperspace], 1, 0],
-    ]) {
-      const { sent, hyperspace } = await attach('langchain', 'triage', 9000)
-      const subagent = createAgent({ model: createChat({ maxTokens }), middleware: await createMiddleware(hyperspace) })
-      const invoke = () => subagent.invoke({ messages: ['Help.'] }, { callbacks: [], configurable: { thread_id: 'own' } })
-      const delegate = async () => void (await (maxTokens ? invoke() : assert.rejects(invoke(), /BUDGET_EXCEEDED/)))
-      requests.length = 0
-      if (caller === 'tool') outputs.push(route('fraud'))
-      const ownCalls = outputs.length + 1
-      await start.langchain(hyperspace, createOptions(hyperspace, delegate))
-      await hyperspace.flush()
-      assert.deepEqual([requests.length, sent.at(-1).usage.tokens], [ownCalls + sentCalls, (ownCalls + countedCalls) * usage.total_tokens])
-    }
-  })
-}
-
 test('langchain reserves the repetition of a broken stream again', async () => {
   const { hyperspace } = await attach('langchain', 'triage', 3000)
   const repeating = { name: 'repeating', wrapModelCall: (request, handler) => handler(request).catch(() => handler(request)) }
@@ -374,14 +365,14 @@ test('langchain reserves the repetition of a broken stream again', async () => {
 
 test('langchain warns of a text completion model', async () => {
   const { warnings, hyperspace } = await attach('langchain', 'triage', 9000)
-  await start.langchain(hyperspace, { middleware: [guarding(new OpenAI({ model: 'm', apiKey: 'none' })), hyperspace] })
+  await start.langchain(hyperspace, { middleware: [guarding(hyperspace.wrap(new OpenAI({ model: 'm', apiKey: 'none' }))), hyperspace] })
   assert.match(warnings.join(), /Use a chat model/)
 })
 
 test('langchain admits or rejects the prompts of one call together', async () => {
   const { sent, hyperspace } = await attach('langchain', 'triage', 5000)
   const generate = (...prompts) => {
-    const beforeAgent = async () => void (await createChat({ maxTokens: 2000 }).generate(prompts))
+    const beforeAgent = async () => void (await hyperspace.wrap(createChat({ maxTokens: 2000 })).generate(prompts))
     return start.langchain(hyperspace, { middleware: [{ name: 'generating', beforeAgent }, hyperspace] })
   }
   await assert.rejects(generate(['a'], ['b'], ['c']), /6000 output tokens/)
