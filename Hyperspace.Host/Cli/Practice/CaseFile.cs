@@ -19,8 +19,22 @@ internal sealed record CaseFile(List<PracticeTask> Cases, string[] Inputs, strin
     private const int ExcelCodePage = 1252;
 
     // In order of preference: beside an expected answer, "output" and "answer" hold an agent's earlier attempt.
-    private static readonly string[] InputNames = ["task", "input", "inputs", "question", "prompt", "text"];
-    private static readonly string[] OutputNames = ["expected", "expectedoutput", "expectedanswer", "right", "label", "outputs", "output", "answer"];
+    private static readonly string[] InputNames = ["task", "input", "inputs", "question", "prompt", "text", "messages"];
+    private static readonly string[] OutputNames =
+    [
+        "expected",
+        "expectedoutput",
+        "expectedanswer",
+        "ideal",
+        "truth",
+        "groundtruth",
+        "right",
+        "label",
+        "outputs",
+        "output",
+        "answers",
+        "answer",
+    ];
 
     /// <summary>Reads CSV, JSON Lines, a JSON array, or one task per line. Without names, the columns are recognized in the first row.</summary>
     /// <exception cref="CommandException">The file has a bad row or no case.</exception>
@@ -28,6 +42,11 @@ internal sealed record CaseFile(List<PracticeTask> Cases, string[] Inputs, strin
     {
         // Langfuse also exports the items that were removed from a data set.
         var rows = ReadRows(path).Where(row => !(row.Fields.ContainsKey("expectedOutput") && Format(row.Fields["status"]) == "ARCHIVED")).ToList();
+        if (outputs is [])
+        {
+            rows.ForEach(row => SplitConversation(row.Fields));
+        }
+
         if (rows.Find(row => row.Fault is null)?.Fields is not { } first)
         {
             ThrowIfFaulty(path, rows);
@@ -47,6 +66,16 @@ internal sealed record CaseFile(List<PracticeTask> Cases, string[] Inputs, strin
         var file = new CaseFile([], inputs, outputs);
         ThrowIfFaulty(path, rows.Select(row => row with { Fault = row.Fault ?? file.Validate(row.Fields, needsAnswers) }));
         return file with { Cases = rows.ConvertAll(file.ToCase) };
+    }
+
+    // A file for fine-tuning has its answer in the conversation's last message.
+    private static void SplitConversation(JsonObject row)
+    {
+        if (row["messages"] is JsonArray chat && chat is [_, .., JsonObject last] && $"{last["role"]}" == "assistant" && !row.ContainsKey("answer"))
+        {
+            chat.Remove(last);
+            row["answer"] = Format(last["content"]);
+        }
     }
 
     private static void ThrowIfFaulty(string path, IEnumerable<Row> rows)
@@ -94,12 +123,16 @@ internal sealed record CaseFile(List<PracticeTask> Cases, string[] Inputs, strin
         {
             null or JsonValue => $"{value}".Trim(),
             _ when IsMessage(value) => Format(value["content"]),
+            JsonArray { Count: > 0 } parts when parts.All(IsTextPart) => string.Join('\n', parts.Select(part => Format(part!["text"]))),
             JsonArray and [var only] when IsMessage(only) => Format(only),
             JsonArray { Count: > 1 } chat when chat.All(IsMessage) => string.Join('\n', chat.Select(message => $"{message!["role"]}: {Format(message)}")),
             _ => value.ToJsonString(JsonText.Plain),
         };
 
-    private static bool IsMessage(JsonNode? value) => value is JsonObject message && message.ContainsKey("role") && message["content"] is JsonValue;
+    private static bool IsMessage(JsonNode? value) =>
+        value is JsonObject message && message.ContainsKey("role") && message["content"] is JsonValue or JsonArray;
+
+    private static bool IsTextPart(JsonNode? value) => value is JsonObject part && $"{part["type"]}" == "text" && part["text"] is JsonValue;
 
     private static IEnumerable<Row> ReadRows(string path)
     {

@@ -15,7 +15,11 @@ namespace Hyperspace.Host.Cli.Practice;
 /// <param name="Answer">The agent's stdout.</param>
 /// <param name="Passed">The check's verdict, or null if the run was not judged.</param>
 /// <param name="Feedback">The end of the check's output.</param>
-internal sealed record AgentResult(string Answer, bool? Passed, string Feedback);
+internal sealed record AgentResult(string Answer, bool? Passed, string Feedback)
+{
+    /// <summary>Whether the model was asked for the verdict.</summary>
+    public bool IsModelJudged { get; init; }
+}
 
 /// <summary>Runs the user's agent, and then the check, in a disposable copy of a folder.</summary>
 /// <param name="Agent">The agent's shell command, or null if the prompt is a model's answer for the check.</param>

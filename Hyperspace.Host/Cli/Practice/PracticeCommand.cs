@@ -11,7 +11,7 @@ using static Hyperspace.Host.Cli.Common.CommonOptions;
 
 namespace Hyperspace.Host.Cli.Practice;
 
-/// <summary>The <c>hyperspace practice</c> command, which learns on a peer of its own, and measures the lessons on the last cases.</summary>
+/// <summary>The <c>hyperspace practice</c> command, which learns on a peer of its own, and measures the lessons on other cases.</summary>
 internal sealed class PracticeCommand(CommandContext cli)
 {
     private const int MaxDefaultTests = 200;
@@ -37,7 +37,10 @@ internal sealed class PracticeCommand(CommandContext cli)
     private static readonly Option<string?> ModelName = new("--model-name") { Description = "The model's name (default: the server's only model)." };
     private static readonly Option<string?> Agent = new("--agent") { Description = "A shell command that answers a prompt from stdin, instead of --model." };
     private static readonly Option<string?> Check = new("--check") { Description = "A shell command that exits with code 0 if the task is solved." };
-    private static readonly Option<int?> Test = new("--test") { Description = "The number of last cases that are the test (default: half, up to 200)." };
+    private static readonly Option<int?> Test = new("--test")
+    {
+        Description = "Test this number of last cases (default: half, up to 200, chosen by a hash of the task).",
+    };
     private static readonly Option<bool> Apply = new("--apply") { Description = "Add the lessons to your peer's playbook, unless they fail the test." };
     private static readonly Option<bool> Score = new("--score") { Description = "Learn nothing, and test your running peer's playbook." };
     private static readonly Option<FileInfo?> Lessons = new("--lessons") { Description = "Learn nothing, and test the lessons in this Markdown list." };
@@ -116,6 +119,7 @@ internal sealed class PracticeCommand(CommandContext cli)
         }
 
         var cases = ReadCases();
+        var answers = cli.Get(Check) is null ? RecognizeAnswers(cases!) : AnswerKind.Labels;
         var given = ReadText(Lessons).Split('\n', StringSplitOptions.TrimEntries).Where(line => line.StartsWith(Bullet, StringComparison.Ordinal)).ToList();
         using var model = cli.Get(Model) is { } url ? new PracticeModel(url, Timeout) : null;
         var solver = new PracticeSolver(ReadText(Prompt), model, CreateCommands());
@@ -131,7 +135,7 @@ internal sealed class PracticeCommand(CommandContext cli)
             await using var export = cli.Get(Export) is { } file ? file.CreateText() : TextWriter.Null;
             var api = own?.Api ?? cli.Api;
             await AddAsync(api, given.Select(line => line[Bullet.Length..]));
-            report = await MeasureAsync(new(api, session, solver, TaskType, export, cli.Token), cases);
+            report = await MeasureAsync(new(api, session, solver, TaskType, answers, export, cli.Token), cases);
         }
 
         session.MarkFinished();
@@ -164,6 +168,16 @@ internal sealed class PracticeCommand(CommandContext cli)
         var answers = file.Outputs is [] ? "" : $", and expected answers in '{string.Join("', '", file.Outputs)}'";
         Print.Notices($"Read {file.Cases.Count} cases, with tasks in '{string.Join("', '", file.Inputs)}'{answers}.");
         return file.Cases;
+    }
+
+    private static AnswerKind RecognizeAnswers(List<PracticeTask> cases)
+    {
+        var kind = AnswerKinds.Recognize(cases);
+        Print.Notices(
+            cases.Exists(task => task.ListAccepted().Length > 1) ? "Any item of an expected list counts as right. To require all items, pass --check." : null,
+            kind == AnswerKind.Prose ? "The expected answers are prose, so the model judges each answer that differs. That takes one more request each." : null
+        );
+        return kind;
     }
 
     private PracticeAgent? CreateCommands()
@@ -200,6 +214,7 @@ internal sealed class PracticeCommand(CommandContext cli)
         }
 
         Print.Notices(loop.DescribePlan(training.Count, tests.Count, cli.Get(Samples)));
+        await loop.CheckFirstCasesAsync(training);
         await loop.LearnAsync(training, tests, cli.Get(Samples));
         var lessons = await loop.ListLessonsAsync();
         if (Learns)
@@ -212,11 +227,13 @@ internal sealed class PracticeCommand(CommandContext cli)
         var report = PracticeReport.Count(lessons, training.Count, tested);
         return report.Tested > 0
             ? report
-            : throw new CommandException("The --check command judged no test case. It must exit with code 0 or 1 for your cases.");
+            : throw new CommandException("No test case was judged. A --check must exit with code 0 or 1, and a model must reply YES or NO.");
     }
 
     private (List<PracticeTask> Training, List<PracticeTask> Tests) Split(List<PracticeTask> cases)
     {
+        // In a file that is sorted by label, the first cases would teach none of the tested labels.
+        cases = cli.Get(Test) is null ? [.. cases.OrderBy(task => PracticeSession.Hash(task.Text), StringComparer.Ordinal)] : cases;
         var count = cli.Get(Test) ?? Math.Clamp(cases.Count / 2, 1, MaxDefaultTests);
         var tests = cases.TakeLast(count).ToList();
         var hidden = tests.Select(task => task.Text).ToHashSet(StringComparer.OrdinalIgnoreCase);

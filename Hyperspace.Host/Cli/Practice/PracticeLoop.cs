@@ -27,12 +27,15 @@ internal sealed class PracticeLoop(
     PracticeSession session,
     PracticeSolver solver,
     string taskType,
+    AnswerKind answers,
     TextWriter export,
     CancellationToken cancellationToken
 )
 {
     private const string Model = "practice";
     private const int TasksPerRound = 50;
+    private const int FirstCases = 10;
+    private const int MaxShownLength = 300;
     private const int ProposedCases = 32;
     private const int ProposalsPerRound = 4;
     private const int MaxExamples = 8;
@@ -59,12 +62,45 @@ internal sealed class PracticeLoop(
         var learning = (training * samples) + (Explores ? rounds * (1 + (ProposalsPerRound * Math.Max(MinProposalSamples, samples))) : 0);
         var reflecting = rounds * UsualReflections;
         return training == 0
-            ? $"This takes {2 * tests} requests: two for each of the last {tests} cases."
+            ? $"This takes {2 * tests} requests: two for each of {tests} cases."
             : $"This takes about {learning + reflecting + (2 * tests)} requests: {learning} to learn, about {reflecting} to reflect, and {2 * tests} to test.";
     }
 
     /// <summary>Has the agent propose all cases of a session.</summary>
     public async Task<List<PracticeTask>> ProposeCasesAsync() => (await ProposeAsync(ProposedCases, [], [])).Tasks;
+
+    /// <summary>Stops a session once if its first cases all fail, which suggests a misread file. Their attempts count toward the first round.</summary>
+    /// <exception cref="CommandException">The file looks misread.</exception>
+    public async Task CheckFirstCasesAsync(List<PracticeTask> training)
+    {
+        if (answers == AnswerKind.Labels || training.Count < FirstCases)
+        {
+            return;
+        }
+
+        _round = 1;
+        var runs = await session.MapAsync("Round 1", training[..FirstCases], task =>
+            session.OnceAsync([GetAttemptId(task, sample: 0)], () => AttemptAsync(task))
+        );
+        if (runs.Any(run => run.Result.Passed is true) || !await session.MarkAsync("misread"))
+        {
+            return;
+        }
+
+        var (example, _, result, _) = runs[0];
+        Print.Notices(
+            $"Line {example.Line}:",
+            $"  Task:     {Show(example.Text)}",
+            $"  Expected: {Show(example.Expected!)}",
+            $"  Answer:   {Show(result.Answer)}"
+        );
+        throw new CommandException(
+            $"None of the first {FirstCases} answers was right, so the file may be misread. Check --input, --expected and --prompt, or pass --check. "
+                + "If the case above is read correctly, repeat the command to continue."
+        );
+
+        static string Show(string text) => Truncation.ToLength(text.ReplaceLineEndings(" "), MaxShownLength);
+    }
 
     /// <summary>Learns in rounds. The test cases only serve to discard a proposed task that repeats one.</summary>
     public async Task LearnAsync(List<PracticeTask> training, List<PracticeTask> tests, int samples)
@@ -117,7 +153,21 @@ internal sealed class PracticeLoop(
         return new(task, await AnswerAsync(shown.Instructions), await AnswerAsync(""));
 
         // Without lessons both keys are equal, so chance cannot show a difference.
-        Task<AgentResult> AnswerAsync(string lessons) => session.OnceAsync(["test", task, lessons], () => solver.SolveAsync(task, lessons, cancellationToken));
+        async Task<AgentResult> AnswerAsync(string lessons) =>
+            await JudgeProseAsync(task, await session.OnceAsync(["test", task, lessons], () => solver.SolveAsync(task, lessons, cancellationToken)));
+    }
+
+    private async Task<AgentResult> JudgeProseAsync(PracticeTask task, AgentResult result)
+    {
+        if (answers != AnswerKind.Prose || result is { Passed: true } or { Answer: "" })
+        {
+            return result;
+        }
+
+        // Equal answers share one verdict, so that the judge's noise cannot show a difference.
+        var prompt = PracticePrompts.Judge(task, result.Answer);
+        var reply = await session.OnceAsync([prompt], () => solver.AskAsync(prompt, maxTokens: null, cancellationToken));
+        return result with { Passed = PracticePrompts.ReadVerdict(reply.Text), IsModelJudged = true };
     }
 
     private async Task<(string Prompt, List<PracticeTask> Tasks)> ProposeAsync(int count, List<PracticeTask> given, List<PracticeTask> tests)
@@ -153,15 +203,10 @@ internal sealed class PracticeLoop(
     /// <summary>Records and returns the attempts that could be judged.</summary>
     private async Task<List<Rollout>> SolveAsync(IEnumerable<PracticeTask> tasks, int samples)
     {
-        // The key omits the prompt, because the lessons in it can change before a session is resumed.
-        var attempts = (
-            from task in tasks
-            from sample in Enumerable.Range(0, samples)
-            select (Task: task, Id: PracticeSession.Hash(_round, task, sample))
-        ).ToList();
+        var attempts = (from task in tasks from sample in Enumerable.Range(0, samples) select (Task: task, Id: GetAttemptId(task, sample))).ToList();
         var results = await session.MapAsync($"Round {_round}", attempts, attempt => session.OnceAsync([attempt.Id], () => AttemptAsync(attempt.Task)));
 
-        // In the file's order, because later runs outweigh earlier ones.
+        // In the cases' order, because later runs outweigh earlier ones.
         foreach (var (attempt, run) in attempts.Zip(results).Where(pair => pair.Second.Result.Passed is not null))
         {
             await session.OnceAsync(["rate", attempt.Id], () => RateAsync(attempt.Id, run));
@@ -181,12 +226,15 @@ internal sealed class PracticeLoop(
         return judged;
     }
 
+    // The key omits the prompt, because the lessons in it can change before a session is resumed.
+    private string GetAttemptId(PracticeTask task, int sample) => PracticeSession.Hash(_round, task, sample);
+
     private AgentStep CreateStep(PracticeTask task) => new(taskType, Model, Tools: [], task.Text, SystemPrompt: solver.SystemPrompt);
 
     private async Task<Rollout> AttemptAsync(PracticeTask task)
     {
         var guidance = await api.CallAsync(CreateStep(task), cancellationToken);
-        var result = await solver.SolveAsync(task, guidance.Instructions, cancellationToken);
+        var result = await JudgeProseAsync(task, await solver.SolveAsync(task, guidance.Instructions, cancellationToken));
         return new(task, solver.GetPrompt(guidance.Instructions, task.Text), result, guidance.Exposure);
     }
 

@@ -54,13 +54,21 @@ internal sealed record PracticeReport(IReadOnlyList<string> Lessons, int Learned
     /// <summary>The upper end of that interval.</summary>
     public double High => GetBound(Z95);
 
+    /// <summary>The number of test answers that the model judged, because they differ from the expected prose.</summary>
+    public int ModelJudged { get; init; }
+
     public double Percent => 100.0 * Right / Tested;
 
-    public static PracticeReport Count(IReadOnlyList<string> lessons, int learned, IEnumerable<TestedCase> cases)
+    public static PracticeReport Count(IReadOnlyList<string> lessons, int learned, IReadOnlyList<TestedCase> cases)
     {
         var pairs = cases.Select(tested => (With: tested.With.Passed, Without: tested.Without.Passed)).Where(pair => pair is (not null, not null)).ToList();
         var right = pairs.Count(pair => pair.With is true);
-        return new(lessons, learned, pairs.Count, right, pairs.Count(pair => pair is (true, false)), pairs.Count(pair => pair is (false, true)));
+        return new(lessons, learned, pairs.Count, right, pairs.Count(pair => pair is (true, false)), pairs.Count(pair => pair is (false, true)))
+        {
+            ModelJudged = cases
+                .SelectMany(tested => new[] { tested.With, tested.Without })
+                .Count(answer => answer is { IsModelJudged: true, Passed: not null }),
+        };
     }
 
     public string Describe()
@@ -76,6 +84,7 @@ internal sealed record PracticeReport(IReadOnlyList<string> Lessons, int Learned
             { High: < 0 } => $"The lessons do harm ({interval}).",
             _ => $"No gain beyond noise ({interval}).",
         };
+        verdict += ModelJudged > 0 ? $"\nThe model judged {ModelJudged} answers, without knowing which had lessons. Check a few verdicts." : "";
         return $"{source}: {Percent:0} % right, against {100.0 * (Right - Fixed + Broken) / Tested:0} % without ({Fixed} fixed, {Broken} broken).\n{verdict}";
     }
 

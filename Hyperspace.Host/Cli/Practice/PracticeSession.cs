@@ -83,6 +83,9 @@ internal sealed class PracticeSession : IDisposable
         return JsonSerializer.Deserialize<T>(json)!;
     }
 
+    /// <summary>Saves a mark. Returns false if the session already had it.</summary>
+    public async Task<bool> MarkAsync(string name) => !_results.ContainsKey(Hash(name)) && await OnceAsync([name], () => Task.FromResult(true));
+
     /// <summary>Works on several items concurrently, and returns the results in their order. After a failure, work in flight finishes first.</summary>
     public async Task<TResult[]> MapAsync<T, TResult>(string phase, IReadOnlyList<T> items, Func<T, Task<TResult>> runAsync)
     {

@@ -39,7 +39,13 @@ internal sealed partial record PracticeTask(string Text, string Json, string? Ex
         }
     }
 
-    /// <summary>Compares an answer with the expected one: as JSON if that is an object or an array, and otherwise as text or as a number.</summary>
+    /// <summary>Returns the expected answer, or the items of a list of accepted answers.</summary>
+    public string[] ListAccepted() =>
+        ParseJson(Expected ?? "") is JsonArray { Count: > 0 } list && list.All(item => item is JsonValue)
+            ? [.. list.Select(item => $"{item}")]
+            : [Expected ?? ""];
+
+    /// <summary>Compares an answer with the expected one: as JSON, as text or as a number. An answer that is no list may be any item of an expected list.</summary>
     public bool Accepts(string answer)
     {
         var expected = Normalize(Expected!);
@@ -48,13 +54,15 @@ internal sealed partial record PracticeTask(string Text, string Json, string? Ex
         {
             // Data sets wrap a plain answer in an object. Learning that wrapper would look like a gain.
             (JsonObject { Count: 1 } wrapper, not JsonObject) => (this with { Expected = $"{wrapper.First().Value}" }).Accepts(answer),
+            (JsonArray list, not JsonArray) when list.All(item => item is JsonValue) => list.Any(item => (this with { Expected = $"{item}" }).Accepts(answer)),
             ((JsonObject or JsonArray) and var json, var other) => JsonNode.DeepEquals(json, other),
             _ => expected.Equals(actual, StringComparison.OrdinalIgnoreCase)
                 || (ParseJson(expected) is { } number && JsonNode.DeepEquals(number, ParseJson(actual))),
         };
     }
 
-    private static string Unwrap(string text) => ReasoningOrFence().Replace(text.Trim(), "");
+    /// <summary>Removes a model's reasoning and a code fence.</summary>
+    public static string Unwrap(string text) => ReasoningOrFence().Replace(text.Trim(), "");
 
     private static string Normalize(string text)
     {

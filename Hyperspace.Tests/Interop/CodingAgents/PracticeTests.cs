@@ -16,7 +16,7 @@ public sealed class PracticeTests(PeerProcessFixture peer) : IClassFixture<PeerP
         agent.Launcher = command =>
             [
                 .. (string[])["dotnet", typeof(PeerProcess).Assembly.Location, "practice", "--data", peer.DataDirectory],
-                .. "tasks.jsonl --at-once 1".Split(' '),
+                .. "tasks.jsonl --at-once 1 --test 1".Split(' '),
                 .. (string[])["--agent", $"'{string.Join("' '", command)}'", "--check", $"python3 '{GetExampleFile("check.py")}'"],
             ];
         string[] answers =

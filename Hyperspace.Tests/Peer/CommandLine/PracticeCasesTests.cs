@@ -19,6 +19,8 @@ public sealed class PracticeCasesTests : IDisposable
     [InlineData("langsmith.csv", "input_invoice,output_account\n\"£5, gas\",Gas\n")]
     [InlineData("langsmith.jsonl", """{"inputs":{"invoice":"£5, gas"},"outputs":{"account":"Gas"},"metadata":{"dataset_split":["base"]}}""")]
     [InlineData("log.jsonl", """{"task":"£5, gas","answer":"Rent","right":"Gas"}""")]
+    [InlineData("evals.jsonl", """{"input":[{"role":"user","content":"£5, gas"}],"ideal":"Gas"}""")]
+    [InlineData("tuning.jsonl", """{"messages":[{"role":"user","content":[{"type":"text","text":"£5, gas"}]},{"role":"assistant","content":"Gas"}]}""")]
     public void Export_is_read_without_options(string name, string text, string encoding = "utf-8") =>
         Assert.Equal(
             [("£5, gas", "Gas")],
@@ -53,6 +55,9 @@ public sealed class PracticeCasesTests : IDisposable
     [InlineData("""{"a":1,"b":[2]}""", "```json\n{\"b\": [2], \"a\": 1.0}\n```", true)]
     [InlineData("""{"a":1}""", """{"b":1}""", false)]
     [InlineData("""{"text":"Gas"}""", "Gas", true)]
+    [InlineData("""["Gas","Fuel"]""", "fuel.", true)]
+    [InlineData("""["Gas","Fuel"]""", "Rent", false)]
+    [InlineData("""["Gas","Fuel"]""", """["Gas"]""", false)]
     public void Answer_is_compared_as_text_or_json(string expected, string answer, bool isRight) =>
         Assert.Equal(isRight, new PracticeTask("", "", expected).Accepts(answer));
 
@@ -63,6 +68,14 @@ public sealed class PracticeCasesTests : IDisposable
     [InlineData(5, 25, "The lessons do harm")]
     public void Verdict_follows_the_paired_interval(int repaired, int broken, string verdict) =>
         Assert.Contains(verdict, new PracticeReport(["a"], 250, 200, 136, repaired, broken).Describe(), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("Account #", "Labels")]
+    [InlineData("Repairs and maintenance of buildings and grounds", "Labels")]
+    [InlineData("A refund takes about # working days.", "Prose")]
+    [InlineData("""{"total": #, "remark": "paid in full at the counter"}""", "Structured")]
+    public void Only_sentences_that_do_not_recur_are_prose(string expected, string kind) =>
+        Assert.Equal(kind, $"{AnswerKinds.Recognize("123456".Select(digit => new PracticeTask($"{digit}", "", expected.Replace('#', digit))))}");
 
     private string Write(string name, string text, string encoding = "utf-8")
     {

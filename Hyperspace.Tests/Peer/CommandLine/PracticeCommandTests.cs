@@ -46,7 +46,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
     {
         Skip.If(OperatingSystem.IsWindows(), "The agent needs a POSIX shell.");
         await File.WriteAllLinesAsync(Path.Combine(Project, "tasks"), Enumerable.Range(1, Tasks).Select(i => $"Ask for item {i}"));
-        string[] arguments = ["tasks", "--agent", Agent, "--check", Check, "--json", "--data", "../data", "--export", "../rollouts"];
+        string[] arguments = ["tasks", "--test", "8", "--agent", Agent, "--check", Check, "--json", "--data", "../data", "--export", "../rollouts"];
         Assert.Equal(137, (await RunAsync([.. arguments, "--at-once", "1"])).ExitCode);
 
         var resumed = await RunAsync(arguments);
@@ -76,7 +76,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         await using var server = await LoopbackSite.StartAsync(app => app.MapPost("/v1/chat/completions", Answer));
         var rows = Enumerable.Range(0, Tasks).Select(i => $"Question {i} about fees.,Use billing.").ToList();
         await File.WriteAllLinesAsync(Path.Combine(Project, "triage.csv"), ["task,expected", rows[^1], .. rows]);
-        string[] arguments = ["triage.csv", "--model", server.Urls.First(), "--model-name", "m", "--data", peer.DataDirectory];
+        string[] arguments = ["triage.csv", "--test", "8", "--model", server.Urls.First(), "--model-name", "m", "--data", peer.DataDirectory];
 
         var learned = await RunAsync(arguments);
 
@@ -94,7 +94,7 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
 
         await File.AppendAllLinesAsync(Path.Combine(Project, "triage.csv"), ["Question 16 about pins.,Use security."]);
         var scored = await RunAsync([.. arguments, "--score", "--min", "95"]);
-        Assert.Contains("89 % right", scored.Output, StringComparison.Ordinal);
+        Assert.Contains("88 % right", scored.Output, StringComparison.Ordinal);
         Assert.Equal(1, scored.ExitCode);
 
         IResult Answer(JsonObject request, HttpResponse response)
@@ -108,6 +108,38 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
             return Interlocked.Increment(ref requests) == 1
                 ? Results.StatusCode(429)
                 : Results.Json(new { choices = new[] { new { message = new { content } } } });
+        }
+    }
+
+    [ThoroughFact]
+    public async Task Sorted_prose_is_split_by_hash_and_judged_by_the_model_and_a_wrong_column_stops_once()
+    {
+        var requests = 0;
+        await using var server = await LoopbackSite.StartAsync(app => app.MapPost("/v1/chat/completions", Answer));
+        var rows = Enumerable
+            .Range(0, 24)
+            .Select(i => $"{(i < 12 ? "Early" : "Late")} {i}?,Order {i} ships on the next Monday.,Row {i} was checked by a colleague.");
+        await File.WriteAllLinesAsync(Path.Combine(Project, "faq.csv"), ["task,expected,remark", .. rows]);
+        string[] arguments = ["faq.csv", "--model", server.Urls.First(), "--model-name", "m", "--data", "../data"];
+
+        var misread = await RunAsync([.. arguments, "--expected", "remark"]);
+
+        Assert.Equal((1, 20), (misread.ExitCode, requests));
+        Assert.Matches("(?s)Expected: Row.*Monday.*misread", misread.Errors);
+        Assert.Equal(0, (await RunAsync([.. arguments, "--expected", "remark"])).ExitCode);
+
+        Assert.Matches("(?s)100 % right.*The model judged 24 answers", (await RunAsync(arguments)).Output);
+        Assert.InRange(File.ReadLines(Path.Combine(Project, "faq.answers.csv")).Count(line => line.Contains("Early", StringComparison.Ordinal)), 3, 9);
+
+        IResult Answer(JsonObject request)
+        {
+            Interlocked.Increment(ref requests);
+            var content = $"{request["messages"]![0]!["content"]}".Split("<reference>\n") switch
+            {
+                [_, var reference] => reference.StartsWith("Order", StringComparison.Ordinal) ? "**Yes**." : "NO",
+                _ => "On Monday.",
+            };
+            return Results.Json(new { choices = new[] { new { message = new { content } } } });
         }
     }
 

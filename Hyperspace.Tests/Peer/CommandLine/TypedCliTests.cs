@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.CommandLine;
 public class TypedCliTests
 {
     // These read other formats than the API's: other programs' files and protocols, practice tasks and chains.json.
-    private static readonly string[] OtherFormats = ["Mcp.", "Practice.PracticeTask", "Practice.CaseFile", "Commands.ChainSetup"];
+    private static readonly string[] OtherFormats = ["Mcp.", "Practice.PracticeTask", "Practice.CaseFile", "Practice.AnswerKinds", "Commands.ChainSetup"];
 
     private static readonly Type[] Requests = [.. typeof(NodeInfo).Assembly.GetTypes().Where(type => type.IsDefined(typeof(MethodAttribute)))];
 
