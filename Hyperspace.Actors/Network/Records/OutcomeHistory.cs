@@ -14,6 +14,7 @@ public readonly record struct DailyOutcomes(DateOnly Day, OutcomeResult Result, 
 /// <summary>One peer's outcomes of one subject, for one audience. This type is immutable.</summary>
 public sealed class OutcomeHistory
 {
+    private const int RetainedRatings = RecordLimits.MaxOccasions / 4;
     private const int MaxCount = 1_000_000;
     private const int MaxTotal = 2_000_000_000;
 
@@ -46,7 +47,7 @@ public sealed class OutcomeHistory
 
     /// <summary>The latest outcomes in which somebody judged an answer, newest first.</summary>
     public IEnumerable<(DateOnly Day, double? Score)> Judgements =>
-        Wire.Latest.Reverse().Where(o => o is { HasScore: true, IsError: false }).Select(o => (DateOnly.FromDayNumber(o.Day), (double?)o.Score));
+        Wire.Latest.Reverse().Where(IsRating).Select(o => (DateOnly.FromDayNumber(o.Day), (double?)o.Score));
 
     internal OutcomeCounts Wire { get; }
 
@@ -111,7 +112,7 @@ public sealed class OutcomeHistory
         };
         var retained = from known in days join count in counts.Values on known equals count.Day where count.Times > 0 select count;
         next.Counts.AddRange(retained);
-        next.Latest.AddRange(latest.TakeLast(RecordLimits.MaxOccasions));
+        next.Latest.AddRange(Trim(latest));
         return new OutcomeHistory(Reporter, Audience, next);
 
         void Add((int Day, int Result) key, int times, int tokens)
@@ -149,6 +150,20 @@ public sealed class OutcomeHistory
         };
         return new OutcomeHistory(Reporter, Audience, next);
     }
+
+    // A batch's unrated answers would otherwise displace the best worker's ratings, and a worse worker would then get the rest of the batch.
+    private List<OutcomeCounts.Types.Occasion> Trim(List<OutcomeCounts.Types.Occasion> latest)
+    {
+        if (latest.Count > RecordLimits.MaxOccasions)
+        {
+            var keepsRatings = Kind == OutcomeKind.Worker && latest.Count(IsRating) <= RetainedRatings;
+            latest.RemoveAt(keepsRatings ? latest.FindIndex(occasion => !IsRating(occasion)) : 0);
+        }
+
+        return latest;
+    }
+
+    private static bool IsRating(OutcomeCounts.Types.Occasion occasion) => occasion is { HasScore: true, IsError: false };
 
     /// <summary>Returns an outcome's entry among the latest ones, or null if the outcome is only counted.</summary>
     private static OutcomeCounts.Types.Occasion? ToOccasion(Outcome outcome, int day)

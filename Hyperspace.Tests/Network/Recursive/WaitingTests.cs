@@ -71,6 +71,24 @@ public sealed class WaitingTests : VirtualTimeTest
         Assert.InRange(careless.Tasks.Count, 1, 2);
     }
 
+    [ThoroughFact]
+    public async Task Long_unrated_batch_keeps_the_ratings_that_exclude_a_worse_worker()
+    {
+        await Network.StartStrangersAsync(3);
+        var careless = await ServeAsync(1, slots: 4);
+        await ServeAsync(2, slots: 4);
+        foreach (var task in await RunAllAsync(Caller, 24))
+        {
+            var isCareless = $"{task["steps"]![0]!["worker"]}" == $"{Network.Peers[1].Id}/task.work";
+            await Caller.CallAsync(new RecursiveRate((string)task["taskId"]!, isCareless ? 0.4 : 1));
+        }
+
+        var before = careless.Tasks.Count;
+        await RunAllAsync(Caller, 70);
+        await RunAllAsync(Caller, 16);
+        Assert.Equal(before, careless.Tasks.Count);
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
