@@ -1,20 +1,25 @@
 using System.CommandLine;
 using System.Text.Json;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary>The <c>hyperspace demo</c> command, which shows three local peers discovering a tool, paying for it and learning from each other's runs.</summary>
+/// <summary>The <c>hyperspace demo</c> command, in which three strangers split a job, pay for it and do better the next time.</summary>
 internal static class DemoCommand
 {
     public static Command Create()
     {
         var keep = new Option<bool>("--keep") { Description = "Keep the peers' data directories." };
-        var command = new Command("demo", "Run a demo with three local peers. Feedback at one improves another, and agents buy a tool and learn to use it.")
+        var dashboard = new Option<bool>("--dashboard") { Description = "Open the buyer's dashboard at the end, and keep the peers running until Ctrl-C." };
+        var command = new Command("demo", "Run a demo with three local peers. As strangers, they split a job, pay for it and do better the next time.")
         {
+            dashboard,
             keep,
         };
         return command.WithHandler(
@@ -25,16 +30,13 @@ internal static class DemoCommand
                 try
                 {
                     var scenario = new DemoScenario(directory.FullName, json ? _ => { } : PrintStep, cancellationToken);
-                    var report = await scenario.RunAsync();
-                    if (json)
-                    {
-                        Terminal.Out.WriteLine(JsonSerializer.Serialize(report, ApiJson.Options));
-                    }
-                    else
-                    {
-                        report.Print();
-                    }
-
+                    await scenario.RunAsync(
+                        (report, buyer) =>
+                        {
+                            PrintReport(report, json);
+                            return parsed.GetValue(dashboard) ? StayOpenAsync(buyer, directory.FullName, cancellationToken) : Task.CompletedTask;
+                        }
+                    );
                     return 0;
                 }
                 finally
@@ -52,6 +54,29 @@ internal static class DemoCommand
         );
     }
 
+    private static async Task StayOpenAsync(ApiClient buyer, string directory, CancellationToken cancellationToken)
+    {
+        var link = await buyer.CallAsync(new DashboardLink(), cancellationToken);
+        Terminal.Error.WriteLine(Browser.TryOpen(link.Url) ? $"Opened Alice's dashboard: {link.Url}" : $"Open Alice's dashboard: {link.Url}");
+        Terminal.Error.WriteLine(
+            $"The link works once. For any peer's dashboard, name its folder: hyperspace dashboard --data {Path.Combine(directory, "bob")}"
+        );
+        Terminal.Error.WriteLine("Press Ctrl-C to stop the peers.");
+        await Task.Delay(Timeout.InfiniteTimeSpan, RealTime.Clock, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static void PrintReport(DemoReport report, bool isJson)
+    {
+        if (isJson)
+        {
+            Terminal.Out.WriteLine(JsonSerializer.Serialize(report, ApiJson.Options));
+        }
+        else
+        {
+            report.Print();
+        }
+    }
+
     private static void PrintStep(DemoStep step) =>
-        Print.Rich.MarkupLineInterpolated($"[green]✔[/] [bold]{step.Phase, -12}[/] {step.Text} [grey]({step.Ms:0} ms)[/]");
+        Print.Rich.MarkupLineInterpolated($"[green]✔[/] [bold]{step.Phase, -9}[/] {step.Text} [grey]({step.Ms:0} ms)[/]");
 }

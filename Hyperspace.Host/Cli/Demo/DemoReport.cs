@@ -5,23 +5,29 @@ namespace Hyperspace.Host.Cli.Demo;
 /// <summary>A completed step of the demo, with its duration in milliseconds.</summary>
 internal sealed record DemoStep(string Phase, string Text, double Ms);
 
-/// <summary>The results of the demo. The success rates are C's, from 0 to 1, and the amount paid is in USDC.</summary>
-internal sealed record DemoReport(IReadOnlyList<DemoStep> Steps, IReadOnlyList<string> Lessons, double SuccessBefore, double SuccessAfter, decimal Paid)
+/// <summary>One audit of all packages: its duration, the number of right answers, and the number of answers by each worker.</summary>
+internal sealed record DemoRound(double Seconds, int Right, int ByBob, int ByCarol)
+{
+    public int Total => ByBob + ByCarol;
+
+    public string DescribeTime() => $"{Seconds:0.0} s with {(ByBob > 0 && ByCarol > 0 ? "two workers" : "one worker")}";
+}
+
+/// <summary>The results of the demo. Earnings are in USDC, from each worker's own ledger.</summary>
+internal sealed record DemoReport(IReadOnlyList<DemoStep> Steps, DemoRound First, DemoRound Second, decimal BobEarned, decimal CarolEarned)
 {
     public double Seconds => Math.Round(Steps.Sum(step => step.Ms) / 1000, 2);
 
     public void Print()
     {
-        Common.Print.Rich.WriteLine();
-        Common.Print.Rich.Write(
-            new BarChart()
-                .Width(64)
-                .Label("[bold]C's success rate, one paid call per question[/]")
-                .WithMaxValue(100)
-                .AddItem("alone", Math.Round(100 * SuccessBefore), Color.Red3)
-                .AddItem("with A's runs", Math.Round(100 * SuccessAfter), Color.Green3)
+        var console = Common.Print.Rich;
+        console.MarkupLineInterpolated($"\n[bold]Time[/]     {First.DescribeTime()} in round 1, against {Second.DescribeTime()} in round 2");
+        console.MarkupLineInterpolated($"[bold]Earned[/]   Bob {BobEarned:0.000} USDC, Carol {CarolEarned:0.000} USDC, on credit");
+        console.MarkupLineInterpolated($"[bold]Right[/]    {First.Right} of {First.Total} answers in round 1, and {Second.Right} in round 2");
+        console.Write(
+            new BarChart().Width(64).WithMaxValue(First.Total).AddItem("round 1", First.Right, Color.Red3).AddItem("round 2", Second.Right, Color.Green3)
         );
-        Common.Print.Rich.MarkupLineInterpolated($"\n[bold]C's lessons from A[/]\n  • {string.Join("\n  • ", Lessons)}");
-        Common.Print.Rich.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/] To connect your own agents, run: hyperspace setup");
+        console.MarkupLineInterpolated($"\nThe workers are scripted, and pause {DemoWorker.WorkTime.TotalSeconds} s per package in place of a model call.");
+        console.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/] To build it yourself, follow docs/tutorial.md.");
     }
 }

@@ -1,3 +1,4 @@
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Loop;
@@ -5,43 +6,24 @@ namespace Hyperspace.Tests.Loop;
 public class DemoTests
 {
     [Fact]
-    public async Task Demo_discovers_runs_settles_learns_and_gossips_across_three_peers()
+    public async Task Three_strangers_split_a_job_pay_for_it_and_do_better_the_next_time()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-demo-test-");
         try
         {
-            var phases = new List<string>();
             using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-            var report = await new DemoScenario(directory.FullName, step => phases.Add(step.Phase), deadline.Token).RunAsync();
-
-            Assert.Equal(
-                [
-                    "start",
-                    "circle",
-                    "feedback",
-                    "reflect",
-                    "improved",
-                    "lesson",
-                    "stopped",
-                    "record",
-                    "derived",
-                    "offer",
-                    "discover",
-                    "fail alone",
-                    "run",
-                    "approve",
-                    "gossip",
-                    "shared",
-                    "learned",
-                    "ledger",
-                ],
-                phases
+            var report = await new DemoScenario(directory.FullName, _ => { }, deadline.Token).RunAsync(
+                async (_, alice) =>
+                {
+                    Assert.Equal(["stranger", "stranger"], (await alice.CallAsync(new NodePeers())).Select(peer => peer.Relation));
+                    Assert.Contains("#code=", (await alice.CallAsync(new DashboardLink())).Url, StringComparison.Ordinal);
+                }
             );
-            Assert.Equal((0, 1), (report.SuccessBefore, report.SuccessAfter));
 
-            // A needs one call fewer if it finds its own first run.
-            Assert.InRange(report.Paid, 0.022m, 0.024m);
-            Assert.NotEmpty(report.Lessons);
+            Assert.InRange(report.First.ByCarol, 1, 31);
+            Assert.InRange(report.First.Right, 1, 28);
+            Assert.Equal((32, 32), (report.Second.ByBob, report.Second.Right));
+            Assert.Equal((0.001m * (report.First.ByBob + 33), 0.001m * (report.First.ByCarol + 1)), (report.BobEarned, report.CarolEarned));
         }
         finally
         {
