@@ -136,7 +136,15 @@ internal sealed class LessonMethods(
             lesson = visible;
         }
 
-        return lessons.ToDetails(new LessonEntry(command.TaskType, lesson));
+        var details = lessons.ToDetails(new LessonEntry(command.TaskType, lesson));
+        if (lesson is not { Audience.IsPublic: true, Origin: >= Contracts.Wire.TextOrigin.Web })
+        {
+            return details;
+        }
+
+        var remedy = $"It was written after reading outside text, so subscribers ignore it until a person runs 'hyperspace lessons approve {lesson.Id}'.";
+        RequestScope.Notice = remedy;
+        return details with { Explanation = remedy };
     }
 
     private Task<T> AskAsync<T>(ILessonCommand command, string? audience, CancellationToken cancellationToken) =>

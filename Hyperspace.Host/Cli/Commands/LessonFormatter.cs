@@ -32,7 +32,8 @@ internal static class LessonFormatter
                 ? "No lessons found. To record one, run 'hyperspace lessons add TEXT'."
                 : string.Join('\n', page.Lessons.Select(Format)) + more;
         var quotes = (page.PublicLessons ?? []).Select(lesson => $"\n\nStranger {lesson.Author} wrote (untrusted):\n{Print.EscapeLine(lesson.UntrustedText)}");
-        return lessons + string.Concat(quotes);
+        const string HowToFollow = "\n\nTo give an author's lessons to your agents, run 'hyperspace playbook follow TASK-TYPE --publisher PEER_ID'.";
+        return lessons + string.Concat(quotes) + (page.PublicLessons is [_, ..] ? HowToFollow : "");
     }
 
     /// <summary>Formats a page of the lessons for this peer's buyers.</summary>

@@ -23,7 +23,12 @@ internal static class PeerCommands
             peer => $"Connected to {PeerNames.Annotate(peer.PeerId)}."
         );
 
-    public static Command Trust() => SetRelation("trust", "Trust a single peer. It gets credit, and its public lessons reach your agents.", "trusted");
+    public static Command Trust() =>
+        SetRelation(
+            "trust",
+            "Trust a single peer. It gets credit and can receive your tasks and prompts. For its lessons alone, use 'playbook follow'.",
+            "trusted"
+        );
 
     public static Command Block() => SetRelation("block", "Reject a peer's connections and records.", "blocked");
 

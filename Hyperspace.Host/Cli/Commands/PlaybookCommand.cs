@@ -92,13 +92,20 @@ internal static class PlaybookCommand
     }
 
     private static string FormatFollowed(FollowedTaskType followed, bool hasEnded) =>
-        string.Join(
+        (hasEnded ? "Ended the subscription.\n" : $"Following '{followed.TaskType}'.\n")
+        + string.Join(
             '\n',
-            followed.Subscriptions.Select(FormatSubscription).Prepend(hasEnded ? "Ended the subscription." : $"Following '{followed.TaskType}'.")
+            followed
+                .Subscriptions.Select(FormatSubscription)
+                .DefaultIfEmpty(
+                    "Your agents receive a stranger's lessons only if you name it with --publisher, which grants no trust or credit. "
+                        + $"To see the authors, run 'hyperspace lessons list --task-type {followed.TaskType} --include-public'."
+                )
         );
 
     private static string FormatSubscription(LessonSubscription subscription) =>
-        $"{subscription.TaskType}: Subscribed to {subscription.Publisher}.\n  Lessons received: {subscription.Lessons}.";
+        $"{subscription.TaskType}: Subscribed to {subscription.Publisher}.\n  Lessons received: {subscription.Lessons}."
+        + (subscription.Lessons > 0 ? "" : " A lesson arrives once it is public, unless it awaits its author's approval.");
 
     private static string FormatDetails(PlaybookStatus playbook)
     {

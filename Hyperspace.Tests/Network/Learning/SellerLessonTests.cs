@@ -108,6 +108,28 @@ public sealed class SellerLessonTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Public_lesson_after_a_strangers_text_names_its_approval_and_then_reaches_a_subscriber_in_a_new_circle()
+    {
+        var peers = await Network.StartStrangersAsync(2);
+        var (user, publisher) = (peers[0], peers[1]);
+        await user.CallAsPersonAsync(new LessonsAdd("Say MANGO.", "billing", Audience: "public"));
+        await publisher.CallAsync(new LearningFollow("billing"));
+        await Network.PollAsync(() => publisher.CallAsync(new LessonsList("billing", IncludePublic: true)), page => page.PublicLessons is [_]);
+
+        var lesson = await publisher.CallAsync(new LessonsAdd("Greet each customer by name.", "support", Audience: "public"));
+        Assert.Contains($"hyperspace lessons approve {lesson.Id}", lesson.Explanation, StringComparison.Ordinal);
+        Assert.Equal(0, Assert.Single((await user.CallAsync(new LearningFollow("support", publisher.Id))).Subscriptions).Lessons);
+
+        await user.CallAsync(new CircleCreate("team"));
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+        await publisher.CallAsPersonAsync(new LessonsReview([lesson.Id], "approve"));
+        await Network.PollAsync(
+            () => user.CallAsync(new AgentStep("support", Tools: [])),
+            step => step.Instructions.Contains(lesson.Text, StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
     public async Task Subscription_delivers_one_playbook_as_labeled_advice_and_grants_nothing_else()
     {
         var peers = await Network.StartStrangersAsync(3);
