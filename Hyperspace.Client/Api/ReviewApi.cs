@@ -77,7 +77,14 @@ public sealed record ReviewDecide([MaxLength(64)] string Id, [MaxLength(2048)] s
 /// <param name="Run">The run to rate, without its lessons and its feedback. Null if none is waiting.</param>
 /// <param name="Earlier">The calls of the conversation's earlier runs, if this peer can identify them.</param>
 /// <param name="Corrections">The latest 20 runs that the caller corrected or failed, newest first.</param>
-public sealed record ReviewQueue(string? Reviewer, Run? Run, IReadOnlyList<TurnCalls> Earlier, IReadOnlyList<ReviewedCorrection> Corrections);
+/// <param name="Notice">The remedy if runs are waiting outside the link's audience, or null.</param>
+public sealed record ReviewQueue(
+    string? Reviewer,
+    Run? Run,
+    IReadOnlyList<TurnCalls> Earlier,
+    IReadOnlyList<ReviewedCorrection> Corrections,
+    string? Notice = null
+);
 
 /// <summary>The calls that followed a user's message.</summary>
 /// <param name="Turn">The message's index in the run's turns.</param>

@@ -28,13 +28,18 @@ public sealed record TokenCreate(
 [Method("token.list", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record TokenList : IRequest<IReadOnlyList<TokenInfo>>;
 
-/// <summary>Changes a token's limit or expiry. The token keeps its secret, its spending and its open connections.</summary>
+/// <summary>Changes a token's limit, expiry or circle. The token keeps its secret and its spending. Only a new circle closes its connections.</summary>
 /// <param name="Name">The token's name.</param>
 /// <param name="Limit">The new total, in USDC, that the token can spend, including its spending so far.</param>
 /// <param name="ExpiresInSeconds">The token's new lifetime from now, in seconds.</param>
+/// <param name="Audience">The name of the circle to which a "review" or "remote" token moves. Requires a person.</param>
 [Method("token.update", Allow.Owner, ResultText.Trusted), Repeatable]
-public sealed record TokenUpdate([MaxLength(64)] string Name, decimal? Limit = null, [Range(1, 366 * 86_400)] int? ExpiresInSeconds = null)
-    : IRequest<TokenInfo>;
+public sealed record TokenUpdate(
+    [MaxLength(64)] string Name,
+    decimal? Limit = null,
+    [Range(1, 366 * 86_400)] int? ExpiresInSeconds = null,
+    [MaxLength(64)] string? Audience = null
+) : IRequest<TokenInfo>;
 
 /// <summary>Revokes and deletes a token, closes its open connections, and returns it.</summary>
 /// <param name="Name">The token's name.</param>

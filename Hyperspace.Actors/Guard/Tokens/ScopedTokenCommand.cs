@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Cluster.Transport;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -14,8 +15,8 @@ internal abstract record ScopedTokenCommand
     /// <summary>Adds a token.</summary>
     public sealed record Create(ScopedToken Token) : ScopedTokenCommand;
 
-    /// <summary>Changes a token's limit and expiry. A null value stays unchanged, and an expired token cannot be changed.</summary>
-    public sealed record Update(string Name, DateTimeOffset Now, Amount? Limit, DateTimeOffset? ExpiresAt) : ScopedTokenCommand;
+    /// <summary>Changes a token's limit, expiry and audience. A null value stays unchanged, and an expired token cannot be changed.</summary>
+    public sealed record Update(string Name, DateTimeOffset Now, Amount? Limit, DateTimeOffset? ExpiresAt, Audience? Audience = null) : ScopedTokenCommand;
 
     /// <summary>Deletes a token.</summary>
     public sealed record Revoke(string Name) : ScopedTokenCommand;

@@ -74,7 +74,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         return [.. valid.OrderBy(token => token.Name, StringComparer.Ordinal)];
     }
 
-    /// <summary>Calls <paramref name="onEnded"/> when a token is revoked or expires. Cancellation ends the task without an exception.</summary>
+    /// <summary>Calls <paramref name="onEnded"/> when a token is revoked, expires or moves. Cancellation ends the task without an exception.</summary>
     public async Task WatchAsync(ScopedToken token, Action onEnded, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
@@ -82,7 +82,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
             var changed = Volatile.Read(ref _changed).Task;
             var current = _state.Tokens.GetValueOrDefault(token.Id);
             var remaining = (current?.ExpiresAt - time.GetUtcNow()) ?? MaxExpiryWait;
-            if (remaining <= TimeSpan.Zero || current is null)
+            if (remaining <= TimeSpan.Zero || current is null || current.Audience != token.Audience)
             {
                 onEnded();
                 return;
@@ -117,11 +117,11 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         return (created, secret);
     }
 
-    /// <summary>Changes a token's total limit, and its lifetime from now. A null value stays unchanged. The secret and the spending stay.</summary>
-    public Task<Reply<ScopedToken>> UpdateAsync(string name, Amount? limit, TimeSpan? lifetime)
+    /// <summary>Changes a token's total limit, audience and lifetime from now. A null value stays unchanged. The secret and the spending stay.</summary>
+    public Task<Reply<ScopedToken>> UpdateAsync(string name, Amount? limit, TimeSpan? lifetime, Audience? audience = null)
     {
         var now = time.GetUtcNow();
-        return AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Update(name, now, limit, now + lifetime));
+        return AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Update(name, now, limit, now + lifetime, audience));
     }
 
     /// <summary>Revokes and deletes a token. Of several concurrent calls, only one succeeds.</summary>

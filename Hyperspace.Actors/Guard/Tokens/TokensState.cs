@@ -47,7 +47,8 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     public bool MustPersist(ScopedToken token)
     {
         var known = Tokens.GetValueOrDefault(token.Id);
-        var isChanged = known is null || (known.UsedMicro, known.Limit, known.ExpiresAt) != (token.UsedMicro, token.Limit, token.ExpiresAt);
+        var isChanged =
+            known is null || (known.UsedMicro, known.Limit, known.ExpiresAt, known.Audience) != (token.UsedMicro, token.Limit, token.ExpiresAt, token.Audience);
         return token.IsPersistent && (token.IsRevoked || isChanged);
     }
 
@@ -106,8 +107,14 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             return new Refusal(ErrorCodes.InvalidParams, $"The scope of the token '{token.Name}' cannot spend, so it has no limit. Omit the limit.");
         }
 
+        if (update.Audience is not null && token.Scope is not (TokenScope.Review or TokenScope.Remote))
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "Only a review link or a remote token can move to a circle. Omit --circle, or create another token.");
+        }
+
         return token with
         {
+            Audience = update.Audience ?? token.Audience,
             Limit = update.Limit ?? token.Limit,
             ExpiresAt = update.ExpiresAt ?? token.ExpiresAt,
         };

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
@@ -10,7 +11,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>circle.*</c> and <c>trust.*</c> API methods.</summary>
-internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network, AgentAudiences agents, LessonInventory lessons)
+internal sealed class CircleMethods(
+    PeerActors actors,
+    IPeerDirectory directory,
+    ISwitch network,
+    AgentAudiences agents,
+    LessonInventory lessons,
+    ScopedTokens tokens
+)
 {
     // Joining and announcing a change wait for other peers.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -49,7 +57,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
     {
         var effects = await KeepDefaultForAgentsAsync(cancellationToken);
         var created = await AskAsync<CircleCreated>(new CircleCommands.Create(request.Name), cancellationToken);
-        await MentionPrivateLessonsAsync(created.Circle.Name, cancellationToken);
+        await MentionLeftBehindAsync(created.Circle.Name, cancellationToken);
         return WithRecoveryKey(ToApi(created.Circle) with { Effects = effects }, created.RecoveryKey);
     }
 
@@ -57,22 +65,30 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
     {
         var effects = await KeepDefaultForAgentsAsync(cancellationToken);
         var joined = await AskForCircleAsync(new CircleCommands.Join(request.Ticket, request.ReplaceUnused), cancellationToken);
-        await MentionPrivateLessonsAsync(joined.Name, cancellationToken);
+        await MentionLeftBehindAsync(joined.Name, cancellationToken);
         return joined.IsDefault ? joined : joined with { Effects = effects };
     }
 
-    private async Task MentionPrivateLessonsAsync(string circle, CancellationToken cancellationToken)
+    // Nothing enters a new circle without consent, so the notice names the command that gives it.
+    private async Task MentionLeftBehindAsync(string circle, CancellationToken cancellationToken)
     {
+        List<string> notices = [];
         var earlier = await lessons.ListAsync(directory.Complete(new(Audience.Private)), taskType: null, cancellationToken);
-        if (
-            earlier.Count(entry => entry.Lesson is { Audience.IsPrivate: true, Stage.Kind: not Contracts.SelfImproving.StageKind.Retired }) is > 0 and var count
-        )
+        if (earlier.Count(entry => entry.Lesson is { Audience.IsPrivate: true, IsDelivered: true }) is > 0 and var count)
         {
             var reach = directory.Circles.Count > 1 ? " With several circles, agents in a circle receive only those of their own project." : "";
-            RequestScope.Notice =
-                $"Your earlier lessons ({count}) stay private.{reach} List them with 'hyperspace lessons list --circle private', "
-                + $"and share one with 'hyperspace lessons publish ID --circle private --audience {circle}'.";
+            notices.Add(
+                $"Your earlier lessons ({count}) stay private.{reach} "
+                    + $"To review and share them, run 'hyperspace lessons publish --all --circle private --audience {circle}'."
+            );
         }
+
+        notices.AddRange(
+            from token in await tokens.ListAsync()
+            where token is { Scope: TokenScope.Review or TokenScope.Remote, Audience: { } audience } && directory.FindCircle(audience) is null
+            select $"The token {token.Name} cannot use this circle. To move it, run 'hyperspace token update {token.Name} --circle {circle}'."
+        );
+        RequestScope.Notice = notices.Count == 0 ? null : string.Join(' ', notices);
     }
 
     // A second circle makes every unbound project private, which would take the first circle's lessons from a running agent.

@@ -33,6 +33,9 @@ internal static class Offers
             return $"Only members of circle '{circle.Name}' can use this offer. {HowToPublish}";
         }
 
-        return $"Only this peer can use this offer. {HowToPublish}";
+        // A replacement inherits a private audience, although a new offer would go to the circle.
+        var team = directory.FindCircle(directory.ResolveAudience(name: null));
+        var howToShare = team is null ? "" : $"To share it with your circle, repeat the command with --audience {team.Name}. ";
+        return $"Only this peer can use this offer. {howToShare}{HowToPublish}";
     }
 }

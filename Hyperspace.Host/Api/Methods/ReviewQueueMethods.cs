@@ -53,7 +53,17 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
             earlier.Add(new(turn, (await FindRunAsync(earlierId, scope))?.Steps ?? []));
         }
 
-        return new(link, run, earlier, corrections);
+        return new(link, run, earlier, corrections, Notice: run is null && link is not null ? ExplainOtherAudience(reviewer) : null);
+    }
+
+    // A link keeps its audience when the peer enters a circle, but the agents' new runs go to that circle.
+    private string? ExplainOtherAudience(Reviewer reviewer)
+    {
+        var isLeftBehind = directory.FindCircle(reviewer.Scope.Audience) is null && !reviewer.Scope.IsPrivateProject;
+        var circles = directory.Circles.Select(circle => reviewer with { Scope = new(circle.Audience) { TaskTypes = reviewer.Scope.TaskTypes } });
+        return isLeftBehind && circles.Any(moved => desk.FindNext(moved, []) is not null)
+            ? $"Runs are waiting in a circle that this link does not open. Ask its sender to run: hyperspace token update {reviewer.Link} --circle CIRCLE"
+            : null;
     }
 
     private async Task<Dto.Run?> FindRunAsync(string id, ProjectScope scope) =>

@@ -68,18 +68,24 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
 
     private async Task<Dto.TokenInfo> UpdateAsync(Dto.TokenUpdate request)
     {
-        if (request is { Limit: null, ExpiresInSeconds: null })
+        if (request is { Limit: null, ExpiresInSeconds: null, Audience: null })
         {
-            throw JsonRpcException.BadParams("No change was given. Pass a limit (--limit) or a lifetime (--expires).");
+            throw JsonRpcException.BadParams("No change was given. Pass a limit (--limit), a lifetime (--expires) or a circle (--circle).");
+        }
+
+        Audience? circle = request.Audience is null ? null : directory.ResolveAudience(request.Audience);
+        if (circle is { CircleId: null })
+        {
+            throw JsonRpcException.BadParams("A token can move only to a circle. Pass a circle's name, or create another token.");
         }
 
         if ((await tokens.ListAsync()).FirstOrDefault(token => token.Name == request.Name) is { } known)
         {
-            RequireApproval(known.Scope, known.Audience, known.Grant);
+            RequireApproval(known.Scope, circle ?? known.Audience, known.Grant);
         }
 
         var lifetime = request.ExpiresInSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null;
-        return await WarnAsync(ToApi(await tokens.UpdateAsync(request.Name, request.Limit?.ToAmount(Currency.Usdc), lifetime)));
+        return await WarnAsync(ToApi(await tokens.UpdateAsync(request.Name, request.Limit?.ToAmount(Currency.Usdc), lifetime, circle)));
     }
 
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request, CancellationToken cancellationToken)

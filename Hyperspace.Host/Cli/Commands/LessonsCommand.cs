@@ -19,7 +19,7 @@ internal static class LessonsCommand
     {
         var all = new Option<bool>("--all") { Description = "Also search runs and notes, as your agents do." };
         var preview = new Option<bool>("--preview") { Description = "Show the data that would be shared and its recipients, without sharing anything." };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Make the lesson public without asking for confirmation." };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Share without asking for confirmation." };
         var triggers = new TriggerOptions();
         return new("lessons", "Manage lessons: short advice that reaches your team's agents.")
         {
@@ -60,9 +60,7 @@ internal static class LessonsCommand
                 FormatDeleted
             ),
             ImportCommand.Create(),
-            new ApiCommand<LessonsPublish>("publish", "Send your lesson to the public, after a confirmation, or to a circle.") { preview, yes }
-                .Option(r => r.Audience, initial: Public)
-                .Runs(PublishAsync),
+            Publish(preview, yes),
             new ApiCommand<LessonsRate>("rate", "Report that a lesson was 'helpful' or 'wrong'. One rating per person counts, and none from the author.").Shows(
                 LessonFormatter.Format
             ),
@@ -74,6 +72,64 @@ internal static class LessonsCommand
             Review("takedown", "Erase lessons, notes or runs at every member, as an admin, or retire a private lesson.", "Taken down"),
             Review("restore", "Undo a takedown, or deliver a lesson that votes or failures retired. Requires an admin.", "Restored"),
         };
+    }
+
+    private static Command Publish(Option preview, Option yes)
+    {
+        var id = new Argument<string?>("ID") { Description = "The lesson's ID, or a unique prefix.", Arity = ArgumentArity.ZeroOrOne };
+        var all = new Option<bool>("--all") { Description = "Send all your active private lessons, after a confirmation. Requires --audience." };
+        var taskType = new Option<string?>("--task-type") { Description = "Limit --all to one task type." };
+        return new ApiCommand<LessonsPublish>("publish", "Send your lessons to the public, after a confirmation, or to a circle.")
+        {
+            id,
+            all,
+            taskType,
+            preview,
+            yes,
+        }
+            .Option(r => r.Audience, initial: Public)
+            .Runs(
+                (cli, r) =>
+                    (cli.Get(id), cli.Get(all)) switch
+                    {
+                        ({ } one, false) when cli.Get(taskType) is null => PublishAsync(cli, r with { Id = one }),
+                        (null, true) when cli.Parsed.GetValue<string>("--audience") is not null => PublishAllAsync(cli, cli.Get(taskType), r.Audience),
+                        _ => throw CommandException.Usage("Pass either a lesson's ID, or --all with --audience and an optional --task-type."),
+                    }
+            );
+    }
+
+    private static async Task PublishAllAsync(CommandContext cli, string? taskType, string audience)
+    {
+        List<Lesson> lessons = [];
+        var query = new LessonsList(taskType, Status: "active", Audience: "private");
+        while (await cli.CallAsync(query with { Offset = lessons.Count }) is { Lessons.Count: > 0 } page)
+        {
+            lessons.AddRange(page.Lessons);
+        }
+
+        var listing = lessons.Select(LessonFormatter.Format).DefaultIfEmpty("You have no active private lessons to share.").ToList();
+        if (lessons.Count == 0 || cli.Parsed.GetValue<bool>("--preview"))
+        {
+            await cli.ReportAsync(lessons, listing);
+            return;
+        }
+
+        var recipients = LessonFormatter.DescribeAudience(audience);
+        if (!cli.Parsed.GetValue<bool>("--yes"))
+        {
+            Print.Notices(listing.SelectMany(lesson => lesson.Split('\n')));
+            await Confirmation.ConfirmAsync($"Send these lessons ({lessons.Count}) to {recipients}?", "Nothing was published.", "publish", cli.Token);
+        }
+
+        // A sent lesson is no longer private, so repeating the command continues after a failure.
+        List<Lesson> sent = [];
+        foreach (var lesson in lessons)
+        {
+            sent.Add(await cli.CallAsync(new LessonsPublish(lesson.Id, audience)));
+        }
+
+        await cli.ReportAsync(sent, $"Published the lessons ({sent.Count}) to {recipients}.{DescribeDelivery(sent[^1])}");
     }
 
     private static Command Review(string decision, string description, string done)
@@ -90,7 +146,7 @@ internal static class LessonsCommand
     private static Task ReviewAsync(CommandContext cli, LessonsReview request, string done) => cli.ShowAsync(request, result =>
         {
             var waiting = result.Waiting ? " Waiting for another member to come online." : "";
-            var circles = string.Join(" and ", result.Circles.Except(["private"]));
+            var circles = string.Join(" and ", result.Circles.Except(["private", Public]));
             return string.Join('\n', [circles.Length == 0 ? $"{done}." : $"{done} for the circle {circles}.{waiting}", .. result.Warnings ?? []]);
         });
 

@@ -31,29 +31,29 @@ internal static class TokenCommand
                     .Number("LIMIT", token => token.Limit)
                     .Label("EXPIRES", token => token.ExpiresAt)
             ),
-            new ApiCommand<TokenUpdate>("update", "Change a token's limit or expiry, and keep its secret.")
+            new ApiCommand<TokenUpdate>("update", "Change a token's limit or expiry, and keep its secret. --circle moves a review link or a remote token.")
                 .With(r => r.Limit)
                 .Option(r => r.ExpiresInSeconds, "--expires", "The token's new lifetime from now, such as 30m, 12h or 7d.", Values.Seconds)
-                .Shows(token =>
-                    $"The token '{token.Name}' is valid until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}."
-                    + (token.Limit is null ? "" : $" It has spent {token.Spent} of {token.Limit} USDC.")
-                    + string.Concat((token.Warnings ?? []).Select(warning => $"\n{warning}"))
-                ),
+                .Runs((cli, r) => cli.ShowAsync(r with { Audience = GetCircle(cli) }, FormatUpdated)),
             new ApiCommand<TokenRevoke>("revoke", "Revoke a token, and close its connections.").Shows(token => $"Revoked the token '{token.Name}'."),
         };
 
     /// <summary>Limits a new token to the circle of the <c>--circle</c> option.</summary>
-    public static TokenCreate BindToCircle(CommandContext cli, TokenCreate request) =>
-        request with
-        {
-            Audience = cli.Get(CommonOptions.Circle) is not RequestScope.AllCircles and var circle ? circle : null,
-        };
+    public static TokenCreate BindToCircle(CommandContext cli, TokenCreate request) => request with { Audience = GetCircle(cli) };
 
     /// <summary>Returns the sentences that name a new token's task types and warnings.</summary>
     public static IEnumerable<string> DescribeAccess(TokenInfo token) =>
         token.TaskTypes is { } types
             ? [$"Its runs and lessons have the task type {string.Join(" or ", types)}. To choose others, pass --task-type.", .. token.Warnings ?? []]
             : token.Warnings ?? [];
+
+    private static string? GetCircle(CommandContext cli) => cli.Get(CommonOptions.Circle) is not RequestScope.AllCircles and var circle ? circle : null;
+
+    private static string FormatUpdated(TokenInfo token) =>
+        $"The token '{token.Name}' is valid until {token.ExpiresAt?.ToLocalTime():yyyy-MM-dd HH:mm}."
+        + (token.Limit is null ? "" : $" It has spent {token.Spent} of {token.Limit} USDC.")
+        + (token.Audience is null ? "" : $" Its audience is '{token.Audience}'.")
+        + string.Concat((token.Warnings ?? []).Select(warning => $"\n{warning}"));
 
     private static async Task CreateLinkAsync(CommandContext cli, TokenCreate request)
     {

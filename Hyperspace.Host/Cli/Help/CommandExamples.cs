@@ -11,7 +11,7 @@ internal static class CommandExamples
     private static readonly string[] All =
     [
         "demo",
-        "demo --keep",
+        "demo --dashboard",
         "setup",
         "setup hscircle1… --yes",
         "uninstall",
@@ -79,7 +79,7 @@ internal static class CommandExamples
         "lessons edit 5f1c0a7b 'Put -lzstd last when linking.'",
         "lessons delete 5f1c0a7b",
         "lessons publish 5f1c0a7b",
-        "lessons publish 5f1c0a7b --audience team",
+        "lessons publish --all --audience team",
         "lessons confirm 5f1c0a7b",
         "lessons rate 5f1c0a7b helpful",
         "practice invoices.csv --prompt system.txt --model http://127.0.0.1:11434/v1",

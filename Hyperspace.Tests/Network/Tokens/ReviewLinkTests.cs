@@ -39,7 +39,8 @@ public sealed class ReviewLinkTests : VirtualTimeTest
         await CallAsync(dana, new LearningFeedback((await CallAsync(agent, step)).RunId!, ToJson(true)));
         var id = (await CallAsync(agent, step with { Task = $"{turns[0].Text}\n{turns[2].Text}", Run = ended })).RunId!;
 
-        var (_, run, earlier, _) = await CallAsync(dana, new ReviewNext());
+        var queue = await CallAsync(dana, new ReviewNext());
+        var (run, earlier) = (queue.Run, queue.Earlier);
         Assert.True(earlier is [{ Turn: 0, Steps: [{ Name: "list" }] }]);
         Assert.Equal(turns, run!.Turns);
         Assert.True(run is { Exposure: null, Steps: [{ Name: "cancel" }] });
@@ -135,6 +136,29 @@ public sealed class ReviewLinkTests : VirtualTimeTest
 
         Assert.Equal(!isAdmin, rejected.Explanation!.Contains("until an admin", StringComparison.Ordinal));
         Assert.Equal([rejected], (await CallAsync(dana, new ReviewNext())).Corrections[0].Lessons);
+    }
+
+    [Fact]
+    public async Task Link_from_before_the_circle_names_its_remedy_and_only_a_person_moves_it()
+    {
+        _peer = await Network.StartAsync("solo");
+        using var dana = await ConnectAsync("dana");
+        await _peer.CallAsync(new CircleCreate("team"));
+        Assert.Null((await CallAsync(dana, new ReviewNext())).Notice);
+        await _desk.AskAsync(_peer, "fees");
+
+        var move = new TokenUpdate("dana", Audience: "team");
+        Assert.Equal(ErrorCodes.OperationDenied, await _peer.CallAsync(move).ErrorCodeAsync());
+        Assert.Equal(ErrorCodes.InvalidParams, await _peer.CallAsPersonAsync(move with { Audience = "public" }).ErrorCodeAsync());
+        var queue = await CallAsync(dana, new ReviewNext());
+        Assert.Null(queue.Run);
+        Assert.Contains("hyperspace token update dana --circle", queue.Notice, StringComparison.Ordinal);
+
+        await _peer.CallAsPersonAsync(move);
+        Assert.NotNull((await CallAsync(dana, new ReviewNext())).Run);
+        await _peer.StopAsync();
+        await _peer.StartAsync();
+        Assert.Equal("team", Assert.Single(await _peer.CallAsync(new TokenList())).Audience);
     }
 
     private async Task<ReviewedLesson> TeachAsync(ApiClient reviewer)

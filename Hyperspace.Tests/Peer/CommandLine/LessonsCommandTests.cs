@@ -21,7 +21,7 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
     }
 
     [ThoroughFact]
-    public async Task Playbook_show_prints_the_agents_text_and_a_new_circle_names_the_command_that_shares_a_private_lesson()
+    public async Task Playbook_show_prints_the_agents_text_and_a_new_circle_names_the_command_that_shares_all_private_lessons()
     {
         await using var network = TestNetwork.OnRealTime(usesTcp: true);
         var ada = await network.StartAsync("ada");
@@ -30,15 +30,16 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
         var guidance = await ada.CallAsync(new Client.Api.AgentStep("triage", Tools: []));
         Assert.Equal(guidance.Instructions + Environment.NewLine, (await Cli.RunAsync(null, ["playbook", "show", "triage", .. data])).Output);
 
+        var other = await ada.CallAsync(new Client.Api.LessonsAdd("Set TZ=UTC for jest."));
         await ada.CallAsync(new Client.Api.CircleCreate("staging"));
         var notice = (await Cli.RunAsync(null, ["circle", "create", "production", .. data])).Errors;
-        var commands = notice.Split('\'').Where(text => text.StartsWith("hyperspace ", StringComparison.Ordinal)).ToList();
-        Assert.Equal(2, commands.Count);
-        foreach (var command in commands)
-        {
-            Assert.Contains(lesson.Id[..8], (await Cli.RunAsync(null, [.. command.Replace("ID", lesson.Id).Split(' ')[1..], .. data])).Output);
-        }
+        string[] share = [.. notice.Split('\'').Single(text => text.StartsWith("hyperspace ", StringComparison.Ordinal)).Split(' ')[1..], .. data];
+        Assert.Contains("Be brief.", (await Cli.RunAsync(null, share)).Errors, StringComparison.Ordinal);
+        Assert.Contains("--audience", (await Cli.RunAsync(null, ["lessons", "publish", "--all", "--yes", .. data])).Errors, StringComparison.Ordinal);
+        Assert.Equal("private", (await ada.CallInAllCirclesAsync(new Client.Api.LessonsGet(lesson.Id))).Audience);
 
+        await Cli.RunAsync(null, [.. share, "--yes"]);
+        Assert.Equal("production", (await ada.CallInAllCirclesAsync(new Client.Api.LessonsGet(other.Id))).Audience);
         Assert.Equal("production", (await ada.CallInAllCirclesAsync(new Client.Api.LessonsGet(lesson.Id))).Audience);
     }
 

@@ -2179,6 +2179,8 @@ class ReviewQueue(Record):
     """The calls of the conversation's earlier runs, if this peer can identify them."""
     corrections: List[ReviewedCorrection]
     """The latest 20 runs that the caller corrected or failed, newest first."""
+    notice: Optional[str]
+    """The remedy if runs are waiting outside the link's audience, or null."""
 
 
 class ReviewResult(Record):

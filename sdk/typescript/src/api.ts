@@ -533,7 +533,7 @@ export interface Api {
     list(params?: Record<string, never>, options?: CallOptions): Promise<TokenInfo[]>
     /** Revokes and deletes a token, closes its open connections, and returns it. */
     revoke(params: TokenRevokeParams, options?: CallOptions): Promise<TokenInfo>
-    /** Changes a token's limit or expiry. The token keeps its secret, its spending and its open connections. */
+    /** Changes a token's limit, expiry or circle. The token keeps its secret and its spending. Only a new circle closes its connections. */
     update(params: TokenUpdateParams, options?: CallOptions): Promise<TokenInfo>
   }
   tool: {
@@ -1902,6 +1902,8 @@ export interface TokenUpdateParams {
   limit?: number | string | null | undefined
   /** The token's new lifetime from now, in seconds. */
   expiresInSeconds?: number | null | undefined
+  /** The name of the circle to which a "review" or "remote" token moves. Requires a person. */
+  audience?: string | null | undefined
 }
 
 /** The parameters of tool.calls. */
@@ -4114,6 +4116,8 @@ export interface ReviewQueue {
   earlier: TurnCalls[]
   /** The latest 20 runs that the caller corrected or failed, newest first. */
   corrections: ReviewedCorrection[]
+  /** The remedy if runs are waiting outside the link's audience, or null. */
+  notice?: string | null
 }
 
 /** The result of a review. */

@@ -84,7 +84,7 @@ export function Review({ rest: [taskType, firstId] }: { rest: string[] }) {
   const progress = work.rated.size > 0 ? `${queue?.reviewer ?? 'You'} rated ${count(work.rated.size, 'run')} since this page loaded` : queue?.reviewer
   const empty = skipped > 0
     ? <Empty title={`You skipped ${count(skipped, 'run')}`}>Nothing else is waiting. Reload the page to see skipped runs again.</Empty>
-    : <Empty title="No run is waiting">New runs appear here by themselves.</Empty>
+    : <Empty title={queue?.notice ? 'This link needs an update' : 'No run is waiting'}>{queue?.notice ?? 'New runs appear here by themselves.'}</Empty>
   const back = <Shortcut letter="b" disabled={isPaused || work.seen.length === 0} onClick={() => move(() => load(work.seen.pop()))}>Back</Shortcut>
   return (
     <div class="review">

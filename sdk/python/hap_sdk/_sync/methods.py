@@ -2209,14 +2209,23 @@ class TokenMethods(Methods):
         params = {"name": name}
         return self._caller.call("token.revoke", params, api.TokenInfo)
 
-    def update(self, name: str, *, limit: Optional[api.Amount] = None, expires_in_seconds: Optional[int] = None) -> api.TokenInfo:
-        """Changes a token's limit or expiry. The token keeps its secret, its spending and its open connections.
+    def update(
+        self,
+        name: str,
+        *,
+        limit: Optional[api.Amount] = None,
+        expires_in_seconds: Optional[int] = None,
+        audience: Optional[str] = None,
+    ) -> api.TokenInfo:
+        """Changes a token's limit, expiry or circle. The token keeps its secret and its spending. Only a new circle closes its
+        connections.
 
         name: The token's name.
         limit: The new total, in USDC, that the token can spend, including its spending so far.
         expires_in_seconds: The token's new lifetime from now, in seconds.
+        audience: The name of the circle to which a "review" or "remote" token moves. Requires a person.
         """
-        params = {"name": name, "limit": limit, "expiresInSeconds": expires_in_seconds}
+        params = {"name": name, "limit": limit, "expiresInSeconds": expires_in_seconds, "audience": audience}
         return self._caller.call("token.update", params, api.TokenInfo)
 
 
