@@ -18,7 +18,7 @@ internal static class CommandRegistration
     public static CommandRoot CreateRoot()
     {
         var root = new CommandRoot(
-            "Hyperspace is a peer-to-peer network in which AI agents share lessons, find tools and pay for calls, without a central server.",
+            "Hyperspace is a peer-to-peer network in which AI agents share work, pay for it and learn from each other, without a central server.",
             new(
                 "Get started",
                 new("setup", SetupCommand.Create, IsCommon: true),
@@ -33,7 +33,7 @@ internal static class CommandRegistration
                 new("lessons", LessonsCommand.Create, IsCommon: true),
                 new("runs", RunsCommand.Create, IsCommon: true),
                 new("playbook", PlaybookCommand.Create, IsCommon: true),
-                new("notes", NotesCommand.Create),
+                new("notes", NotesCommand.Create, IsCommon: true),
                 new("skills", SkillsCommand.Create, IsCommon: true),
                 new("practice", PracticeCommand.Create)
             ),
@@ -51,12 +51,12 @@ internal static class CommandRegistration
                 new("tools", ToolsCommand.Create, IsCommon: true),
                 new("task", TaskCommand.Create, IsCommon: true),
                 new("models", ModelsCommand.Create, IsCommon: true),
-                new("matrix", MatrixCommand.Create)
+                new("matrix", MatrixCommand.Create, IsCommon: true)
             ),
             new(
                 "Money",
                 new("wallet", WalletCommand.Create, IsCommon: true),
-                new("income", LedgerCommand.Income),
+                new("income", LedgerCommand.Income, IsCommon: true),
                 new("session", InvokeCommands.Session),
                 new("fetch", InvokeCommands.Fetch),
                 new("channel", ChannelCommand.Create),
@@ -67,8 +67,8 @@ internal static class CommandRegistration
                 "Network",
                 new("network", ConfigCommand.Network),
                 new("peers", PeerCommands.Peers),
-                new("connect", PeerCommands.Connect),
-                new("identity", IdentityCommand.Create),
+                new("connect", PeerCommands.Connect, IsCommon: true),
+                new("identity", IdentityCommand.Create, IsCommon: true),
                 new("reputation", PeerCommands.Reputation),
                 new("rate", PeerCommands.Rate),
                 new("net", NetCommand.Create)

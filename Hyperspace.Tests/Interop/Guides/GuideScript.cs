@@ -15,7 +15,7 @@ internal static partial class GuideScript
         {
             var code = step.Groups["code"].Value;
             var language = step.Groups["language"].Value;
-            if (step.Groups["reason"].Success || language == "mermaid")
+            if (step.Groups["reason"].Success || language is "mermaid" or "text")
             {
                 continue;
             }

@@ -17,6 +17,25 @@ public sealed class GuideTests : IDisposable
     public Task Readme_runs_as_printed() => RunAsync("README.md");
 
     [ThoroughFact]
+    public Task Tutorial_runs_as_printed() => RunAsync("docs/tutorial.md");
+
+    [ThoroughFact]
+    public Task Cluster_guide_fails_over_beside_a_running_peer() =>
+        RunScriptAsync("hyperspace start --detach", Read("docs/cluster.md", "Try it on one machine"), "hyperspace status");
+
+    [ThoroughFact]
+    public Task Later_guides_keep_earlier_work_or_name_its_remedy() =>
+        RunScriptAsync(
+            "work_alone",
+            Read("docs/dashboard.md", "Review"),
+            Read("docs/getting-started.md"),
+            "apply_remedies",
+            Read("docs/models.md", "Share or sell a model"),
+            Read("docs/akka.md", "Run the example"),
+            "check_earlier_work"
+        );
+
+    [ThoroughFact]
     public Task Getting_started_runs_as_printed() => RunAsync("docs/getting-started.md");
 
     [ThoroughFact]
@@ -40,7 +59,15 @@ public sealed class GuideTests : IDisposable
 
     private static string Here([CallerFilePath] string file = "") => Path.GetDirectoryName(file)!;
 
-    private async Task RunAsync(string page)
+    private static string Read(string page, string? heading = null)
+    {
+        var text = File.ReadAllText(Path.Combine(Repository.Root, page));
+        return GuideScript.From(heading is null ? text : text.Split("\n## ").Single(section => section.StartsWith($"{heading}\n", StringComparison.Ordinal)));
+    }
+
+    private Task RunAsync(string page) => RunScriptAsync(Read(page));
+
+    private async Task RunScriptAsync(params string[] parts)
     {
         // The SDK's packages must be in npm's cache.
         var missing = await NpmFolder.InstallAsync(TypeScriptSdk.Source);
@@ -53,7 +80,7 @@ public sealed class GuideTests : IDisposable
         Skip.If(sandbox.ExitCode != 0, $"The samples need bubblewrap and user namespaces: {sandbox.Errors}");
 
         var source = Repository.Root;
-        var script = GuideScript.From(await File.ReadAllTextAsync(Path.Combine(source, page)));
+        var script = string.Join('\n', parts);
         await File.WriteAllTextAsync(Path.Combine(_folder.FullName, "page.sh"), $". '{Here()}/prelude.sh'\n{script}");
         var program = Path.ChangeExtension(typeof(PeerProcess).Assembly.Location, null);
         await Shell.OutputAsync($"bash '{Here()}/sandbox.sh' '{_folder}' '{source}' '{program}'", environment, TimeSpan.FromMinutes(15));

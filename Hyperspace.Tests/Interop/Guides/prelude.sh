@@ -20,6 +20,18 @@ prints() {
   grep -qF -- "$1" "$WORK/output" || { echo "'${*:2}' did not print '$1'"; return 1; }
 }
 
+# Usage: lists COUNT TEXT COMMAND...
+lists() {
+  local output
+  output=$("${@:3}") || return
+  [ "$(grep -cF -- "$2" <<<"$output")" = "$1" ] || { echo "Expected $1 lines with '$2' in: $output"; return 1; }
+}
+
+# Prints each N of "N of M" in the output of the last 'prints'.
+count_right() { grep -oP '\d+(?= of \d+)' "$WORK/output"; }
+
+improves() { (($2 >= $1 + 5)) || { echo "The right answers went from $1 to $2"; return 1; }; }
+
 eventually() {
   local deadline=$((SECONDS + 180))
   until "$@"; do
@@ -39,9 +51,78 @@ start_postgres() {
 # Selling only lists a server's models. The inference tests use the real Ollama.
 start_model_server() {
   mkdir -p "$WORK/models/v1"
-  echo '{"data":[{"id":"small"}]}' >"$WORK/models/v1/models"
+  echo '{"data":[{"id":"qwen3:8b"}]}' >"$WORK/models/v1/models"
   python3 -m http.server --bind 127.0.0.1 --directory "$WORK/models" 11434 >/dev/null 2>&1 &
   eventually curl -fs http://127.0.0.1:11434/v1/models
+}
+
+# The sandbox cannot reach Wikipedia.
+start_search_server() {
+  mkdir "$WORK/web"
+  echo '{"results":[{"title":"AI","url":"http://127.0.0.1:8888/ai.html"}]}' >"$WORK/web/search.json"
+  echo '<p>The AI market trends of 2026 include agents that buy tools from each other, and pay for every call.</p>' >"$WORK/web/ai.html"
+  python3 -m http.server --bind 127.0.0.1 --directory "$WORK/web" 8888 >/dev/null 2>&1 &
+  export HYPERSPACE_SEARCH_URL=http://127.0.0.1:8888/search.json
+  eventually curl -fs "$HYPERSPACE_SEARCH_URL"
+}
+
+add_teammate() {
+  hyperspace setup
+  (use_machine Second && hyperspace setup "$(last_ticket)")
+}
+
+# Stops the leader of the cluster in a data directory, and checks that the other process replaces it.
+fails_over() {
+  local data=$1 follower
+  find_process() { hyperspace cluster status --data "$data" --json | jq -e ".[] | select(.state | test(\"$1\")) | .process"; }
+  follower=$(eventually find_process 'member|follower' | tail -n 1)
+  kill "$(find_process leader)"
+  eventually prints "$follower" find_process leader
+}
+
+# Makes the things that a user can have before their first circle.
+work_alone() {
+  use_machine First
+  start_model_server
+  hyperspace start --detach --remote-listen 127.0.0.1:7425 --behind-proxy
+  hyperspace models sell --audience private
+  hyperspace lessons add 'Greet each customer by name.' --task-type support
+  hyperspace lessons add 'Quote prices in euros.' --task-type support
+  hyperspace notes add 'Staging is read-only on Sundays.'
+  hyperspace token create shop --scope remote --task-type support >shop.token
+  hyperspace token create app --scope models --task-type support >app.env
+}
+
+# Usage: call_remotely TOKEN METHOD PARAMS
+call_remotely() {
+  curl -fsS http://127.0.0.1:7425/rpc -H "Authorization: Bearer $1" --json "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"$2\",\"params\":$3}"
+}
+
+next_review() { call_remotely "$(grep -aoP -m 1 '/review#\K[\w-]+' "$WORK/terminal")" review.next '{}'; }
+
+# Checks that setup shared nothing, and runs the commands that it named. 'rpc' is from Getting started.
+apply_remedies() {
+  lists 0 euros hyperspace lessons list
+  lists 0 qwen3 hyperspace models list
+  use_machine First
+  rpc agent.step '{"taskType":"support","task":"Where is order 9?","run":{"calls":[],"answer":"It has shipped."}}'
+  prints 'token update dana' next_review
+  prints '--audience team' hyperspace models sell
+  local remedies remedy
+  mapfile -t remedies < <(tr -s '[:space:]' ' ' <"$WORK/terminal" | grep -aoP "run '\Khyperspace (token update|lessons publish)[^']+")
+  for remedy in "${remedies[@]}"; do $remedy; done
+}
+
+check_earlier_work() {
+  prints 'Where is order 9' next_review
+  prints Sundays hyperspace notes search staging
+  hyperspace lessons add 'Link to the FAQ.' --task-type support
+  prints 'Link to the FAQ' call_remotely "$(cat shop.token)" agent.step '{"tools":[]}'
+  (. ./app.env && prints qwen3 curl -fsS "$OPENAI_BASE_URL/models" -H "Authorization: Bearer $OPENAI_API_KEY")
+  use_machine Second
+  eventually lists 1 'Greet each' hyperspace playbook show support
+  eventually lists 1 euros hyperspace playbook show support
+  eventually prints qwen3 hyperspace models list
 }
 
 # Runs a sample with the framework, model, tools and prompt that its reader already has.
@@ -49,7 +130,6 @@ run_with_own_agent() {
   ln -s "$SOURCE/sdk/typescript/node_modules/ai" node_modules/
   cp "$helpers/own-agent.mjs" .
   node --import ./own-agent.mjs "$1"
-  prints 'Where is order 9' hyperspace runs list triage --verdict failed
 }
 
 # Serves a file with a server block, and a certificate for peer.example that the clients trust.

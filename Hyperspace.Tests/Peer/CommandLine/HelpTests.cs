@@ -41,7 +41,7 @@ public class HelpTests
         Assert.All(_root.Subcommands.Where(c => !c.Hidden), command => Assert.True(HelpText.GetSummary(command).Length <= 63, command.Description));
 
     [Theory]
-    [InlineData("", @"(?m)^  [a-z][a-z-]*  ", 20, "ledger")]
+    [InlineData("", @"(?m)^  [a-z][a-z-]*  ", 25, "ledger")]
     [InlineData("start", "(?m)^  -", 12, "--relay-budget")]
     public async Task Help_is_short_and_help_all_shows_the_rest(string command, string entry, int max, string advanced)
     {
@@ -52,6 +52,19 @@ public class HelpTests
         Assert.DoesNotContain($"  {advanced} ", help, StringComparison.Ordinal);
         Assert.Contains($"  {advanced} ", all, StringComparison.Ordinal);
         Assert.DoesNotContain("api-docs", all, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("README.md")]
+    [InlineData("docs/tutorial.md")]
+    public async Task Help_lists_every_command_of_a_first_page(string page)
+    {
+        var help = (await Cli.RunAsync(null, ["--help"])).Output;
+        var text = Regex.Replace(await File.ReadAllTextAsync(Path.Combine(Repository.Root, page)), "<!--.*-->", "");
+        var commands = Regex.Matches(text, @"(?<=\bhyperspace )[a-z]+").Select(match => match.Value).ToList();
+
+        Assert.NotEmpty(commands);
+        Assert.All(commands, command => Assert.Contains($"\n  {command} ", help, StringComparison.Ordinal));
     }
 
     [Fact]
