@@ -144,8 +144,7 @@ public static class LearningExtensions
             lessons,
             resolver.GetService<ITrust>(),
             resolver.GetService<OutcomeLog>(),
-            resolver.GetService<ContextLog>(),
-            resolver.GetService<DeliveryLog>()
+            resolver.GetService<ContextLog>()
         );
         var learning = resolver.Props<LearningActor>(contexts);
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
@@ -260,7 +259,6 @@ public static class LearningExtensions
         services.AddSingleton(s => new LessonSubscriptions(s.GetRequiredService<PublicExchange>(), s.GetRequiredService<LessonProjection>()));
         services.AddSingleton<LessonCatalog>();
         services.AddSingleton<ErrorLog>();
-        services.AddSingleton<DeliveryLog>();
         services.AddSingleton<HookAdvisor>();
         services.AddSingleton(s => new LessonInventory(Catalog(s), Peers(s)));
         services.AddSingleton(s => new RecallSearch(
@@ -272,14 +270,7 @@ public static class LearningExtensions
         ));
         services.AddSingleton(s => new LessonSelector(Catalog(s), Search(s), Peers(s)));
         services.AddSingleton(s => new LessonConflicts(Search(s), Catalog(s), Peers(s)));
-        services.AddSingleton(s => new LessonOutcomes(
-            s.GetRequiredService<OutcomeLog>(),
-            Catalog(s),
-            Peers(s),
-            Search(s),
-            s.GetRequiredService<ErrorLog>(),
-            s.GetRequiredService<DeliveryLog>()
-        ));
+        services.AddSingleton(s => new LessonOutcomes(s.GetRequiredService<OutcomeLog>(), Catalog(s), Peers(s), Search(s), s.GetRequiredService<ErrorLog>()));
         return services;
 
         static LessonCatalog Catalog(IServiceProvider provider) => provider.GetRequiredService<LessonCatalog>();

@@ -62,7 +62,7 @@ public sealed record RunsErase([MinLength(1), MaxLength(256)] string? User = nul
 /// <param name="TaskTypes">Also lists the task types that this peer, its circles or its connected peers use.</param>
 /// <param name="Subscriptions">Whether to also list the subscriptions to publishers. Requires the owner's token.</param>
 /// <param name="Days">Also returns the statistics of all task types for this number of UTC days, including today.</param>
-[Method("playbook.status", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
+[Method("playbook.status", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record PlaybookList(
     string? TaskType = null,
     bool Playbooks = true,

@@ -75,7 +75,6 @@ public sealed record LessonsList(
         "disputed",
         "failed-check",
         "frozen",
-        "ineffective",
         "missing-file",
         "outvoted",
         "rejected",
@@ -237,7 +236,6 @@ public sealed record LessonPage(
 /// </param>
 /// <param name="AppliesWhen">The lesson's search phrases. Absent if it has none.</param>
 /// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
-/// <param name="Trend">The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session.</param>
 /// <param name="Sources">The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get.</param>
 /// <param name="Reason">
 /// The stage's reason, as in lessons.list, or null if nothing restricts the lesson. An active lesson that "awaits-review" reaches only its author's agents.
@@ -276,7 +274,6 @@ public sealed record Lesson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? AppliesWhen = null,
     EvidenceCounts? Evidence = null,
-    ErrorTrend? Trend = null,
     IReadOnlyList<string>? Sources = null,
     string? Reason = null,
     string? Explanation = null,

@@ -2,7 +2,7 @@ using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Contracts.Records;
 
-/// <summary>The kinds of subjects that have outcomes. The numbers are stored.</summary>
+/// <summary>The kinds of subjects that have outcomes. The numbers are stored, and 6 and 7 are reserved.</summary>
 public enum OutcomeKind
 {
     /// <summary>A lesson, by its ID.</summary>
@@ -23,12 +23,6 @@ public enum OutcomeKind
     /// <summary>The sessions that met an error, by project and signature. They never leave this peer.</summary>
     Failure = 5,
 
-    /// <summary>The sessions of a project. They never leave this peer.</summary>
-    Project = 6,
-
-    /// <summary>The deliveries of a lesson, by its ID. They never leave this peer.</summary>
-    Delivery = 7,
-
     /// <summary>The deliveries of all lessons from feedback together. A run receives dozens, so a record for each would flood the circle.</summary>
     Conventions = 8,
 
@@ -45,7 +39,7 @@ public enum OutcomeResult
     /// <summary>The work succeeded.</summary>
     Succeeded = 1,
 
-    /// <summary>The work failed, or a session met the error of a lesson that it had received.</summary>
+    /// <summary>The work failed.</summary>
     Failed = 2,
 
     /// <summary>A hook denied an action because of the subject.</summary>

@@ -6,12 +6,6 @@ public readonly record struct LessonEffect
     /// <summary>The number of recent sessions that met an error which the lesson quotes.</summary>
     public int Recurrences { get; init; }
 
-    /// <summary>Whether that error became significantly rarer after the lesson.</summary>
-    public bool IsErrorRarer { get; init; }
-
-    /// <summary>Whether agents that have the lesson keep meeting that error.</summary>
-    public bool ErrorPersists { get; init; }
-
     /// <summary>The number of recently stopped actions that the agent then changed.</summary>
     public int Changed { get; init; }
 

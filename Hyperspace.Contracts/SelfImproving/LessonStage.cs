@@ -32,9 +32,6 @@ public enum StageReasons
     /// <summary>The curator found that the lesson may be unsafe or unfounded.</summary>
     AwaitsPerson = 4,
 
-    /// <summary>Agents kept meeting the lesson's error after they had received the lesson.</summary>
-    Ineffective = 8,
-
     /// <summary>The reader's checkout lacks a file that the lesson names.</summary>
     MissingFile = 16,
 
@@ -76,7 +73,6 @@ public readonly record struct LessonStage(StageReasons Reasons, string? Explanat
         (StageReasons.Outvoted, StageKind.Retired, "outvoted"),
         (StageReasons.FailedCheck, StageKind.Retired, "failed-check"),
         (StageReasons.AwaitsPerson, StageKind.Held, "awaits-person"),
-        (StageReasons.Ineffective, StageKind.Retired, "ineffective"),
         (StageReasons.MissingFile, StageKind.Retired, "missing-file"),
         (StageReasons.Suspended, StageKind.Retired, "suspended"),
         (StageReasons.Frozen, StageKind.Held, "frozen"),

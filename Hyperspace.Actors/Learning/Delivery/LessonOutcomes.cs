@@ -5,12 +5,11 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Delivery;
 
 /// <summary>
-/// Records and reads the observations about lessons. Events stay on this peer, and their counts go to the lesson's circle. An ID that names no lesson in the
+/// Records and reads the observations about lessons. Errors stay on this peer, and counts go to the lesson's circle. An ID that names no lesson in the
 /// session's scope is ignored. This type is thread-safe.
 /// </summary>
 public sealed class LessonOutcomes
@@ -18,7 +17,7 @@ public sealed class LessonOutcomes
     private const string Total = "total";
     private const int MaxCandidates = 10;
 
-    // Other lessons are measured when they are delivered or their error occurs.
+    // Other lessons are measured when their error occurs.
     private const int MaxMeasuredPerSession = 16;
 
     private readonly OutcomeLog _log;
@@ -26,51 +25,41 @@ public sealed class LessonOutcomes
     private readonly IPeerDirectory _directory;
     private readonly RecallSearch _search;
     private readonly ErrorLog _errors;
-    private readonly DeliveryLog _deliveries;
 
-    internal LessonOutcomes(OutcomeLog log, LessonCatalog catalog, IPeerDirectory directory, RecallSearch search, ErrorLog errors, DeliveryLog deliveries)
+    internal LessonOutcomes(OutcomeLog log, LessonCatalog catalog, IPeerDirectory directory, RecallSearch search, ErrorLog errors)
     {
         _log = log;
         _catalog = catalog;
         _directory = directory;
         _search = search;
         _errors = errors;
-        _deliveries = deliveries;
     }
 
     /// <summary>Returns an outcome of a lesson. Its audience is the lesson's circle, or else private.</summary>
     public static Outcome Create(LessonEntry entry, OutcomeResult result, ProjectScope scope) =>
         new(OutcomeKind.Lesson, entry.Id, result, GetAudience(entry, scope));
 
-    /// <summary>Records that an agent received a lesson, on one of the <see cref="DeliveryOccasions"/>.</summary>
-    public void RecordDelivery(string id, ObservedSession session, string occasion, int tokens)
+    /// <summary>Records that an agent received a lesson.</summary>
+    public void RecordDelivery(string id, ProjectScope scope, int tokens)
     {
-        if (Find(id, session.Scope) is not { } entry)
+        if (Find(id, scope) is { } entry)
         {
-            return;
-        }
-
-        _log.Record(Create(entry, OutcomeResult.Used, session.Scope) with { Tokens = tokens });
-        _deliveries.Add(entry.Id, session, occasion);
-        if (session.Id.Length > 0)
-        {
-            Measure(entry, session.Scope);
+            _log.Record(Create(entry, OutcomeResult.Used, scope) with { Tokens = tokens });
         }
     }
 
     /// <summary>Records that a run without a session received lessons. They are counted at the next save, or when a person or a search reads lessons.</summary>
     public void RecordOpening(IReadOnlyList<SelectedLesson> lessons, ProjectScope scope)
     {
-        var delivery = _deliveries.CreateEvent(new ObservedSession(scope, ""), DeliveryOccasions.Opening);
         if (lessons.Where(lesson => lesson.IsFromFeedback).ToList() is [var first, ..] conventions)
         {
             var use = new Outcome(OutcomeKind.Conventions, Total, OutcomeResult.Used, GetAudience(first.Entry, scope));
-            _log.Defer(use with { Tokens = conventions.Sum(lesson => lesson.LineTokens) }, scope.Private, delivery, conventions.Count);
+            _log.Defer(use with { Tokens = conventions.Sum(lesson => lesson.LineTokens) }, conventions.Count);
         }
 
         foreach (var lesson in lessons.Where(lesson => !lesson.IsFromFeedback))
         {
-            _log.Defer(Create(lesson.Entry, OutcomeResult.Used, scope) with { Tokens = lesson.Tokens }, scope.Private, delivery);
+            _log.Defer(Create(lesson.Entry, OutcomeResult.Used, scope) with { Tokens = lesson.Tokens });
         }
     }
 
@@ -88,7 +77,6 @@ public sealed class LessonOutcomes
             return;
         }
 
-        _deliveries.MarkAction(entry.Id, session, result);
         _log.Record(
             Create(entry, result, session.Scope) with
             {
@@ -98,14 +86,9 @@ public sealed class LessonOutcomes
         );
     }
 
-    /// <summary>Records a tool call and its error, if it has one. Call this method before delivering the lessons about that error.</summary>
+    /// <summary>Records a tool call's error, if it has one. Call this method before delivering the lessons about that error.</summary>
     public async Task RecordCallAsync(ObservedSession session, ErrorSignature? error, CancellationToken cancellationToken)
     {
-        if (_errors.Add(session))
-        {
-            await MeasureRecurringAsync(session, cancellationToken).ConfigureAwait(false);
-        }
-
         if (error is null)
         {
             return;
@@ -115,11 +98,6 @@ public sealed class LessonOutcomes
         await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
         foreach (var entry in FindQuoting(error, session.Scope))
         {
-            if (_deliveries.TryMarkRecurred(entry.Id, session))
-            {
-                _log.Record(Create(entry, OutcomeResult.Failed, session.Scope));
-            }
-
             Measure(entry, session.Scope);
         }
     }
@@ -149,9 +127,6 @@ public sealed class LessonOutcomes
         return lines.FirstOrDefault(line => FindSimilar(line, scope).Any(entry => LessonQuotes.From(entry.Text).Holds(line)));
     }
 
-    /// <summary>Returns this peer's errors that a lesson quotes.</summary>
-    public List<ObservedError> GetErrors(LessonEntry entry, ProjectScope scope) => [.. _errors.List(scope).Where(error => Quotes(entry, error.Signature))];
-
     /// <summary>Measures the lessons about the most frequent errors of a session's project, so that a new lesson has its rank before it is delivered.</summary>
     public async Task MeasureRecurringAsync(ObservedSession session, CancellationToken cancellationToken)
     {
@@ -167,26 +142,8 @@ public sealed class LessonOutcomes
         }
     }
 
-    /// <summary>Updates how often a lesson's error occurred before and after the lesson.</summary>
-    public void Measure(LessonEntry entry, ProjectScope scope)
-    {
-        // An unrestricted scope would count one circle's sessions for another circle.
-        var own = scope with { Kind = ScopeKind.Bound };
-        var audience = GetAudience(entry, scope);
-        if (own.Includes(audience) && GetErrors(entry, own) is { Count: > 0 } quoted)
-        {
-            _log.Update(OutcomeKind.Lesson, entry.Id, audience, known =>
-                known.With(ErrorComparison.Compare(GetSamples(entry, quoted, own), entry.CreatedAt, known.Wire.Rates))
-            );
-        }
-    }
-
     /// <summary>Returns the counts of a lesson that a scope may see.</summary>
     public IEnumerable<DailyOutcomes> GetDays(LessonEntry entry, ProjectScope scope) => GetHistories(entry, scope).SelectMany(history => history.Days);
-
-    /// <summary>Returns the rates of a lesson's error on each peer that has met it.</summary>
-    public List<ErrorRates> GetRates(LessonEntry entry, ProjectScope scope) =>
-        [.. GetHistories(entry, scope).Select(history => history.Wire.Rates).OfType<ErrorRates>()];
 
     private static Audience GetAudience(LessonEntry entry, ProjectScope scope) =>
         entry.Lesson.GetAudiences().Find(audience => audience.CircleId is not null) ?? scope.Private;
@@ -194,23 +151,18 @@ public sealed class LessonOutcomes
     private static bool Quotes(LessonEntry entry, ErrorSignature error) =>
         entry.Lesson.AppliesWhen.Prepend(entry.Text).Any(text => LessonQuotes.From(text).Quotes(error.Text));
 
-    private List<SessionSample> GetSamples(LessonEntry entry, List<ObservedError> quoted, ProjectScope scope)
+    /// <summary>Updates the number of sessions that met an error which a lesson quotes.</summary>
+    private void Measure(LessonEntry entry, ProjectScope scope)
     {
-        var failed = quoted.SelectMany(error => error.Occurrences).Select(occurrence => occurrence.Session).ToHashSet();
-        var received = _deliveries.List(entry.Id, scope).ToLookup(delivery => delivery.Event.Session, delivery => delivery.Event);
-        var groups = quoted.Select(error => error.Group).Distinct();
-        var samples =
-            from start in groups.SelectMany(key => _errors.GetSessions(key, scope))
-            let own = received[start.Session]
-            orderby start.TimeMs
-            select new SessionSample(
-                DateTimeOffset.FromUnixTimeMilliseconds(start.TimeMs),
-                HasError: failed.Contains(start.Session),
-                HasLesson: own.Any(),
-                WasWarned: own.FirstOrDefault() is { Occasion: not DeliveryOccasions.Failure },
-                HasRecurred: own.Any(delivery => delivery.Result == (int)OutcomeResult.Failed)
-            );
-        return [.. samples.TakeLast(RecordLimits.MaxObservedSessions)];
+        // An unrestricted scope would count one circle's sessions for another circle.
+        var own = scope with { Kind = ScopeKind.Bound };
+        var audience = GetAudience(entry, scope);
+        var quoted = _errors.List(own).Where(error => Quotes(entry, error.Signature));
+        var sessions = quoted.SelectMany(error => error.Occurrences).DistinctBy(occurrence => occurrence.Session).Count();
+        if (own.Includes(audience) && sessions > 0)
+        {
+            _log.Update(OutcomeKind.Lesson, entry.Id, audience, known => known.WithRecurrences(sessions));
+        }
     }
 
     private IEnumerable<OutcomeHistory> GetHistories(LessonEntry entry, ProjectScope scope) =>

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Learning.Evidence;
 /// <param name="Occurrences">The first occurrence in each session, oldest first.</param>
 public sealed record ObservedError(ErrorSignature Signature, string Group, IReadOnlyList<ObservedEvent> Occurrences);
 
-/// <summary>Records each project's latest sessions and the errors that they met. Nothing leaves this peer. This type is thread-safe.</summary>
+/// <summary>Records the errors that each project's sessions met. Nothing leaves this peer. This type is thread-safe.</summary>
 public sealed class ErrorLog(OutcomeLog log, TimeProvider time)
 {
     private readonly ConditionalWeakTable<OutcomeHistory, ObservedError> _errors = [];
@@ -23,18 +23,26 @@ public sealed class ErrorLog(OutcomeLog log, TimeProvider time)
         where history.Wire.Events.Count > 0 && scope.Includes(history.Audience)
         select _errors.GetValue(history, Read);
 
-    /// <summary>Returns the starts of a group's latest sessions.</summary>
-    internal IEnumerable<ObservedEvent> GetSessions(string group, ProjectScope scope) => GetEvents(OutcomeKind.Project, group, scope);
-
     /// <summary>Returns the number of sessions in a session's project that met an error.</summary>
     internal int CountSessions(ErrorSignature error, ObservedSession session) =>
-        GetEvents(OutcomeKind.Failure, session.Group + error.Text, session.Scope).Count();
-
-    /// <summary>Counts a session. Returns false if it was already counted.</summary>
-    internal bool Add(ObservedSession session) => AddOnce(OutcomeKind.Project, session.Group, session);
+        log.Find(OutcomeKind.Failure, session.Group + error.Text)
+            .Where(history => session.Scope.Includes(history.Audience))
+            .SelectMany(history => history.Wire.Events)
+            .DistinctBy(occurrence => occurrence.Session)
+            .Count();
 
     /// <summary>Counts an error, once per session.</summary>
-    internal void Add(ErrorSignature error, ObservedSession session) => AddOnce(OutcomeKind.Failure, session.Group + error.Text, session);
+    internal void Add(ErrorSignature error, ObservedSession session) =>
+        log.Update(OutcomeKind.Failure, session.Group + error.Text, session.Scope.Private, known =>
+        {
+            if (known.Wire.Events.Any(occurrence => occurrence.Session == session.Id))
+            {
+                return known;
+            }
+
+            var added = new ObservedEvent { TimeMs = time.GetUtcNow().ToUnixTimeMilliseconds(), Session = session.Id };
+            return known.With(known.Wire.Events.Append(added).TakeLast(RecordLimits.MaxObservedSessions));
+        });
 
     /// <summary>Records that an agent is asked for a lesson about an error. Returns false if an agent in the project was asked before.</summary>
     internal bool TryMarkRequested(ErrorSignature error, ObservedSession session)
@@ -53,21 +61,4 @@ public sealed class ErrorLog(OutcomeLog log, TimeProvider time)
         var signature = new ErrorSignature(history.Subject[ObservedSession.GroupLength..]);
         return new ObservedError(signature, group, history.Wire.Events);
     }
-
-    private IEnumerable<ObservedEvent> GetEvents(OutcomeKind kind, string subject, ProjectScope scope)
-    {
-        var visible = log.Find(kind, subject).Where(history => scope.Includes(history.Audience));
-        return visible.SelectMany(history => history.Wire.Events).DistinctBy(e => e.Session);
-    }
-
-    private bool AddOnce(OutcomeKind kind, string subject, ObservedSession session) => log.Update(kind, subject, session.Scope.Private, known =>
-        {
-            if (known.Wire.Events.Any(e => e.Session == session.Id))
-            {
-                return known;
-            }
-
-            var events = known.Wire.Events.Append(session.CreateEvent(time.GetUtcNow()));
-            return known.With(events.TakeLast(RecordLimits.MaxObservedSessions));
-        });
 }

@@ -1,6 +1,5 @@
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Evidence;
 
@@ -13,15 +12,6 @@ public sealed record ObservedSession(ProjectScope Scope, string Id = "", bool Is
     /// <summary>The length of <see cref="Group"/>.</summary>
     internal const int GroupLength = 8;
 
-    /// <summary>The key of the sessions with which this session is compared.</summary>
+    /// <summary>The key of the sessions whose errors are counted together.</summary>
     internal string Group => $"{Fnv1a.Hash($"{Scope.Project} {IsTask}"):x8}";
-
-    /// <summary>Creates an event in this session.</summary>
-    internal ObservedEvent CreateEvent(DateTimeOffset now) =>
-        new()
-        {
-            TimeMs = now.ToUnixTimeMilliseconds(),
-            Session = Id,
-            Project = Scope.Project ?? "",
-        };
 }

@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Lessons.Triggers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Contracts.Circles;
@@ -211,7 +210,7 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         {
             if (observation.Result == OutcomeResult.Used)
             {
-                outcomes.RecordDelivery(observation.Subject, context.Observed, observation.Occasion, observation.Tokens);
+                outcomes.RecordDelivery(observation.Subject, context.Observed.Scope, observation.Tokens);
             }
             else
             {

@@ -21,7 +21,7 @@ internal sealed record HookQuery(string Text, ToolAttempt? Failure = null)
 }
 
 /// <summary>An observed use or result of the lesson whose ID is the subject.</summary>
-internal sealed record LessonObservation(OutcomeResult Result, string Subject, int Tokens = 0, string Occasion = "");
+internal sealed record LessonObservation(OutcomeResult Result, string Subject, int Tokens = 0);
 
 /// <summary>
 /// The state of one context of a coding agent: the lessons that it has, the searches that it is owed, and the calls that failed.
@@ -105,11 +105,11 @@ internal sealed record HookSession
     public bool HasSeen(string id) => Shown.Contains(Shorten(id));
 
     /// <summary>Returns the state after a lesson's delivery.</summary>
-    public HookSession Show(string id, int tokens, string occasion) =>
+    public HookSession Show(string id, int tokens) =>
         this with
         {
             Shown = Append(Shown, [Shorten(id)], HookLimits.MaxShownLessons),
-            Observations = Observations.Add(new(OutcomeResult.Used, id, tokens, occasion)),
+            Observations = Observations.Add(new(OutcomeResult.Used, id, tokens)),
         };
 
     /// <summary>Returns the state after a search has found lessons, which the context may already have.</summary>

@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Lessons;
 
 namespace Hyperspace.Actors.Learning.Hooks;
@@ -37,7 +36,7 @@ public sealed class HookText(LessonFormat format)
             var line = format(lesson, occasion);
             if (TokenCounter.Count($"{text}\n{line}") <= budget)
             {
-                session = session.Show(lesson.Entry.Id, TokenCounter.Count(line), occasion);
+                session = session.Show(lesson.Entry.Id, TokenCounter.Count(line));
                 text += $"\n{line}";
             }
         }

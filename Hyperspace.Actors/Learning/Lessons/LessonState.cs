@@ -394,18 +394,16 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var wrong = (ulong)lesson.Evidence.Ratings.Count(rating => rating.Wrong > 0);
         var isOutvoted = wrong > helpful && !isRestored;
         var countedWrong = isRestored ? 0 : wrong;
-        var observed = new LessonEvidence(lesson, _outcomes[lesson.Id], directory, self, _today);
-        var failure = observed.DescribeFailure(isRestored);
+        var observed = new LessonEvidence(lesson, _outcomes[lesson.Id], directory, self, _today).Effect;
         return lesson with
         {
             Helpful = lesson.Helpful + helpful,
             Harmful = lesson.Harmful + wrong,
-            Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Support, lesson.Harmful + countedWrong + observed.Doubt),
-            Evidence = lesson.Evidence with { Observed = observed.Effect },
+            Score = PlaybookRules.GetScore(lesson.Helpful + helpful, lesson.Harmful + countedWrong + (observed.IsOverridden ? 1UL : 0)),
+            Evidence = lesson.Evidence with { Observed = observed },
             Stage = lesson
                 .Stage.Because(When(lesson.ReplacedBy is not null, StageReasons.Replaced))
                 .Because(When(isOutvoted && wrong >= PlaybookRules.MinVotesToDemote, StageReasons.Outvoted))
-                .Because(When(failure is not null, StageReasons.Ineffective), failure)
                 .Because(When(isOutvoted || (isDoubted && !isRestored), StageReasons.Disputed)),
         };
     }

@@ -127,14 +127,16 @@ public sealed class OutcomeHistory
     /// <summary>Returns the history with other events.</summary>
     internal OutcomeHistory With(IEnumerable<ObservedEvent> events) => Revise(events, Wire.Rates);
 
-    /// <summary>Returns the history with later deliveries, and without the oldest ones beyond the limit.</summary>
-    internal OutcomeHistory WithDeliveries(IEnumerable<ObservedEvent> added) => With(Wire.Events.Concat(added).TakeLast(RecordLimits.MaxDeliveries));
-
-    /// <summary>Returns the history with other error rates.</summary>
-    internal OutcomeHistory With(ErrorRates? rates) => Equals(rates, Wire.Rates) ? this : Revise(Wire.Events, rates);
+    /// <summary>Returns the history with another number of sessions that met its lesson's error.</summary>
+    internal OutcomeHistory WithRecurrences(int sessions)
+    {
+        var counted = Math.Min(sessions, RecordLimits.MaxObservedSessions);
+        var rates = new ErrorRates { SessionsAfter = counted, ErrorsAfter = counted };
+        return rates.Equals(Wire.Rates) ? this : Revise(Wire.Events, rates);
+    }
 
     /// <summary>Returns whether the histories of a kind stay on this peer.</summary>
-    internal static bool IsLocal(OutcomeKind kind) => kind is OutcomeKind.Failure or OutcomeKind.Project or OutcomeKind.Delivery;
+    internal static bool IsLocal(OutcomeKind kind) => kind is OutcomeKind.Failure;
 
     private OutcomeHistory Revise(IEnumerable<ObservedEvent> events, ErrorRates? rates)
     {
@@ -209,7 +211,7 @@ public sealed class OutcomeHistory
         && wire.Latest.All(occasion => IsDay(occasion.Day) && occasion.Score is >= 0 and <= 1);
 
     private static bool IsValid(ErrorRates? rates) =>
-        rates is null || (IsShare(rates.ErrorsBefore, rates.SessionsBefore) && IsShare(rates.ErrorsAfter, rates.SessionsAfter) && IsDay(rates.PersistedDay));
+        rates is null || (IsShare(rates.ErrorsBefore, rates.SessionsBefore) && IsShare(rates.ErrorsAfter, rates.SessionsAfter));
 
     private static bool IsShare(int errors, int sessions) => errors >= 0 && errors <= sessions && sessions <= RecordLimits.MaxObservedSessions;
 

@@ -35,7 +35,7 @@ public sealed partial class OutcomeLog : IDisposable
     private readonly ConcurrentDictionary<(OutcomeKind Kind, string Subject), ImmutableList<OutcomeHistory>> _subjects = [];
     private readonly Dictionary<string, OrderedDictionary<string, OutcomeHistory>> _recordsByReporter = [];
     private readonly Dictionary<(string Slot, Audience Audience), OutcomeHistory> _unsaved = [];
-    private readonly Dictionary<(OutcomeKind Kind, string Lesson, Audience Audience, Audience Reader), DeferredUses> _deferred = [];
+    private readonly Dictionary<(OutcomeKind Kind, string Lesson, Audience Audience), DeferredUses> _deferred = [];
     private long _version;
 
     internal OutcomeLog(string self, RecordExchange records, TimeProvider time, ILogger logger)
@@ -110,23 +110,16 @@ public sealed partial class OutcomeLog : IDisposable
     /// views, which would be most of the cost of a request for lessons.
     /// </summary>
     /// <param name="use">The lesson's outcome.</param>
-    /// <param name="reader">The private audience of the reader's scope.</param>
-    /// <param name="delivery">The event for the lesson's list of deliveries.</param>
     /// <param name="times">The number of lessons for which the outcome stands.</param>
-    internal void Defer(Outcome use, Audience reader, ObservedEvent delivery, int times = 1)
+    internal void Defer(Outcome use, int times = 1)
     {
         lock (_gate)
         {
             ScheduleSave();
-            ref var uses = ref CollectionsMarshal.GetValueRefOrAddDefault(_deferred, (use.Kind, use.Subject, use.Audience, reader), out _);
+            ref var uses = ref CollectionsMarshal.GetValueRefOrAddDefault(_deferred, (use.Kind, use.Subject, use.Audience), out _);
             uses ??= new();
             uses.Times += times;
             uses.Tokens += use.Tokens;
-            uses.Latest.Enqueue(delivery);
-            if (uses.Latest.Count > RecordLimits.MaxDeliveries)
-            {
-                uses.Latest.Dequeue();
-            }
         }
     }
 
@@ -135,14 +128,10 @@ public sealed partial class OutcomeLog : IDisposable
     {
         lock (_gate)
         {
-            foreach (var ((kind, lesson, audience, reader), uses) in _deferred)
+            foreach (var ((kind, lesson, audience), uses) in _deferred)
             {
                 var use = new Outcome(kind, lesson, OutcomeResult.Used, audience) { Tokens = uses.Tokens };
                 Update(kind, lesson, audience, known => known.With(use, Today, uses.Times));
-                if (kind == OutcomeKind.Lesson)
-                {
-                    Update(OutcomeKind.Delivery, lesson, reader, known => known.WithDeliveries(uses.Latest));
-                }
             }
 
             _deferred.Clear();
@@ -363,7 +352,5 @@ public sealed partial class OutcomeLog : IDisposable
         public int Times { get; set; }
 
         public int Tokens { get; set; }
-
-        public Queue<ObservedEvent> Latest { get; } = new();
     }
 }

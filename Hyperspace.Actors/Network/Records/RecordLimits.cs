@@ -31,9 +31,6 @@ internal static class RecordLimits
     /// <summary>The number of a project's latest sessions in which errors are counted.</summary>
     public const int MaxObservedSessions = 200;
 
-    /// <summary>The number of a lesson's latest deliveries that are listed.</summary>
-    public const int MaxDeliveries = 64;
-
     /// <summary>The time for which records stay on disk, unused, after a removal excluded them. The removal may still turn out to be void.</summary>
     public static readonly TimeSpan WithheldLifetime = TimeSpan.FromDays(30);
 

@@ -127,7 +127,6 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             TaskProgress progress => OfAll(progress.Task),
             Either<IReadOnlyList<Tool>, Discovery> found => OfAll(found.List ?? found.Record!.Tools),
             RunContext context => OfAll(context.Bullets, context.PublicBullets, context.Notes, context.Exemplars),
-            PlaybookOverview overview => OfAll(overview.Statistics?.MostUseful ?? []),
             LessonPage page => OfAll(page.Lessons, page.PublicLessons ?? []),
             ReviewQueue queue => queue.Run is { } run ? OfAll(run with { Steps = [.. run.Steps, .. queue.Earlier.SelectMany(turn => turn.Steps)] }) : null,
             PendingPage page => OfAll(page.Records),

@@ -66,7 +66,6 @@ internal static class ApiMethods
             .. services.GetRequiredService<LessonMethods>().All(),
             services.GetRequiredService<TaskTypeMethods>().Create(),
             ActivatorUtilities.CreateInstance<LessonPollMethod>(services).Create(),
-            ActivatorUtilities.CreateInstance<LessonEventsMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
             .. ForEveryRun(
                 ActivatorUtilities.CreateInstance<LocalAgentBackend>(services),

@@ -106,13 +106,7 @@ internal sealed class LessonMethods(
     private async Task ConfirmAsync(LessonEntry entry, CancellationToken cancellationToken)
     {
         // A withheld lesson shows no conflicts, so its review resolves none.
-        var isWithheld =
-            entry.Lesson.Stage.Reason
-            is StageReasons.AwaitsPerson
-                or StageReasons.Ineffective
-                or StageReasons.MissingFile
-                or StageReasons.Suspended
-                or StageReasons.Frozen;
+        var isWithheld = entry.Lesson.Stage.Reason is StageReasons.AwaitsPerson or StageReasons.MissingFile or StageReasons.Suspended or StageReasons.Frozen;
         if ((isWithheld && entry.Lesson.HeldFor is not null) || entry.Lesson is { Evidence.Check: not null, IsDelivered: false })
         {
             RequestScope.Caller.RequirePerson();

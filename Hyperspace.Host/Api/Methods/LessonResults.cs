@@ -96,7 +96,6 @@ internal sealed class LessonResults(
             ToDelivery(entry.Lesson.IsWaiting),
             AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
             Evidence: Count(entry),
-            Trend: GetTrend(entry),
             Reason: entry.Lesson.ListedStage.ReasonName,
             Explanation: entry.Lesson.Stage.Explanation,
             Origin: OutsideText.GetName(entry.Lesson.Origin),
@@ -129,25 +128,8 @@ internal sealed class LessonResults(
 
     private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
     {
-        // The measurement can change the lesson's verdict and status.
-        var unmeasured = await ResolveAsync(id, cancellationToken);
-        outcomes.Measure(unmeasured, directory.GetRequestScope());
         var entry = await ResolveAsync(id, cancellationToken);
         return ToDetails(entry) with { Sources = entry.Lesson.Sources };
-    }
-
-    private Dto.ErrorTrend? GetTrend(LessonEntry entry)
-    {
-        var peers = outcomes.GetRates(entry, directory.GetRequestScope());
-        var verdict = entry.Lesson.Evidence.Observed switch
-        {
-            { IsErrorRarer: true } => "rarer",
-            { ErrorPersists: true } => "persists",
-            _ => "inconclusive",
-        };
-        return peers.Count == 0
-            ? null
-            : new(peers.Sum(p => p.ErrorsBefore), peers.Sum(p => p.SessionsBefore), peers.Sum(p => p.ErrorsAfter), peers.Sum(p => p.SessionsAfter), verdict);
     }
 
     private bool HasAudience(LessonEntry entry, string name)

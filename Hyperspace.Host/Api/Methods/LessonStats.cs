@@ -31,7 +31,6 @@ internal sealed class LessonStats(
         var all = days.ToList();
         return new(
             Shown: Count(all, OutcomeResult.Used),
-            Recurred: Count(all, OutcomeResult.Failed),
             Stopped: Count(all, OutcomeResult.Denied),
             Changed: Count(all, OutcomeResult.Changed),
             Repeated: Count(all, OutcomeResult.Repeated),
@@ -57,18 +56,11 @@ internal sealed class LessonStats(
         var scope = directory.GetRequestScope();
         var period = Enumerable.Range(1 - length, length).Select(log.Today.AddDays).ToList();
         var byDay = GetDays(OutcomeKind.Lesson).Concat(GetDays(OutcomeKind.Conventions)).ToLookup(day => day.Day);
-        var useful =
-            from entry in all
-            where entry.Lesson is { IsDelivered: true, Evidence.Observed.IsErrorRarer: true }
-            orderby entry.Lesson.Score descending, entry.Lesson.Evidence.Observed.Recurrences descending, entry.Id
-            select entry;
         return new(
             Sum(period.SelectMany(day => byDay[day])),
             period.ConvertAll(day => new Dto.DailyEvidence(Format(day), Sum(byDay[day]))),
-            [.. useful.Take(MaxListed).Select(lessons.ToApi)],
             FindUnexplained(period[0], scope),
             all.Count(entry => entry.Lesson.ListedStage.Kind == StageKind.Held),
-            all.Count(entry => entry.Lesson.Stage.Reason == StageReasons.Ineffective),
             conflicts.Select(all, scope).Count,
             Sum(GetDays(OutcomeKind.Reflection).Where(day => period.Contains(day.Day))).Tokens
         );

@@ -51,7 +51,6 @@ internal static class LessonFormatter
         [
             $"Observed from {stats.Days[0].Day} to {stats.Days[^1].Day}.\n",
             Chart("Lessons delivered", counts => counts.Shown),
-            Chart("Error met anyway", counts => counts.Recurred),
             Chart("Actions stopped", counts => counts.Stopped),
             Chart("  then changed", counts => counts.Changed),
             Chart("  then repeated", counts => counts.Repeated),
@@ -67,24 +66,13 @@ internal static class LessonFormatter
             lines.Add("\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'.");
         }
 
-        if (stats.MostUseful.Count > 0)
-        {
-            lines.Add("\nLessons whose errors became rarer, which can have other causes:");
-            lines.AddRange(stats.MostUseful.Select(Format));
-        }
-
         if (stats.Failures.Count > 0)
         {
             lines.Add("\nErrors that several of your sessions met, and that no lesson quotes:");
             lines.AddRange(stats.Failures.Select(failure => $"{failure.Count, 7}x  {Print.EscapeLine(failure.Error)}"));
         }
 
-        (int Count, string Option, string Name)[] reviews =
-        [
-            (stats.Held, "--status", "held"),
-            (stats.Ineffective, "--reason", "ineffective"),
-            (stats.Conflicting, "--evidence", "conflicting"),
-        ];
+        (int Count, string Option, string Name)[] reviews = [(stats.Held, "--status", "held"), (stats.Conflicting, "--evidence", "conflicting")];
         if (Array.FindAll(reviews, review => review.Count > 0) is [_, ..] due)
         {
             lines.Add("\nTo review:");
@@ -149,7 +137,6 @@ internal static class LessonFormatter
             ("audience", lesson.Audience),
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
             ("check", lesson.Check is { } check ? Describe(check) : null),
-            ("error", lesson.Trend is { } trend ? Describe(trend) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
             ("source", lesson.Generated ? "generated from runs" : lesson.Source),
             ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + toolNote),
@@ -178,7 +165,6 @@ internal static class LessonFormatter
             lesson.Generated ? "generated from runs" : null,
             lesson.Check is { } check ? Describe(check) : DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
             lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,
-            lesson.Trend is { } trend ? $"error {Describe(trend)}" : null,
             lesson.ToolChanged ? "the tool has changed since" : null,
             OutsideText.GetLabel(lesson.Origin),
             DescribeStatus(lesson),
@@ -205,18 +191,9 @@ internal static class LessonFormatter
     private static IEnumerable<string?> DescribeForBuyers(Lesson lesson) =>
         [$"for the buyers of {lesson.Tools[0]}", lesson.Generated ? $"from {lesson.Buyers} buyers" : "your own", DescribeStatus(lesson) ?? lesson.Status];
 
-    private static string Describe(ErrorTrend trend) =>
-        $"in {trend.ErrorsBefore} of {trend.SessionsBefore} sessions before and {trend.ErrorsAfter} of {trend.SessionsAfter} after ({trend.Verdict})";
-
     private static string Describe(EvidenceCounts seen)
     {
-        (string Name, long Count)[] counts =
-        [
-            ("delivered", seen.Shown),
-            ("error met anyway", seen.Recurred),
-            ("action changed", seen.Changed),
-            ("action repeated", seen.Repeated),
-        ];
+        (string Name, long Count)[] counts = [("delivered", seen.Shown), ("action changed", seen.Changed), ("action repeated", seen.Repeated)];
         return Join(counts.Where(item => item.Count > 0).Select(item => $"{item.Name} {item.Count}x"));
     }
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Client.Api;
@@ -27,9 +26,6 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     private readonly List<ToolLesson> _lessons = [];
     private readonly HashSet<string> _writtenIds = new(StringComparer.Ordinal);
     private bool _isIncomplete;
-
-    /// <summary>The moment at which the lessons are delivered.</summary>
-    public string Occasion { get; init; } = DeliveryOccasions.Request;
 
     /// <summary>The lessons that were loaded for this answer.</summary>
     public IReadOnlyList<ToolLesson> Lessons => _lessons;
@@ -155,8 +151,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         {
             _writtenIds.UnionWith(items.Select(item => item.Id));
             run.MarkShown(items.Select(item => item.Id));
-            var task = new ObservedSession(caller.Scope, run.TaskId.ToString(), IsTask: true);
-            items.ForEach(item => caller.Lessons.Outcomes.RecordDelivery(item.Id, task, Occasion, TokenCounter.Count(LessonText.Format(item))));
+            items.ForEach(item => caller.Lessons.Outcomes.RecordDelivery(item.Id, caller.Scope, TokenCounter.Count(LessonText.Format(item))));
         }
 
         return isWritten;

@@ -54,7 +54,7 @@ internal sealed partial class CallAdvice(AgentCaller caller, AgentRun run, strin
         await RecordAsync(signature, cancellationToken);
 
         var search = run.GetSearch(toolId);
-        var writer = new AdviceWriter(caller, run, search?.MaxPrice) { Occasion = DeliveryOccasions.Failure };
+        var writer = new AdviceWriter(caller, run, search?.MaxPrice);
         await WriteFailureLessonsAsync(writer, name, message, cancellationToken);
         await WriteAlternativeAsync(writer, name, cancellationToken);
         return writer.Complete();

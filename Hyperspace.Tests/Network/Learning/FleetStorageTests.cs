@@ -101,7 +101,7 @@ public sealed class FleetStorageTests : VirtualTimeTest
             await peer.RestartAsync();
         }
 
-        Assert.Equal(3, (await peer.CallAsync(new LessonsEvents(lesson.Id))).Count);
+        Assert.Equal(3, (await peer.CallAsync(new LessonsGet(lesson.Id))).Evidence!.Shown);
         Assert.Equal(3, peer.Get<OutcomeLog>().Find(OutcomeKind.Lesson, lesson.Id).Single().Count(OutcomeResult.Used));
     }
 

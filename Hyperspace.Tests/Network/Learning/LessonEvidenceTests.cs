@@ -1,13 +1,15 @@
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Hooks;
+using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Tests how observed outcomes rank and withhold lessons, between whole peers. No test rates a lesson.</summary>
+/// <summary>Tests the counts of recurring errors, and conflicts, between whole peers. No test rates a lesson.</summary>
 [ThoroughClass]
 [Nightly]
 public sealed class LessonEvidenceTests : VirtualTimeTest
@@ -17,87 +19,19 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
     private const string Unseen = "error: migration runner cannot acquire advisory mutex on staging";
 
     [Fact]
-    public async Task Lesson_that_prevents_its_error_ranks_first_and_a_planted_placebo_is_withheld()
+    public async Task Error_that_persists_is_counted_for_the_circle_and_does_not_retire_its_lesson()
     {
         var peers = await Network.StartCircleAsync(2);
-        var ada = peers[0];
-        for (var i = 0; i < 10; i++)
-        {
-            await RunSessionAsync(ada, Useful, Useless);
-        }
-
-        var ids = await AddAsync(ada, Useful, Useless, Unseen);
-        for (var i = 0; i < 10; i++)
-        {
-            Assert.Empty((await ada.CallAsync(new PlaybookList(Days: 30))).Statistics!.MostUseful);
-            await RunSessionAsync(ada, Useless);
-        }
-
-        await Network.PollAsync(() => peers[1].CallAsync(new PlaybookList(Days: 30)), status => status.Statistics!.MostUseful.Count == 1);
-        await ada.RestartAsync();
-        Assert.Equal(new(10, 10, 0, 10, "rarer"), Assert.Single((await ada.CallAsync(new PlaybookList(Days: 30))).Statistics!.MostUseful).Trend);
-        Assert.Equal(new(10, 10, 10, 10, "persists"), (await ada.CallAsync(new LessonsGet(ids[1]))).Trend);
-        Assert.Equal([ids[0], ids[2], ids[1]], await ListAsync(peers[1], new(Sort: "useful")));
-        Assert.Equal([ids[1]], await ListAsync(ada, new(Status: "retired", Reason: "ineffective", Evidence: "failing", Author: ada.Id, Sort: "shown")));
-        Assert.Empty(await ListAsync(ada, new(Author: peers[1].Id)));
-        Assert.Empty(await ListAsync(ada, new(Audience: "private")));
-
-        var events = await ada.CallAsync(new LessonsEvents(ids[1]));
-        Assert.Equal((20, 5), (events.Count(e => e.Occasion == "error"), events.Count(e => e.Result == "recurred")));
-        Assert.Empty(await peers[1].CallAsync(new LessonsEvents(ids[1])));
-    }
-
-    [Fact]
-    public async Task Replay_in_which_a_fix_follows_every_delivery_earns_nothing()
-    {
-        var peer = await Network.StartAsync("ada");
-        await WorkAsync(peer, Useless, new string('+', 15));
-        var id = (await AddAsync(peer, Useless))[0];
-
-        Assert.Equal(15, await WorkAsync(peer, Useless, new string('+', 15)));
-
-        Assert.Equal(new(15, 15, 15, 15, "inconclusive"), (await peer.CallAsync(new LessonsGet(id))).Trend);
-        Assert.Empty(await ListAsync(peer, new(Evidence: "helpful")));
-    }
-
-    [Fact]
-    public async Task Error_that_persists_for_two_members_withholds_its_lesson_until_it_is_restored_or_a_month_has_passed()
-    {
-        var peers = await Network.StartCircleAsync(3);
         var id = (await AddAsync(peers[0], Useless))[0];
-        Assert.Equal(12 + 5, await WorkAsync(peers[1], Useless, "+-++--+++-++" + "-------"));
-        Assert.Equal(5, await WorkAsync(peers[2], Useless, "-------"));
+
+        Assert.Equal(7, await WorkAsync(peers[1], Useless, "-------"));
+
         await Network.PollAsync(
-            () => peers[0].CallAsync(new PlaybookList(Days: 30)),
-            status => status.Statistics is { Ineffective: 1, Total: { Shown: 22, Recurred: 14 } }
+            () => peers[0].Get<LessonInventory>().FindAsync(ProjectScope.Unrestricted, id, default),
+            found => found[0].Lesson.Evidence.Observed.Recurrences == 7
         );
-        Assert.Empty((await peers[0].CallAsync(new LearningContext("general"))).Bullets);
-
-        await peers[0].CallAsPersonAsync(new LessonsReview([id], "restore"));
-        Assert.Equal((1, 0), (await WorkAsync(peers[0], Useless), await WorkAsync(peers[1], Useless)));
-        peers[1].Clock.Skip(TimeSpan.FromDays(30));
-        Assert.Equal(1, await WorkAsync(peers[1], Useless, "---"));
-    }
-
-    [Fact]
-    public async Task Failures_of_one_person_withhold_a_lesson_only_on_that_persons_devices_until_it_is_confirmed()
-    {
-        var peers = await Network.StartCircleAsync(2);
-        var (ada, bob, laptop) = (peers[0], peers[1], await Network.StartAsync("laptop"));
-        await laptop.CallAsync(new CircleJoin((await ada.CallAsync(new CircleInvite(TestNetwork.CircleName, DeviceOf: bob.Id))).Ticket));
-        var id = (await AddAsync(ada, Useless))[0];
-
-        Network.Partition(laptop);
-        await WorkAsync(bob, Useless, "-----");
-        await WorkAsync(laptop, Useless, "-----");
-        Network.Heal();
-
-        await Network.PollAsync(() => ada.CallAsync(new LessonsGet(id)), lesson => lesson.Evidence!.Recurred == 10);
-        Assert.Equal((1, 0, 0), (await WorkAsync(ada, Useless), await WorkAsync(bob, Useless), await WorkAsync(laptop, Useless)));
-
-        await bob.CallAsync(new LessonsReview([id], "confirm"));
-        Assert.Equal("active", (await bob.CallAsync(new LessonsGet(id))).Status);
-        await Network.PollAsync(() => laptop.CallAsync(new LessonsGet(id)), lesson => lesson.Status == "active");
+        Assert.Equal([id], await ListAsync(peers[1], new(Status: "active", Author: peers[0].Id, Sort: "shown")));
+        Assert.Empty(await ListAsync(peers[1], new(Evidence: "failing")));
     }
 
     [Fact]

@@ -11,7 +11,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
 
     // Other commands show the same data in more detail. Only the dashboard lists events.
-    private static readonly string[] MethodsWithoutCommand = ["learning.context", "lessons.events", "lessons.poll", "reputation.get"];
+    private static readonly string[] MethodsWithoutCommand = ["learning.context", "lessons.poll", "reputation.get"];
 
     [ThoroughFact]
     public async Task Recorded_run_appears_in_the_list_and_the_curriculum()

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Examples;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Privacy;
@@ -25,8 +24,7 @@ internal sealed class RunContexts(
     LessonProjection view,
     ITrust? trust,
     OutcomeLog outcomes,
-    ContextLog contexts,
-    DeliveryLog deliveries
+    ContextLog contexts
 )
 {
     private const int DefaultPublicLessons = 8;
@@ -113,7 +111,6 @@ internal sealed class RunContexts(
         foreach (var shown in lessons)
         {
             outcomes.Record(new Outcome(OutcomeKind.Lesson, shown.Id, OutcomeResult.Used, shown.Audience) { Tokens = TokenCounter.Count(shown.Text) });
-            deliveries.Add(shown.Id, new(request.Scope), DeliveryOccasions.Request);
         }
 
         return new(request.TaskType, lessons, examples)

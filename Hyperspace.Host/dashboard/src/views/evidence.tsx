@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { ErrorTrend, EvidenceCounts, LessonStatistics, PlaybookStatus } from '../../../../sdk/typescript/src/api'
-import { Card, Empty, Figure, LessonText, Peer } from '../components'
+import type { EvidenceCounts, LessonStatistics, PlaybookStatus } from '../../../../sdk/typescript/src/api'
+import { Card, Empty, Figure } from '../components'
 import type { Query } from '../data'
 import { compact, count, day, number } from '../format'
 
@@ -11,7 +11,7 @@ export function Evidence({ stats }: { stats: Query<LessonStatistics & { playbook
     return (
       <Card title="Do lessons help?">
         <Empty title={`No lesson reached an agent in the last ${data.days.length} days`}>
-          Run <code>hyperspace mcp install</code> to connect an agent. This page then shows the actions that lessons stop, and whether errors become rarer.
+          Run <code>hyperspace mcp install</code> to connect an agent. This page then shows the actions that lessons stop, and the errors that recur.
         </Empty>
       </Card>
     )
@@ -19,45 +19,29 @@ export function Evidence({ stats }: { stats: Query<LessonStatistics & { playbook
   return (
     <>
       <dl class="figures">
-        <Figure title="Lessons delivered" of={stats} detail={s => `in the last ${s.days.length} days`}>{s => <a href="#/lessons/events">{number(s.total.shown)}</a>}</Figure>
-        <Figure title="Actions stopped" of={stats} detail={s => `${number(s.total.changed)} changed, ${number(s.total.repeated)} repeated`}>{s => <a href="#/lessons/events/result/stopped">{number(s.total.stopped)}</a>}</Figure>
-        <Figure title="Errors met anyway" of={stats} detail={() => 'by agents that had the lesson'}>{s => <a href="#/lessons/events/result/recurred">{number(s.total.recurred)}</a>}</Figure>
+        <Figure title="Lessons delivered" of={stats} detail={s => `in the last ${s.days.length} days`}>{s => number(s.total.shown)}</Figure>
+        <Figure title="Actions stopped" of={stats} detail={s => `${number(s.total.changed)} changed, ${number(s.total.repeated)} repeated`}>{s => number(s.total.stopped)}</Figure>
         <Figure title="Tokens spent" of={stats} detail={s => `${compact(s.total.tokens)} on lessons, ${compact(s.reflectionTokens)} on reflection`}>{s => compact(s.total.tokens + s.reflectionTokens)}</Figure>
       </dl>
       {data && (
         <>
           <Chart days={data.days} />
-          <div class="columns wide-left">
-            <Card title="Lessons whose errors became rarer" note={<a href="#/lessons/helpful">Show all</a>}>
-              {data.mostUseful.length === 0 && <Empty title="No clear change yet">A lesson appears here when enough sessions before and after it show a difference.</Empty>}
-              <ol class="lessons">
-                {data.mostUseful.map(lesson => (
-                  <li key={lesson.id}>
-                    <div>
-                      <p><LessonText of={lesson.text} /></p>
-                      <small><Peer id={lesson.author} />{lesson.trend && <a href={`#/lessons/show/${lesson.id}`}>{describeTrend(lesson.trend)}</a>}</small>
-                    </div>
-                  </li>
-                ))}
-              </ol>
-            </Card>
-            <Card title="Your recurring errors without a lesson">
-              {data.failures.length === 0 && <Empty title="None observed" />}
-              <ol class="lessons">
-                {data.failures.map(failure => (
-                  <li key={failure.error}>
-                    <div>
-                      <p><samp>{failure.error}</samp></p>
-                      <small>
-                        <a href={`#/lessons/events/error/${encodeURIComponent(failure.error)}`}>{count(failure.count, 'session')}, last on {day(failure.lastDay)}</a>
-                        <a href={`#/lessons/add/${encodeURIComponent(failure.error)}`}>Write a lesson</a>
-                      </small>
-                    </div>
-                  </li>
-                ))}
-              </ol>
-            </Card>
-          </div>
+          <Card title="Your recurring errors without a lesson">
+            {data.failures.length === 0 && <Empty title="None observed" />}
+            <ol class="lessons">
+              {data.failures.map(failure => (
+                <li key={failure.error}>
+                  <div>
+                    <p><samp>{failure.error}</samp></p>
+                    <small>
+                      <span>{count(failure.count, 'session')}, last on {day(failure.lastDay)}</span>
+                      <a href={`#/lessons/add/${encodeURIComponent(failure.error)}`}>Write a lesson</a>
+                    </small>
+                  </div>
+                </li>
+              ))}
+            </ol>
+          </Card>
         </>
       )}
     </>
@@ -70,21 +54,16 @@ export const Counts = ({ of }: { of: EvidenceCounts }) => (
     <span>delivered {number(of.shown)}× </span>
     {of.changed > 0 && <span class="good">action changed {number(of.changed)}× </span>}
     {of.repeated > 0 && <span class="busy">action repeated {number(of.repeated)}× </span>}
-    {of.recurred > 0 && <span class="bad">error met anyway {number(of.recurred)}× </span>}
   </>
 )
 
-export const describeTrend = (trend: ErrorTrend) =>
-  `error in ${number(trend.errorsBefore)} of ${count(trend.sessionsBefore, 'session')} before, ${number(trend.errorsAfter)} of ${number(trend.sessionsAfter)} after`
-
 // An outcome can fall on the day after its delivery.
-const getHeight = (counts: EvidenceCounts) => Math.max(counts.shown, counts.changed + counts.repeated + counts.recurred)
+const getHeight = (counts: EvidenceCounts) => Math.max(counts.shown, counts.changed + counts.repeated)
 
 const series: { tone: string; label: string; of(counts: EvidenceCounts): number }[] = [
   { tone: 'good', label: 'action changed', of: c => c.changed },
   { tone: 'busy', label: 'action repeated', of: c => c.repeated },
-  { tone: 'bad', label: 'error met anyway', of: c => c.recurred },
-  { tone: 'faint', label: 'nothing observed', of: c => getHeight(c) - c.changed - c.repeated - c.recurred },
+  { tone: 'faint', label: 'nothing observed', of: c => getHeight(c) - c.changed - c.repeated },
 ]
 
 function Chart({ days }: Pick<LessonStatistics, 'days'>) {
@@ -99,14 +78,14 @@ function Chart({ days }: Pick<LessonStatistics, 'days'>) {
         <ol class="days" onPointerLeave={() => setHovered(undefined)}>
           {days.map((d, i) => (
             <li key={d.day} onPointerEnter={() => setHovered(d)}>
-              {getHeight(d.counts) > 0 && <a href={`#/lessons/events/day/${d.day}`}><span class="sr-only">{day(d.day)}: <Counts of={d.counts} /></span></a>}
+              {getHeight(d.counts) > 0 && <span class="sr-only">{day(d.day)}: <Counts of={d.counts} /></span>}
               {series.map(s => <i key={s.tone} class={s.tone} style={{ height: `${(100 * s.of(d.counts)) / max}%` }} />)}
               {(days.length - i) % 7 === 3 && <small aria-hidden="true">{day(d.day)}</small>}
             </li>
           ))}
         </ol>
         <figcaption>
-          {hovered ? <><b>{day(hovered.day)}</b> <Counts of={hovered.counts} /></> : 'Observed on your peer and in your circles. Select a day to see your agents’ deliveries.'}
+          {hovered ? <><b>{day(hovered.day)}</b> <Counts of={hovered.counts} /></> : 'Observed on your peer and in your circles.'}
         </figcaption>
       </figure>
     </Card>

@@ -4,7 +4,7 @@ import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, 
 import { names, useQuery } from '../data'
 import { number, toolName } from '../format'
 import { peer } from '../peer'
-import { Counts, describeTrend } from './evidence'
+import { Counts } from './evidence'
 import { describeCheck } from './playbook'
 import { TriggerFields } from './triggers'
 
@@ -35,7 +35,7 @@ const pollInterval = 3000
 const noFilter: Filter = { query: '', status: null, reason: null, evidence: null, sort: null, audience: null, author: null, taskType: null, project: null, offset: 0 }
 
 /** The filters that other views link to. */
-const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' }, ineffective: { reason: 'ineffective' } }
+const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' } }
 
 const statuses = { active: 'Active', candidate: 'Candidate', held: 'Held', retired: 'Retired' }
 
@@ -150,13 +150,12 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
     <button aria-label={`${label} lesson ${shortId(lesson.id)}`} onClick={() => props.setChange({ kind, lesson })}>{label}</button>
   )
   const isWaiting = lesson.check && ['candidate', 'held'].includes(lesson.status)
-  const isFailing = lesson.reason === 'ineffective'
   return (
     <li>
       <div>
         <p class={lesson.status === 'retired' ? 'muted' : ''}><LessonText of={lesson.text} /></p>
         <small>
-          <a href={`#/lessons/show/${lesson.id}`} title="Show this lesson’s trigger, source and deliveries"><code>{shortId(lesson.id)}</code></a>
+          <a href={`#/lessons/show/${lesson.id}`} title="Show this lesson’s trigger and source"><code>{shortId(lesson.id)}</code></a>
           <Peer id={lesson.author} />
           <When at={lesson.createdAt} />
           {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
@@ -172,7 +171,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
         </small>
         {lesson.check && <small><a href={`#/lessons/show/${lesson.id}`}>{lesson.status === 'candidate' ? 'Show its counts and runs' : describeCheck(lesson.check)}</a></small>}
-        {!!lesson.evidence?.shown && <small><Counts of={lesson.evidence} /><a href={`#/lessons/show/${lesson.id}`}>{lesson.trend ? describeTrend(lesson.trend) : 'Show deliveries'}</a></small>}
+        {!!lesson.evidence?.shown && <small><Counts of={lesson.evidence} /></small>}
         {lesson.ratings.length > 0 && (
           <small>
             Used by
@@ -185,13 +184,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
             ))}
           </small>
         )}
-        {lesson.explanation && !isFailing && <small>Not delivered because {lesson.explanation}.</small>}
-        {isFailing && (
-          <div class="question">
-            <p><b>Not delivered:</b> {lesson.explanation}.</p>
-            {!lesson.check && !lesson.heldFor && <span class="actions">{action('confirm', 'Deliver to my agents again')}</span>}
-          </div>
-        )}
+        {lesson.explanation && <small>Not delivered because {lesson.explanation}.</small>}
         {!!lesson.conflicts?.length && (
           <div class="question">
             {lesson.conflicts.map(other => <p key={other.id}><b>May contradict:</b> <LessonText of={other.text} /></p>)}
@@ -201,7 +194,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
       </div>
       <span class="actions">
         {!lesson.replacedBy && (isOutside(lesson.origin) || lesson.heldFor || isWaiting) && <button onClick={() => props.setChange({ kind: 'approve', lesson: { ...lesson, audience: lesson.heldFor ?? lesson.audience } })}>Approve</button>}
-        {props.canReview && !isWaiting && !lesson.heldFor && (isFailing || lesson.reason === 'outvoted') && action('restore', 'Restore')}
+        {props.canReview && !isWaiting && !lesson.heldFor && lesson.reason === 'outvoted' && action('restore', 'Restore')}
         {props.canReview && !props.isOwn && action('takedown', 'Take down')}
         {!lesson.replacedBy && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
         {!lesson.replacedBy && action('edit', 'Edit')}

@@ -23,14 +23,14 @@ async function loadBalances(): Promise<AccountBalance[]> {
 export function Summary() {
   const stats = useQuery(() => peer.playbook.status({ days: 30 }).then(({ playbooks, statistics }) => ({ playbooks, ...statistics! })), 0, 30_000)
   const accounts = useQuery(() => peer.ledger.balances({ limit: 1 }), 0, 5000)
-  const { held = 0, ineffective = 0, conflicting = 0 } = stats.data ?? {}
+  const { held = 0, conflicting = 0 } = stats.data ?? {}
   const diagnosis = useQuery(() => peer.node.diagnose(), 0, 60_000)
   const tasks = useQuery(() => peer.recursive.list({ limit: 100 }), 0, 5000)
   const waiting = tasks.data?.filter(task => task.status === 'input-required' && !task.sessionId?.startsWith('ses_task_')) ?? []
   const findings = diagnosis.data?.findings ?? []
   return (
     <>
-      {findings.length + waiting.length + held + ineffective + conflicting > 0 && (
+      {findings.length + waiting.length + held + conflicting > 0 && (
         <Card title="Needs attention">
           <ul class="problems">
             <Findings of={findings} />
@@ -39,11 +39,10 @@ export function Summary() {
                 <Status of="input-required" /> <a href={`#/tasks/${waiting[0].taskId}`}>{count(waiting.length, 'task')} waiting for your answer</a>
               </li>
             )}
-            {held + ineffective + conflicting > 0 && (
+            {held + conflicting > 0 && (
               <li class="links">
                 <span class="status warn">lessons</span>
                 {held > 0 && <a href="#/lessons/held">{count(held, 'held lesson')} to review</a>}
-                {ineffective > 0 && <a href="#/lessons/ineffective">{count(ineffective, 'ineffective lesson')} to review</a>}
                 {conflicting > 0 && <a href="#/lessons/conflicting">{count(conflicting, 'lesson')} may contradict an earlier one</a>}
               </li>
             )}

@@ -124,7 +124,7 @@ public class HookSessionTests
     {
         var ids = numbers.Select(number => number.ToString(CultureInfo.InvariantCulture));
         var unseen = ids.Distinct().Where(id => !_session.HasSeen(id)).ToList();
-        unseen.ForEach(id => _session = _session.Show(id, 0, "prompt"));
+        unseen.ForEach(id => _session = _session.Show(id, 0));
         return unseen;
     }
 }

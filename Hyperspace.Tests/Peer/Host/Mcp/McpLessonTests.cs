@@ -378,7 +378,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     }
 
     [Fact]
-    public async Task Retries_after_a_lesson_are_counted_once_per_task_and_its_contradiction_is_shown_to_the_author()
+    public async Task Errors_are_counted_once_per_task_and_a_contradiction_is_shown_to_the_author()
     {
         const string Advice = "\"It is broken\" from refund_order with HTTP status 500: send cents.";
         await using var backend = await CountingTool.StartAsync();
@@ -393,7 +393,7 @@ public sealed partial class McpLessonTests : RealTimeTest
         await WorkAsync(failures: 1);
         await WorkAsync(failures: 5);
         var seen = (await SendAsync(peer, new LessonsGet(id))).Evidence!;
-        Assert.Equal((6, 1, true), (seen.Shown, seen.Recurred, seen.Tokens > 0));
+        Assert.Equal((6, true), (seen.Shown, seen.Tokens > 0));
 
         var reply = await CallAsync(agent, "report_outcome", new { lessons = new[] { Advice.Replace("send", "never send", StringComparison.Ordinal) } });
         Assert.Contains($"It may contradict lesson {id[..8]}: {Advice}", reply, StringComparison.Ordinal);
