@@ -31,7 +31,6 @@ using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -151,7 +150,7 @@ public static class LearningExtensions
         lessons.Attach(curators);
         if (PeerCluster.For(system) is { } cluster)
         {
-            resolver.GetService<LeaderAgents>().Register(cluster.Inbound, registry.Get<ActorKeys.Learning>());
+            resolver.GetService<LeaderAgents>().Register(cluster.Inbound);
         }
 
         system.EventStream.Subscribe(registry.Get<LearningKeys.Reflectors>(), typeof(CallRepaired));
@@ -182,7 +181,7 @@ public static class LearningExtensions
             Lifetime = new(Math.Min(RunLogLimits.RunLifetime.Ticks, s.GetRequiredService<PeerOptions>().Retention.Traces.Ticks)),
         });
         services.AddSingleton<IRunTraces, RunTraces>();
-        services.AddSingleton<RunRestorer>().AddSingleton<RunComposer>().AddSingleton<RecentWording>();
+        services.AddSingleton<RunRestorer>().AddSingleton<RunRecorder>().AddSingleton<ExampleRecorder>().AddSingleton<RecentWording>();
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<LeaderAgents>(s));
@@ -195,11 +194,14 @@ public static class LearningExtensions
             Runs(s).Access.Directory
         ));
         services.AddSingleton(s => new ReviewDesk(Log(s), s.GetRequiredService<RunInventory>()));
-        services.AddSingleton(s => new FeedbackExchange(
+        services.AddSingleton(s => new RunEraser(
             Log(s),
+            s.GetRequiredService<RunInventory>(),
             s.GetRequiredService<RunCopies>(),
             s.GetRequiredService<RunEffects>(),
             s.GetRequiredService<IRunTraces>(),
+            s.GetRequiredService<FeedbackRecords>(),
+            s.GetServices<IErasureParticipant>(),
             Runs(s)
         ));
         services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access)
@@ -216,11 +218,14 @@ public static class LearningExtensions
             s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
             Runs(s).Time
         ));
-        services.AddSingleton(s =>
-        {
-            var lessons = View(s);
-            return ActivatorUtilities.CreateInstance<RunRecorder>(s, (PlaybookKey key) => lessons.GetPlaybook(key).Control.ResumedMs);
-        });
+        services.AddSingleton<RunRater>().AddSingleton<FeedbackRecords>().AddSingleton<FeedbackExchange>();
+        services.AddSingleton<LocalLeader>().AddSingleton<ILeaderState>(s => s.GetRequiredService<LocalLeader>());
+        services.AddSingleton(s => new AgentService(
+            s.GetRequiredService<RunRecorder>(),
+            s.GetRequiredService<RunRater>(),
+            s.GetRequiredService<LocalLeader>(),
+            s.GetRequiredService<ILogger<AgentService>>()
+        ));
 
         static IRunStore Log(IServiceProvider provider) => provider.GetRequiredService<IRunStore>();
         static LessonProjection View(IServiceProvider provider) => provider.GetRequiredService<LessonProjection>();

@@ -39,7 +39,8 @@ internal sealed class FollowerListener : IDisposable
         ILogger<JsonRpcDispatcher> logger
     )
     {
-        var methods = ApiMethods.ForEveryRun(new FollowerAgentBackend(agents, registry), directory, () => RequestScope.Caller.Pass!.Warnings);
+        var backend = new AgentBackend(() => agents.For(RequestScope.Caller.Pass!), directory, registry);
+        var methods = ApiMethods.ForEveryRun(backend, directory, () => RequestScope.Caller.Pass!.Warnings);
         _agents = agents;
         _dispatcher = new(
             methods.Select(method => method.ConfinedBy((request, _) => Task.FromResult(TenantAccess.ConfineTaskType(request, RequestScope.Caller.Grant!)))),

@@ -6,6 +6,7 @@ using Akka.Hosting;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Followers;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Runtime.Cluster.Forwarding;
 using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Actors.Runtime.Common;
@@ -364,6 +365,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private static void AddApiServices(IServiceCollection services)
     {
         services.AddSingleton<InterruptedCalls>().AddSingleton<AgentAudiences>();
+        services.AddSingleton<GatewayMemory>().AddSingleton<IErasureParticipant>(s => s.GetRequiredService<GatewayMemory>());
         services.AddSingleton<PassIssuer>(s => s.GetRequiredService<AgentAudiences>().IssuePass);
         services.AddSingleton<SharingFindings>();
         services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();

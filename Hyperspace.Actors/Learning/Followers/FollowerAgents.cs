@@ -1,14 +1,10 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.Event;
-using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Delivery;
-using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Cluster;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
@@ -18,7 +14,7 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Wire;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning.Followers;
 
@@ -37,7 +33,8 @@ public sealed class FollowerAgents : IDisposable
     private readonly LeaderLink _leader;
     private readonly PostgresRunDatabase _database;
     private readonly SqlRunStore _store;
-    private readonly RunComposer _composer;
+    private readonly RunRecorder _recorder;
+    private readonly ILogger _log;
     private readonly LessonSnapshots _snapshots;
     private readonly HoldoutGroups _groups;
     private readonly LearningAccess _access;
@@ -46,13 +43,21 @@ public sealed class FollowerAgents : IDisposable
     private readonly ConcurrentDictionary<string, bool> _admitted = [];
 
     /// <summary>Creates the service. The follower must have joined its cluster.</summary>
-    public FollowerAgents(ActorSystem system, PeerIdentity identity, IPeerDirectory directory, PeerOptions options, TimeProvider time)
+    public FollowerAgents(
+        ActorSystem system,
+        PeerIdentity identity,
+        IPeerDirectory directory,
+        PeerOptions options,
+        TimeProvider time,
+        ILogger<AgentService> log
+    )
     {
         _system = system;
         _leader = new(system);
         _database = new(options.Database!.Url);
         _store = new(_database, new ExampleChanges(), time);
-        _composer = new(identity, _store, contexts: null, time);
+        _log = log;
+        _recorder = new(identity, _store, contexts: null, time);
         _snapshots = new(_leader, directory, time);
         _groups = new(_store);
         _access = new(directory, new PublicTools(), options.Share);
@@ -84,36 +89,20 @@ public sealed class FollowerAgents : IDisposable
         return pass.IsRefused || PeerCluster.For(_system)!.MaySell ? pass : pass.Value with { Scope = null };
     }
 
-    /// <inheritdoc cref="ContextBuilder.BuildAsync"/>
-    public async Task<Reply<AgentLessons>> AdviseAsync(AgentPass pass, Occasion.Run run, Conversation? conversation)
+    /// <summary>Returns the service for a request whose pass has a scope.</summary>
+    public AgentService For(AgentPass pass) => new(_recorder, new(_store), new RemoteLeader(this, pass), _log);
+
+    /// <inheritdoc/>
+    public void Dispose()
     {
-        var snapshot = await _snapshots.GetAsync(pass, run).ConfigureAwait(false);
-        if (snapshot.Value is not { } offer)
-        {
-            return snapshot.Refusal!;
-        }
-
-        var playbook = new PlaybookKey(run.TaskType, pass.Scope!.Audience);
-        var candidates = new EligibleLessons(
-            SelectedLesson.From(offer.RankConventions(run)),
-            SelectedLesson.From(offer.Advice),
-            SelectedLesson.From(offer.FindRelated(run))
-        );
-        var built = ContextBuilder.Build(candidates, run, () => _groups.Assign(playbook, conversation, GetComparison(pass, playbook).Share, _time.GetUtcNow()));
-
-        // These counts are statistics, so the agent does not wait for them.
-        _ = _leader.ReportAsync(new AgentMessages.Delivered(pass.Scope, [.. built.Exposure.Lessons]));
-        return built;
+        _leader.Dispose();
+        _database.Dispose();
     }
 
-    /// <summary>Records a conversation's run.</summary>
-    public Task<Reply<TrajectoryRecorded>> RecordAsync(AgentPass pass, TrajectoryCommands.Record command) => GuardAsync(StoreAsync(pass, command));
-
-    /// <inheritdoc cref="FeedbackExchange.SubmitAsync"/>
-    public Task<Reply<FeedbackSaved>> SubmitAsync(AgentPass pass, RunFeedback submitted) => GuardAsync(RateAsync(pass, submitted));
+    private static string Hash(string secret) => Convert.ToHexString(ScopedTokens.Hash(secret));
 
     /// <summary>Asks the playbook's reflector for a prompt, unless the same adapter has just found none.</summary>
-    public async Task<Reply<ReflectionBegun>> BeginReflectionAsync(ReflectionCommands.Begin begin)
+    private async Task<Reply<ReflectionBegun>> BeginReflectionAsync(ReflectionCommands.Begin begin)
     {
         var adapter = (begin.Scope.TokenId, begin.TaskType, begin.Model);
         lock (_askedAt)
@@ -143,131 +132,87 @@ public sealed class FollowerAgents : IDisposable
         return begun;
     }
 
-    /// <inheritdoc/>
-    public void Dispose()
+    /// <summary>The leader's state for one request. The pass and the snapshots answer what they can, and the rest goes through the link.</summary>
+    private sealed class RemoteLeader(FollowerAgents follower, AgentPass pass) : ILeader
     {
-        _leader.Dispose();
-        _database.Dispose();
-    }
+        public LearningAccess Access => follower._access with { CanWrite = _ => pass.CanWrite };
 
-    private static string Hash(string secret) => Convert.ToHexString(ScopedTokens.Hash(secret));
+        private LeaderLink Link => follower._leader;
 
-    private static AgentPass.Comparison GetComparison(AgentPass pass, PlaybookKey key) => pass.Comparisons.First(known => known.TaskType == key.TaskType);
+        public long NextTime() => pass.TimeMs;
 
-    private async Task<Reply<T>> GuardAsync<T>(Task<Reply<T>> work)
-        where T : class
-    {
-        try
+        public long GetResumedMs(PlaybookKey playbook) => GetComparison(playbook).ResumedMs;
+
+        public async Task<Reply<AgentLessons>> AdviseAsync(
+            ProjectScope scope,
+            Occasion.Run run,
+            Conversation? conversation,
+            CancellationToken cancellationToken
+        )
         {
-            return await work.ConfigureAwait(false);
-        }
-        catch (Exception e) when (RecordStore.IsFailure(e))
-        {
-            _system.Log.Warning("Failed to store a run or its feedback. {0}", e.Message);
-            return RunFile.ToRefusal(e);
-        }
-    }
-
-    private async Task<Reply<TrajectoryRecorded>> StoreAsync(AgentPass pass, TrajectoryCommands.Record command)
-    {
-        var redacted = TrajectoryMapper.FromRecord(command, new Redactor(Audience.Private), _time.GetUtcNow());
-        if (redacted.IsRefused)
-        {
-            return redacted.Refusal;
-        }
-
-        var confined = await ConfineAsync(pass, command).ConfigureAwait(false);
-        if (confined.IsRefused)
-        {
-            return confined.Refusal;
-        }
-
-        command = confined.Value;
-        var id = command.Adapter!.RunId ?? RunComposer.CreateId();
-        var added = _composer.Compose(id, command, redacted.Value, _access with { CanWrite = _ => pass.CanWrite }, key => GetComparison(pass, key).ResumedMs);
-        foreach (var call in added.FailedCalls)
-        {
-            var masked = await _leader
-                .EnqueueAsync<AgentMessages.MaskError>(new AgentMessages.MaskError(command.Scope.Tenant, call.Error))
-                .ConfigureAwait(false);
-            if (masked.IsRefused)
+            var snapshot = await follower._snapshots.GetAsync(pass, run).ConfigureAwait(false);
+            if (snapshot.Value is not { } offer)
             {
-                return masked.Refusal;
+                return snapshot.Refusal!;
             }
 
-            call.Error = masked.Value.Error;
+            var playbook = new PlaybookKey(run.TaskType, scope.Audience);
+            var candidates = new EligibleLessons(
+                SelectedLesson.From(offer.RankConventions(run)),
+                SelectedLesson.From(offer.Advice),
+                SelectedLesson.From(offer.FindRelated(run))
+            );
+            var built = ContextBuilder.Build(candidates, run, () =>
+                follower._groups.Assign(playbook, conversation, GetComparison(playbook).Share, follower._time.GetUtcNow())
+            );
+
+            // These counts are statistics, so the agent does not wait for them.
+            _ = Link.ReportAsync(new AgentMessages.Delivered(scope, [.. built.Exposure.Lessons]));
+            return built;
         }
 
-        var run = await _store.AddAsync(added).ConfigureAwait(false);
-        var erasure = CheckErasureAsync(command.User, command.Adapter.StartedAt, added.Run.Playbook, id);
-        if (run is not null)
+        public Task<Reply<ReflectionBegun>> BeginReflectionAsync(ReflectionCommands.Begin begin, CancellationToken cancellationToken) =>
+            follower.BeginReflectionAsync(begin);
+
+        // Most runs claim only their snapshot's lessons, which spares the leader a request.
+        public async Task<Reply<AgentMessages.RunClaims>> CheckClaimsAsync(TrajectoryCommands.Record run, AgentMessages.RunClaims claims)
         {
-            var hasEffects = run.Feedback.Count > 0 || command.Steps.Any(step => !step.Ok);
-            await _leader
-                .ReportAsync(
-                    new AgentMessages.Recorded(run.Locator, command.Scope.Tenant, RecentWording.Extract(command), hasEffects, added.Failures is not null)
-                )
-                .ConfigureAwait(false);
+            var isKnown = claims is { Errors: [] } && (claims.Lessons is [] || await CitesSnapshotAsync().ConfigureAwait(false));
+            return isKnown ? claims : await Link.EnqueueAsync<AgentMessages.RunClaims>(claims).ConfigureAwait(false);
+
+            async Task<bool> CitesSnapshotAsync()
+            {
+                var offer = new Occasion.Run(run.TaskType, Task: null, run.Adapter!.Tools, run.Adapter.Signatures);
+                var snapshot = await follower._snapshots.GetAsync(pass, offer).ConfigureAwait(false);
+                return snapshot.Value is { } lessons && claims.Lessons.All(lessons.Contains);
+            }
         }
 
-        return await erasure.ConfigureAwait(false) ?? _composer.Confirm(added, run);
-    }
+        public Task<Refusal?> CheckErasureAsync(AgentMessages.CheckErasure check) => Link.ReportAsync(check);
 
-    // A run nearly always cites only its snapshot's lessons, which spares the leader a request.
-    private async Task<Reply<TrajectoryCommands.Record>> ConfineAsync(AgentPass pass, TrajectoryCommands.Record run)
-    {
-        if (run.Exposure is not { Lessons.Count: > 0 } seen)
+        public async Task<Refusal?> ReportRunAsync(AgentMessages.Recorded recorded)
         {
-            return run;
+            var refusal = await Link.ReportAsync(recorded).ConfigureAwait(false);
+            return recorded.Erasure is null ? null : refusal;
         }
 
-        var snapshot = await _snapshots.GetAsync(pass, new(run.TaskType, Task: null, run.Adapter!.Tools, run.Adapter.Signatures)).ConfigureAwait(false);
-        if (snapshot.Value is { } offer && seen.Lessons.All(offer.Contains))
+        public async Task<Refusal?> ReportRatingAsync(RunRated change)
         {
-            return run;
-        }
-
-        var request = new AgentMessages.ConfineLessons(run.Scope, [.. seen.Lessons]);
-        var cited = await _leader.EnqueueAsync<AgentMessages.ConfineLessons>(request).ConfigureAwait(false);
-        return cited.IsRefused ? cited.Refusal : run with { Exposure = seen with { Lessons = cited.Value.Lessons } };
-    }
-
-    private async Task<Refusal?> CheckErasureAsync(string? user, DateTimeOffset? since, PlaybookKey playbook, string? runId)
-    {
-        if (user is null || since is null)
-        {
+            var run = change.Run;
+            var concernsTools =
+                follower._store.FindContent(run.Number) is { } content
+                && (content.Run.Steps.Any(step => !step.Ok) || RunEffects.GetToolOutcomes(run, content, isFirst: false).Count > 0);
+            IInternalMessage report =
+                concernsTools || change.IsWithdrawn
+                    ? new AgentMessages.Rated(run.Locator, change.Before?.IsAccepted, change.Before is { IsReviewed: true }, change.IsWithdrawn)
+                    : new AgentMessages.Counted(run.Playbook.TaskType, run.Playbook.Audience, IsCompared: run.Share > 0);
+            await Link.ReportAsync(report).ConfigureAwait(false);
             return null;
         }
 
-        var check = new AgentMessages.CheckErasure(user, since.Value, playbook.TaskType, playbook.Audience, runId);
-        return (await _leader.EnqueueAsync<AgentMessages.Noted>(check).ConfigureAwait(false)).Refusal;
-    }
+        public Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope) =>
+            Link.AskAsync<FeedbackSaved>(new AgentMessages.SubmitFeedback(submitted, scope));
 
-    // Only the leader rates a run again, because that can withdraw a lesson's evidence.
-    private async Task<Reply<FeedbackSaved>> RateAsync(AgentPass pass, RunFeedback submitted)
-    {
-        var scope = pass.Scope!;
-        var run = _store.Find(RunKeys.GetLocator(submitted.RunId));
-        var feedback = FeedbackExchange.ToWire(submitted, scope, pass.TimeMs);
-        var isFirst = run is { IsConversation: true, Feedback: [] } && run.IsIn(scope) && FeedbackExchange.MayRate(feedback, run);
-        if (isFirst && await CheckErasureAsync(submitted.Rater, submitted.RatedAt, run!.Playbook, runId: null).ConfigureAwait(false) is { } refusal)
-        {
-            return refusal;
-        }
-
-        if (!isFirst || await _store.RateAsync(run!.Locator, [feedback]).ConfigureAwait(false) is not [var change])
-        {
-            return await _leader.AskAsync<FeedbackSaved>(new AgentMessages.SubmitFeedback(submitted, scope)).ConfigureAwait(false);
-        }
-
-        var concernsTools =
-            _store.FindContent(run.Number) is { } content
-            && (content.Run.Steps.Any(step => !step.Ok) || RunEffects.GetToolOutcomes(change.Run, content, isFirst: false).Count > 0);
-        IInternalMessage report =
-            concernsTools || change.IsWithdrawn
-                ? new AgentMessages.Rated(run.Locator, change.Before?.IsAccepted, change.Before is { IsReviewed: true }, change.IsWithdrawn)
-                : new AgentMessages.Counted(run.Playbook.TaskType, run.Playbook.Audience, IsCompared: run.Share > 0);
-        await _leader.ReportAsync(report).ConfigureAwait(false);
-        return new FeedbackSaved(IsWaiting: false, run.Playbook.Audience);
+        private AgentPass.Comparison GetComparison(PlaybookKey key) => pass.Comparisons.First(known => known.TaskType == key.TaskType);
     }
 }

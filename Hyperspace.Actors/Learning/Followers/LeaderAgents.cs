@@ -1,17 +1,13 @@
-using Akka.Actor;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Lessons;
-using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
-using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
@@ -30,30 +26,24 @@ internal sealed class LeaderAgents(
     LessonOutcomes outcomes,
     IRunStore store,
     RunEffects effects,
-    FeedbackExchange feedback,
-    RecentWording wording,
-    TrajectoryServices services
+    LocalLeader leader,
+    AgentService agents
 )
 {
     private static readonly Refusal InvalidToken = new(ErrorCodes.OperationDenied, "The token is invalid.");
 
-    private IPeerDirectory Directory => services.Access.Directory;
+    private IPeerDirectory Directory => leader.Access.Directory;
 
     /// <summary>Starts to serve the followers' calls.</summary>
-    public void Register(InboundCalls calls, IActorRef learning)
+    public void Register(InboundCalls calls)
     {
         calls.HandleUnary<AgentMessages.Batch, object>(async (batch, _) => await ServeAsync(batch).ConfigureAwait(false));
         calls.HandleUnary<AgentMessages.GetLessons, object>(async (get, _) => await GetLessonsAsync(get).ConfigureAwait(false));
         calls.HandleUnary<AgentMessages.SubmitFeedback, object>(
-            async (submit, _) => (await feedback.SubmitAsync(submit.Feedback, submit.Scope).ConfigureAwait(false)).ToMessage()
+            async (submit, _) => (await agents.RateAsync(submit.Feedback, submit.Scope).ConfigureAwait(false)).ToMessage()
         );
         calls.HandleUnary<AgentMessages.BeginReflection, object>(
-            async (begin, _) =>
-                (
-                    await learning
-                        .AskEntityAsync<object>(begin.Command, ClusterLimits.HeartbeatTimeout, (_, _) => LeaderLink.Unavailable, CancellationToken.None)
-                        .ConfigureAwait(false)
-                ).ToMessage()
+            async (begin, _) => (await agents.BeginReflectionAsync(begin.Command, CancellationToken.None).ConfigureAwait(false)).ToMessage()
         );
     }
 
@@ -72,8 +62,7 @@ internal sealed class LeaderAgents(
             {
                 AgentMessages.Admit when !tokens.HasRecovered => LeaderLink.Unavailable,
                 AgentMessages.Admit admit => Admit(admit.SecretHash) is { } pass ? pass : InvalidToken,
-                AgentMessages.ConfineLessons cited => cited with { Lessons = await builder.ConfineAsync(cited.Lessons, cited.Scope).ConfigureAwait(false) },
-                AgentMessages.MaskError mask => mask with { Error = wording.Mask(mask.Tenant, mask.Error) },
+                AgentMessages.RunClaims claims => await leader.CheckClaimsAsync(claims).ConfigureAwait(false),
                 _ => await ApplyAsync(request).ConfigureAwait(false) is { } refusal ? refusal : new AgentMessages.Noted(),
             };
         }
@@ -91,17 +80,16 @@ internal sealed class LeaderAgents(
             return pass;
         }
 
-        var audience = services.Access.GetReflectionAudience(scope);
+        var audience = leader.Access.GetReflectionAudience(scope);
         return pass with
         {
             CanWrite = !audience.IsPrivate,
             LessonsVersion = Directory.Version + taskTypes.Sum(view.Catalog.GetVersion),
-            TimeMs = (long)services.Clock.Next().WallMs,
+            TimeMs = leader.NextTime(),
             Comparisons = [.. taskTypes.Select(GetComparison)],
         };
 
-        AgentPass.Comparison GetComparison(string taskType) =>
-            new(taskType, builder.GetShare(taskType, scope), view.GetPlaybook(new(taskType, audience)).Control.ResumedMs);
+        AgentPass.Comparison GetComparison(string taskType) => new(taskType, builder.GetShare(taskType, scope), leader.GetResumedMs(new(taskType, audience)));
     }
 
     private async Task<AgentMessages.LessonSnapshot> GetLessonsAsync(AgentMessages.GetLessons get)
@@ -123,33 +111,17 @@ internal sealed class LeaderAgents(
                 outcomes.RecordOpening([.. SelectedLesson.From(entries.OfType<LessonEntry>())], delivered.Scope);
                 break;
             case AgentMessages.CheckErasure check:
-                return await feedback.CheckErasureAsync(check.User, check.Since, new(check.TaskType, check.Audience), check.RunId).ConfigureAwait(false);
+                return await leader.CheckErasureAsync(check).ConfigureAwait(false);
             case AgentMessages.Recorded recorded:
-                await ApplyAsync(recorded).ConfigureAwait(false);
-                break;
+                return await leader.ReportRunAsync(recorded).ConfigureAwait(false);
             case AgentMessages.Rated rated when store.Find(rated.Locator) is { } run:
                 var change = new RunRated(run, rated.WasAccepted is { } before ? new(before, rated.WasReviewed) : null) { IsWithdrawn = rated.IsWithdrawn };
-                return await effects.ChangeAsync([change]).ConfigureAwait(false);
+                return await leader.ReportRatingAsync(change).ConfigureAwait(false);
             case AgentMessages.Counted counted:
                 effects.NotifyPlaybook(new(new(counted.TaskType, counted.Audience), counted.IsCompared));
                 break;
         }
 
         return null;
-    }
-
-    private async Task ApplyAsync(AgentMessages.Recorded recorded)
-    {
-        wording.Add(recorded.Tenant, recorded.Wording);
-        if (recorded.HasEffects && store.Find(recorded.Locator) is { } run && store.FindContent(run.Number) is { } content)
-        {
-            await effects.RecordAsync(run, content, recorded.HasFailures).ConfigureAwait(false);
-        }
-        else
-        {
-            PeerTelemetry.Runs.Add(1);
-        }
-
-        await feedback.CollectAsync(recorded.Locator).ConfigureAwait(false);
     }
 }

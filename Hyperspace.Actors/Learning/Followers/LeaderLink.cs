@@ -4,7 +4,6 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
-using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Learning.Followers;
@@ -58,7 +57,7 @@ internal sealed class LeaderLink : IDisposable
     }
 
     /// <summary>Reports a stored change with the next batch. The change stands even if the leader has failed, because the next one reads the store.</summary>
-    public Task ReportAsync(IInternalMessage change) => EnqueueAsync<AgentMessages.Noted>(change);
+    public async Task<Refusal?> ReportAsync(IInternalMessage change) => (await EnqueueAsync<AgentMessages.Noted>(change).ConfigureAwait(false)).Refusal;
 
     /// <inheritdoc/>
     public void Dispose() => _waiting.Writer.TryComplete();

@@ -4,6 +4,13 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Recording;
 
+/// <summary>A service that holds end users' text outside the run store.</summary>
+public interface IErasureParticipant
+{
+    /// <summary>Drops or records the target's text. It runs before the store deletes the runs, also at a member's request.</summary>
+    Task PrepareErasureAsync(ErasureTarget target);
+}
+
 /// <summary>The end user or the run that an erasure names.</summary>
 /// <param name="UserHash">The end user's hash, or null.</param>
 /// <param name="RunId">The run's ID, or null.</param>

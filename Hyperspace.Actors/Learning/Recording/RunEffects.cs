@@ -22,10 +22,24 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// </summary>
 internal sealed class RunEffects(IRunStore store, RunPublisher publisher, ContextLog contexts, IReadOnlyActorRegistry registry, ILogger<RunEffects> log)
 {
+    // A busy peer would far exceed the store's size limit within a sweep interval.
+    private const int RunsPerSweep = 10_000;
+
+    private long _recordedRuns;
+
+    /// <summary>Counts a new run of any of the peer's processes.</summary>
+    public void CountRun()
+    {
+        PeerTelemetry.Runs.Add(1);
+        if (Interlocked.Increment(ref _recordedRuns) % RunsPerSweep == 0)
+        {
+            registry.Notify<LearningKeys.RunStore>(new RunStoreActor.SweepDue());
+        }
+    }
+
     /// <summary>Reports a new run.</summary>
     public Task RecordAsync(LoggedRun run, RunContent content, bool hasFailures)
     {
-        PeerTelemetry.Runs.Add(1);
         if (hasFailures)
         {
             registry.Notify<LearningKeys.Reflectors>(new CallFailed(run.Playbook.TaskType, run.Number));

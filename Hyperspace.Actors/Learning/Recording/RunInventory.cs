@@ -208,6 +208,20 @@ public sealed class RunInventory
         }
     }
 
+    /// <summary>Returns a run that this peer recorded, or null if it has none in the scope.</summary>
+    internal async Task<LoggedRun?> FindOwnAsync(string runId, ProjectScope scope)
+    {
+        var run = _store.Find(RunKeys.GetLocator(runId));
+        if (run is not { IsConversation: true })
+        {
+            // The run may be being restored from its copy.
+            await _copies.WaitAsync().ConfigureAwait(false);
+            run = _store.Find(RunKeys.GetLocator(runId));
+        }
+
+        return run is not null && run.IsIn(scope) ? run : null;
+    }
+
     /// <summary>A matching run. Its text is read only if it is on the page.</summary>
     private sealed record Row(long TimeMs, Func<ListedRun?> Read);
 }

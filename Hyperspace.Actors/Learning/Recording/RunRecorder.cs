@@ -1,14 +1,11 @@
-using Akka.Actor;
-using Akka.Hosting;
+using System.Security.Cryptography;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
-using Hyperspace.Actors.Learning.Sharing;
-using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Runtime.Engine;
-using Hyperspace.Actors.Runtime.Search;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -18,139 +15,142 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Recording;
 
-/// <summary>The one way into the run store: it validates and redacts a run, stores it, and then has it shared and credited. This type is thread-safe.</summary>
-internal sealed class RunRecorder(
-    IRunStore store,
-    RunComposer composer,
-    RecentWording wording,
-    RunInventory inventory,
-    RunPublisher publisher,
-    RunEffects effects,
-    FeedbackExchange feedback,
-    ContextLog contexts,
-    TrajectoryServices services,
-    IReadOnlyActorRegistry registry,
-    Func<PlaybookKey, long> getResumedMs
-)
+/// <summary>Records runs, in any process of a peer. A failure of the store is thrown. This type is thread-safe.</summary>
+/// <remarks>
+/// A run passes four steps:
+/// <list type="number">
+/// <item>The recorder validates, shortens and redacts it.</item>
+/// <item>The leader checks its claims, such as the lessons that it cites.</item>
+/// <item>The store commits it.</item>
+/// <item>The leader checks whether its user was erased, applies feedback that came first, and notifies the playbook's actors.</item>
+/// </list>
+/// No unredacted text is stored. Step 3 precedes step 4, so a concurrent erasure either finds the run or is found by the check. A conversation is never
+/// signed or shared. <see cref="ExampleRecorder"/> does that for the other runs.
+/// </remarks>
+internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, ContextLog? contexts, TimeProvider time)
 {
-    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(5);
+    private readonly string _self = identity.PeerId.ToString();
+    private readonly RepeatedText _repeated = new();
 
-    // A run counts as waiting if no member confirms it within this time.
-    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(1);
-
-    /// <summary>Records a run. Recording a conversation's run again replaces it only if it went on.</summary>
-    public async Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command)
+    /// <summary>Records a conversation's run. Recording it again replaces it only if it went on.</summary>
+    public async Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command, ILeaderState leader)
     {
-        var redacted = TrajectoryMapper.FromRecord(command, new Redactor(Audience.Private), services.Time.GetUtcNow());
+        var redacted = TrajectoryMapper.FromRecord(command, new Redactor(Audience.Private), time.GetUtcNow());
         if (redacted.IsRefused)
         {
             return redacted.Refusal;
         }
 
-        if (command.Adapter is null)
+        var composed = await ComposeAsync(command.Adapter!.RunId, command, redacted.Value, leader).ConfigureAwait(false);
+        if (composed.IsRefused)
         {
-            return await ValidateAsync(command, redacted.Value).ConfigureAwait(false)
-                ?? await RecordExampleAsync(command, redacted.Value).ConfigureAwait(false);
+            return composed.Refusal;
         }
 
-        var added = Describe(command.Adapter.RunId ?? RunComposer.CreateId(), command, redacted.Value);
-        var run = await store.AddAsync(added).ConfigureAwait(false);
-        if (await feedback.CheckErasureAsync(command.User, command.Adapter.StartedAt, added.Run.Playbook, added.Content.Id).ConfigureAwait(false) is { } erased)
-        {
-            return erased;
-        }
-
-        if (run is not null)
-        {
-            await effects.RecordAsync(run, added.Content, added.Failures is not null).ConfigureAwait(false);
-
-            // The application chose the ID, so feedback can come first.
-            await feedback.CollectAsync(run.Locator).ConfigureAwait(false);
-        }
-
-        return composer.Confirm(added, run);
+        var stored = await store.AddAsync(composed.Value).ConfigureAwait(false);
+        return await ReportAsync(command, composed.Value, stored, leader).ConfigureAwait(false) ?? Confirm(composed.Value, stored);
     }
 
-    private async Task<Reply<TrajectoryRecorded>> RecordExampleAsync(TrajectoryCommands.Record command, Trajectory redacted)
+    /// <summary>Returns the stored form of a run, with its claims checked. A run without an ID gets a random one.</summary>
+    public async Task<Reply<NewRun>> ComposeAsync(string? id, TrajectoryCommands.Record command, Trajectory redacted, ILeaderState leader)
     {
-        if (command.Repairs is null)
+        var added = Compose(id ?? RandomNumberGenerator.GetHexString(64, lowercase: true), command, redacted, leader);
+        var claims = new AgentMessages.RunClaims(command.Scope, [.. added.Content.Lessons], [.. added.FailedCalls.Select(call => call.Error)]);
+        var verified = await leader.CheckClaimsAsync(command, claims).ConfigureAwait(false);
+        if (verified.IsRefused)
         {
-            var (tries, successes) = store.CountAttempts(command.TaskType, redacted.Input);
-            redacted.Tries = tries + 1;
-            redacted.Successes = Verdict.Accepts(command.Reward) is true ? successes + 1 : successes;
+            return verified.Refusal;
         }
 
-        var signed = publisher.Sign(command, redacted);
-        if (signed.IsRefused)
+        added.Content.Lessons.Clear();
+        added.Content.Lessons.AddRange(verified.Value.Lessons);
+        foreach (var (call, masked) in added.FailedCalls.Zip(verified.Value.Errors))
         {
-            return signed.Refusal;
+            call.Error = masked;
         }
 
-        // The run is stored before its copy leaves, so that an erasure finds every copy.
-        var (sharing, copy, _, report) = signed.Value;
-        var added = Describe(copy?.Id ?? RunComposer.CreateId(), command, redacted) with { HasCopy = copy is not null };
-        added.Content.IsPublic = sharing.Audience.IsPublic;
-        var run = await store.AddAsync(added).ConfigureAwait(false);
-        registry.Notify<LearningKeys.Followed>(new TaskTypeUsed(command.TaskType, sharing.RevealsTaskType));
-        var published = await publisher.PublishAsync(signed.Value).ConfigureAwait(false);
-        if (published.IsRefused)
-        {
-            await store.EraseAsync(added.Run.Locator).ConfigureAwait(false);
-            return published.Refusal;
-        }
-
-        await effects.RecordAsync(run!, added.Content, added.Failures is not null).ConfigureAwait(false);
-        var isWaiting = command.AwaitsMembers && sharing.Audience.CircleId is not null && !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
-        return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report) { IsWaiting = isWaiting };
-    }
-
-    private async Task<bool> IsConfirmedAsync(Publication publication)
-    {
-        await ((Task)publication.Confirmations).WaitAsync(ConfirmationTimeout, services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return publication.Confirmations.IsCompleted && await publication.Confirmations.ConfigureAwait(false) > 0;
-    }
-
-    private async Task<Refusal?> ValidateAsync(TrajectoryCommands.Record command, Trajectory run)
-    {
-        if (command.Repairs is { } id && !(inventory.FindExample(id) is { IsFailure: true } failed && IsSameTask(failed)))
-        {
-            const string Message = "The 'repairs' parameter must be the id of a stored run that failed on the same input. Record the run without 'repairs'.";
-            return new Refusal(ErrorCodes.InvalidParams, Message);
-        }
-
-        // The session must exist, because its contexts are credited with this run.
-        var refusal = command.SessionId is { Length: > 0 } session ? await CheckSessionAsync(new(session)).ConfigureAwait(false) : null;
-        return refusal ?? (command.ContextId is { } context ? await contexts.ValidateAsync(command.TaskType, context).ConfigureAwait(false) : null);
-
-        bool IsSameTask(StoredTrajectory other) => other.TaskType == run.TaskType && other.Goal == Wording.GetKey(Redactor.Apply(run.Input, other.Audience));
-    }
-
-    private async Task<Refusal?> CheckSessionAsync(SessionId sessionId)
-    {
-        if (!registry.TryGet<ActorKeys.Sessions>(out var sessions))
-        {
-            return new Refusal(ErrorCodes.SessionNotFound, "Sessions are not available on this peer. Record the run without a sessionId.");
-        }
-
-        try
-        {
-            var get = new SessionCommands.Get(sessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
-            return await sessions.AskAsync<object>(get, SessionTimeout).ConfigureAwait(false) as Refusal;
-        }
-        catch (AskTimeoutException)
-        {
-            return new(
-                ErrorCodes.Timeout,
-                $"The session did not respond within {SessionTimeout.TotalSeconds} seconds, so the run was not recorded. Try again."
-            );
-        }
-    }
-
-    private NewRun Describe(string id, TrajectoryCommands.Record command, Trajectory redacted)
-    {
-        var added = composer.Compose(id, command, redacted, services.Access, getResumedMs);
-        added.FailedCalls.ForEach(call => call.Error = wording.Mask(command.Scope.Tenant, call.Error));
-        wording.Add(command.Scope.Tenant, RecentWording.Extract(command));
         return added;
+    }
+
+    private static async Task<Refusal?> ReportAsync(TrajectoryCommands.Record command, NewRun added, LoggedRun? stored, ILeaderState leader)
+    {
+        var erasure = RunEraser.CreateCheck(command.User, command.Adapter!.StartedAt, added.Run.Playbook, added.Content.Id);
+        if (stored is null)
+        {
+            return erasure is null ? null : await leader.CheckErasureAsync(erasure).ConfigureAwait(false);
+        }
+
+        var hasEffects = stored.Feedback.Count > 0 || command.Steps.Any(step => !step.Ok);
+        var wording = RecentWording.Extract(command);
+        var recorded = new AgentMessages.Recorded(stored.Locator, command.Scope.Tenant, wording, hasEffects, added.Failures is not null, erasure);
+        return await leader.ReportRunAsync(recorded).ConfigureAwait(false);
+    }
+
+    private NewRun Compose(string id, TrajectoryCommands.Record command, Trajectory redacted, ILeaderState leader)
+    {
+        var access = leader.Access;
+        var now = time.GetUtcNow();
+        var playbook = new PlaybookKey(command.TaskType, access.GetReflectionAudience(command));
+        var content = new RunContent
+        {
+            Id = id,
+            Run = redacted,
+            Project = LearningAccess.GetProject(command.Scope, playbook.Audience) ?? "",
+            PublishesCounts = access.PublishesCounts(command),
+            UngrantedTools = { access.ListUngranted(command) },
+            ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
+            ContextId = command.ContextId ?? "",
+            SessionId = command.SessionId ?? "",
+            GatewaySettings = command.Adapter?.GatewaySettings ?? "",
+        };
+        if (command.Adapter is { } agent)
+        {
+            content.Agent = new() { SystemPrompt = _repeated.Redact(agent.SystemPrompt ?? ""), Tools = { agent.Tools } };
+            content.Turns.AddRange(agent.Turns.Select(_repeated.Redact));
+        }
+
+        var exposure = command.Adapter is null ? contexts?.FindExposure(content) : command.Exposure;
+        content.Lessons.AddRange(exposure?.Lessons ?? []);
+
+        var teaches = command is { SkipsReflection: false, Repairs: null, TaskType: not TaskTypes.Default };
+        var conversation = GetConversation(id, command);
+        var run = new LoggedRun(RunKeys.GetLocator(id), playbook, now)
+        {
+            Model = command.Adapter?.Model,
+            TokenId = command.Scope.TokenId,
+            Source = conversation.Source,
+            HasOutsideText = command.Steps.Any(step => access.IsOutside(step.Name, command)),
+
+            // Each distinct share has its own counts, which outlast the runs.
+            Share = teaches ? Math.Round(exposure?.Share ?? 0, 3) : 0,
+            IsHeldOut = exposure?.IsHeldOut ?? false,
+            Feedback = command.Adapter is null ? [new Feedback { IsReviewer = command.IsReviewed, Reward = command.Reward }] : [],
+        };
+        var user = command.User is null ? null : RunKeys.HashUser(command.User);
+        return new NewRun(run, content, user, conversation.Find(playbook, now, store).Number, leader.GetResumedMs(playbook))
+        {
+            Teaches = teaches,
+            HasCrashed = command.Adapter is { HasCrashed: true },
+            Failures = command.SkipsReflection ? null : MaskFailures(command, run.HasOutsideText),
+        };
+    }
+
+    /// <summary>Confirms a conversation's run if it was stored now, or earlier by its token. An erased ID and another caller's ID are refused alike.</summary>
+    private Reply<TrajectoryRecorded> Confirm(NewRun added, LoggedRun? stored)
+    {
+        stored ??= store.Find(added.Run.Locator);
+        return stored is { IsConversation: true } && stored.TokenId == added.Run.TokenId && stored.Playbook.TaskType == added.Run.Playbook.TaskType
+            ? new TrajectoryRecorded(added.Content.Id, Audience.Private, HasOutline: false)
+            : new Refusal(ErrorCodes.Conflict, "The run's ID is not available. Give each run a new random ID.");
+    }
+
+    private static Conversation GetConversation(string runId, TrajectoryCommands.Record command) =>
+        command.Adapter is { Conversation: { } id } agent ? new(command.User, id, agent.IsOpening) : new(command.User, command.Input ?? runId);
+
+    // Calls are masked now, while their results are whole.
+    private static FailureEvidence? MaskFailures(TrajectoryCommands.Record command, bool hasOutsideText)
+    {
+        var evidence = command.Steps.All(step => step.Ok) ? null : RunMasker.Mask(command, hasOutsideText);
+        return evidence?.Calls.Any(call => call.HasError) == true ? evidence : null;
     }
 }

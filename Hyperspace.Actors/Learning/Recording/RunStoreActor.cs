@@ -11,38 +11,31 @@ using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Recording;
 
-/// <summary>Records runs, expires them, and finishes the work that a crash interrupted. The store is thread-safe, so no request waits for another.</summary>
+/// <summary>
+/// Records examples, expires runs, and finishes the work that a crash interrupted. The store is thread-safe, so no request waits for another.
+/// </summary>
 internal sealed class RunStoreActor : HandlerActor, IWithTimers
 {
-    // A busy peer would far exceed the store's size limit within a sweep interval.
-    private const int RunsPerSweep = 10_000;
-
     private static readonly TimeSpan FirstSweepDelay = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private Task _sweep = Task.CompletedTask;
-    private long _recordedRuns;
 
     public RunStoreActor(
         IRunStore store,
         RunCopies copies,
-        RunRecorder recorder,
+        ExampleRecorder recorder,
         RunPublisher publisher,
         RunEffects effects,
-        FeedbackExchange feedback,
+        RunEraser eraser,
         PeerOptions options,
         TimeProvider time
     )
     {
         Receive<TrajectoryCommands.Record>(command =>
-        {
-            Task.Run(() => recorder.RecordAsync(command)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal);
-            if (++_recordedRuns % RunsPerSweep == 0)
-            {
-                Self.Tell(new SweepDue());
-            }
-        });
+            Task.Run(() => recorder.RecordAsync(command)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal)
+        );
         Receive<TrajectoryCommands.Preview>(preview => Sender.Tell(publisher.Preview(preview.Run).ToMessage()));
         Receive<RunObserved>(observed => store.MarkCreditedAsync(observed.RunId).LogFailure(_log, "finish a run"));
         Receive<SweepDue>(_ =>
@@ -81,7 +74,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
                 }
             }
 
-            await feedback.ResumeErasuresAsync().ConfigureAwait(false);
+            await eraser.ResumeErasuresAsync().ConfigureAwait(false);
         }
     }
 
@@ -89,5 +82,5 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
 
     protected override void PreStart() => Timers.StartPeriodicTimer(nameof(SweepDue), new SweepDue(), FirstSweepDelay, SweepInterval);
 
-    private sealed record SweepDue;
+    internal sealed record SweepDue;
 }

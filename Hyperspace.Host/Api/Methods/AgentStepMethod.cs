@@ -15,7 +15,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>agent.step</c>. Budget and learning fail independently, as warnings, so that neither hides the other's result.</summary>
-internal sealed class AgentStepMethod(IAgentBackend backend)
+internal sealed class AgentStepMethod(AgentBackend backend)
 {
     private const string UnpricedWarning = "The model has no price, so the budget does not limit it. Set the model's price, or a limit in tokens.";
     private const int MaxCachedLength = 250_000;

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Guard.Sharing;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
@@ -21,7 +22,7 @@ internal static class ApiMethods
     private static readonly string[] PeerWide = ["shared.list", "node.watch", "tool.calls", "ledger.lines", "ledger.statement", "ledger.income"];
 
     /// <summary>Returns the methods that an agent calls on every run. All processes of a cluster serve them.</summary>
-    public static IEnumerable<ApiMethod> ForEveryRun(IAgentBackend backend, IPeerDirectory directory, Func<string[]> getWarnings) =>
+    public static IEnumerable<ApiMethod> ForEveryRun(AgentBackend backend, IPeerDirectory directory, Func<string[]> getWarnings) =>
         [
             new AgentStepMethod(backend).Create().Then<Dto.AgentGuidance>(guidance => guidance with { Warnings = [.. guidance.Warnings, .. getWarnings()] }),
             ApiMethod.Create((Dto.LearningBeginReflection request, CancellationToken ct) => ReflectionMethods.BeginAsync(request, backend, ct)),
@@ -68,7 +69,7 @@ internal static class ApiMethods
             ActivatorUtilities.CreateInstance<LessonPollMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
             .. ForEveryRun(
-                ActivatorUtilities.CreateInstance<LocalAgentBackend>(services),
+                ActivatorUtilities.CreateInstance<AgentBackend>(services, () => services.GetRequiredService<AgentService>()),
                 services.GetRequiredService<IPeerDirectory>(),
                 services.GetRequiredService<AgentAudiences>().GetWarnings
             ),

@@ -13,7 +13,7 @@ internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory direct
     public IEnumerable<ApiMethod> All() => [ApiMethod.Create((Dto.LearningEndReflection request, CancellationToken ct) => EndAsync(request, ct))];
 
     /// <summary>Implements <c>learning.beginReflection</c>.</summary>
-    public static async Task<Dto.ReflectionRequest> BeginAsync(Dto.LearningBeginReflection request, IAgentBackend backend, CancellationToken cancellationToken)
+    public static async Task<Dto.ReflectionRequest> BeginAsync(Dto.LearningBeginReflection request, AgentBackend backend, CancellationToken cancellationToken)
     {
         var begin = new ReflectionCommands.Begin(request.TaskType, request.Model) { Scope = backend.Scope, IsBackground = request.Background };
         var begun = await backend.BeginReflectionAsync(begin, cancellationToken);

@@ -18,7 +18,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements <c>learning.feedback</c> and the <c>runs.*</c> API methods.</summary>
 internal sealed class RunMethods(
     PeerActors actors,
-    FeedbackExchange feedback,
+    RunEraser eraser,
     RunInventory runs,
     RecallSearch search,
     PlaybookInventory playbooks,
@@ -87,7 +87,7 @@ internal sealed class RunMethods(
         );
 
     /// <summary>Implements <c>learning.feedback</c>.</summary>
-    public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, IAgentBackend backend, IPeerDirectory directory)
+    public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, AgentBackend backend, IPeerDirectory directory)
     {
         var link = RequestScope.Caller.ReviewLink;
         var submitted = new RunFeedback(ResponseIds.ToRunId(request.RunId), ToReward(request.Reward), link is not null || IsReviewer(request.By))
@@ -153,8 +153,8 @@ internal sealed class RunMethods(
         var scope = request.TaskType is { } taskType ? actors.Scope with { TaskTypes = [taskType] } : actors.Scope;
         var reply = request switch
         {
-            { User: null, Id: { } id } => await feedback.EraseRunAsync(ResponseIds.ToRunId(id), scope),
-            { User: { } user, Id: null } => await feedback.EraseAsync(user, scope),
+            { User: null, Id: { } id } => await eraser.EraseRunAsync(ResponseIds.ToRunId(id), scope),
+            { User: { } user, Id: null } => await eraser.EraseAsync(user, scope),
             _ => throw JsonRpcException.BadParams("Nothing was erased. Pass either an end user's ID as 'user', or a run's ID as 'id'."),
         };
         var erased = ApiResults.Require(reply);

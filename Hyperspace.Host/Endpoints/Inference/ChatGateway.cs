@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard.Tokens;
-using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Agents;
@@ -25,24 +24,21 @@ internal sealed class ChatGateway
     private const string LessonsHeader = "Hyperspace-Lessons";
     private const int MaxIdLength = 256;
 
-    private readonly ResponseStore _responses = new();
-    private readonly ConcurrentDictionary<RequestOrigin, bool> _inFlight = new();
+    private readonly ResponseStore _responses;
+    private readonly ConcurrentDictionary<RequestOrigin, bool> _inFlight;
     private readonly GatewayServices _services;
     private readonly AttachedAgents _agents;
     private readonly IPeerDirectory _directory;
     private readonly TimeProvider _time;
 
-    public ChatGateway(GatewayServices services, AttachedAgents agents, FeedbackExchange feedback, IPeerDirectory directory, TimeProvider time)
+    public ChatGateway(GatewayServices services, AttachedAgents agents, GatewayMemory memory, IPeerDirectory directory, TimeProvider time)
     {
         _services = services;
         _agents = agents;
         _directory = directory;
         _time = time;
-        feedback.BeforeErasure = target =>
-        {
-            _responses.Erase(target, _inFlight.Select(request => request.Key));
-            return agents.PrepareErasureAsync(target);
-        };
+        _responses = memory.Responses;
+        _inFlight = memory.InFlight;
     }
 
     /// <exception cref="ModelRequestException">The request is invalid.</exception>

@@ -12,29 +12,38 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Tests remote agents whose requests reach a follower.</summary>
+/// <summary>Tests remote agents whose requests reach a follower, and the contract that it shares with the leader.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class FollowerAgentTests(PostgresServer server)
 {
     private static readonly AgentStep Advice = new(Model: "m", Tools: ["refund"], Task: "Refund order 7.");
 
-    [ThoroughFact]
-    public async Task Follower_serves_a_tenant_and_follows_every_acknowledged_change()
+    [ThoroughTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Leader_and_follower_advise_record_rate_and_erase_alike(bool usesFollower)
     {
         await using var cluster = await LocalCluster.StartAsync(server, [], pay: null, new(new IPEndPoint(IPAddress.Loopback, 0)) { IsBehindProxy = true });
-        var follower = await cluster.JoinAsync();
-        var leader = cluster.Leader.Process;
-        using var owner = new ApiClient(
-            new HttpClient { DefaultRequestHeaders = { { RequestScope.UserHeader, "person" } } },
-            leader.Api,
-            await File.ReadAllTextAsync(leader.TokenFile)
-        );
+        var process = usesFollower ? (await cluster.JoinAsync()).Services : cluster.Leader.Process.Services;
+        using var owner = await ConnectOwnerAsync(cluster.Leader.Process);
         var token = await owner.CallAsync(new TokenCreate("acme", "remote", TaskTypes: ["acme"]));
-        using var agent = new ApiClient(new HttpClient(), follower.Services.GetRequiredService<RemoteListener>().Url!, token.Secret);
+        using var agent = new ApiClient(new HttpClient(), process.GetRequiredService<RemoteListener>().Url!, token.Secret);
 
         await AssertLessonsFollowAsync(owner, agent);
         await AssertRunsTeachAsync(owner, agent);
         await AssertRunsAreConfinedAsync(owner, agent);
+    }
+
+    [ThoroughFact]
+    public async Task Follower_confines_a_token_and_follows_its_revocation()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server, [], pay: null, new(new IPEndPoint(IPAddress.Loopback, 0)) { IsBehindProxy = true });
+        var follower = await cluster.JoinAsync();
+        using var owner = await ConnectOwnerAsync(cluster.Leader.Process);
+        var token = await owner.CallAsync(new TokenCreate("acme", "remote", TaskTypes: ["acme"]));
+        using var agent = new ApiClient(new HttpClient(), follower.Services.GetRequiredService<RemoteListener>().Url!, token.Secret);
+
+        await agent.CallAsync(Advice with { Run = new([], "Done.") });
 
         var link = await owner.CallAsync(new TokenCreate("dana", "review", TaskTypes: ["acme"]));
         using var reviewer = new ApiClient(new HttpClient(), agent.Address.Url, link.Secret);
@@ -60,6 +69,9 @@ public sealed class FollowerAgentTests(PostgresServer server)
         await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(Advice));
         await AssertBodyIsNotAwaitedAsync(agent.Address.Url, token.Secret);
     }
+
+    private static async Task<ApiClient> ConnectOwnerAsync(PeerProcess leader) =>
+        new(new HttpClient { DefaultRequestHeaders = { { RequestScope.UserHeader, "person" } } }, leader.Api, await File.ReadAllTextAsync(leader.TokenFile));
 
     private static async Task AssertBodyIsNotAwaitedAsync(Uri follower, string revoked)
     {

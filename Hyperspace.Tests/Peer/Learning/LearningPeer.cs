@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.Hosting;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;
@@ -107,7 +106,7 @@ internal sealed class LearningPeer : IAsyncDisposable
     public Task<T> Sent<T>() => _gossip.NextAsync<T>();
 
     public async Task EraseAsync(string runId) =>
-        Assert.Null((await Engine.Services.GetRequiredService<FeedbackExchange>().EraseRunAsync(runId, Contracts.Circles.ProjectScope.Unrestricted)).Refusal);
+        Assert.Null((await Engine.Services.GetRequiredService<RunEraser>().EraseRunAsync(runId, Contracts.Circles.ProjectScope.Unrestricted)).Refusal);
 
     /// <summary>Returns the number of signed runs that the peer stores.</summary>
     public long CountRuns() => Engine.RunSql(RunFile.FileName, "SELECT count(*) FROM copies", command => (long)command.ExecuteScalar()!);

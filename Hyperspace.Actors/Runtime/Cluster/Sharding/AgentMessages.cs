@@ -30,17 +30,17 @@ internal static class AgentMessages
     /// <summary>Reports the IDs of the lessons that a run received.</summary>
     public sealed record Delivered(ProjectScope Scope, string[] Lessons) : IInternalMessage;
 
-    /// <summary>Asks for those of a run's cited lessons that its token may have received.</summary>
-    public sealed record ConfineLessons(ProjectScope Scope, string[] Lessons) : IInternalMessage;
-
-    /// <summary>Asks for a tool's error without the words that the tenant's earlier runs passed to tools.</summary>
-    public sealed record MaskError(string? Tenant, string Error) : IInternalMessage;
+    /// <summary>The parts of a run that only the leader can check. The reply has the checked values.</summary>
+    /// <param name="Scope">The scope that records the run.</param>
+    /// <param name="Lessons">The cited lessons. The reply keeps those that the scope may have received.</param>
+    /// <param name="Errors">The tools' errors. The reply masks the words that the tenant's earlier runs passed to tools.</param>
+    public sealed record RunClaims(ProjectScope Scope, string[] Lessons, string[] Errors) : IInternalMessage;
 
     /// <summary>Checks whether an end user was erased since a time. If so, the leader erases the given run, and refuses.</summary>
     public sealed record CheckErasure(string User, DateTimeOffset Since, string TaskType, Audience Audience, string? RunId) : IInternalMessage;
 
     /// <summary>Reports a stored run, with the words that it passed to tools. It has effects if it crashed, has a rating or has a failed call.</summary>
-    public sealed record Recorded(string Locator, string? Tenant, string Wording, bool HasEffects, bool HasFailures) : IInternalMessage;
+    public sealed record Recorded(string Locator, string? Tenant, string Wording, bool HasEffects, bool HasFailures, CheckErasure? Erasure) : IInternalMessage;
 
     /// <summary>Reports stored feedback, with the run's earlier verdict.</summary>
     public sealed record Rated(string Locator, bool? WasAccepted, bool WasReviewed, bool IsWithdrawn) : IInternalMessage;
@@ -51,7 +51,7 @@ internal static class AgentMessages
     /// <summary>The reply to a report.</summary>
     public sealed record Noted : IInternalMessage;
 
-    /// <summary>Passes on feedback for an example, or for a run that the store lacks.</summary>
+    /// <summary>Passes on feedback that is not a stored conversation's first.</summary>
     public sealed record SubmitFeedback(RunFeedback Feedback, ProjectScope Scope) : IInternalMessage;
 
     /// <summary>Passes on a request to the playbook's reflector.</summary>

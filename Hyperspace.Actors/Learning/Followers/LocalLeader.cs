@@ -1,0 +1,90 @@
+using Akka.Hosting;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Privacy;
+using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Followers;
+
+/// <summary>The leader's state in its own process. A failure of the store is thrown. This type is thread-safe.</summary>
+internal sealed class LocalLeader(
+    IRunStore store,
+    RunInventory runs,
+    RunRater rater,
+    RunEraser eraser,
+    RunEffects effects,
+    FeedbackExchange exchange,
+    FeedbackRecords records,
+    RecentWording wording,
+    LessonProjection view,
+    ContextBuilder builder,
+    LessonOutcomes outcomes,
+    TrajectoryServices services,
+    IReadOnlyActorRegistry registry
+) : ILeader
+{
+    private static readonly TimeSpan ReflectorTimeout = TimeSpan.FromSeconds(20);
+    private static readonly Refusal NoResponse = new(ErrorCodes.Timeout, "The reflector did not respond in time. Try again, or check the peer's log.");
+
+    public LearningAccess Access => services.Access;
+
+    public long NextTime() => records.NextTime();
+
+    public long GetResumedMs(PlaybookKey playbook) => view.GetPlaybook(playbook).Control.ResumedMs;
+
+    public async Task<Reply<AgentLessons>> AdviseAsync(ProjectScope scope, Occasion.Run run, Conversation? conversation, CancellationToken cancellationToken)
+    {
+        var built = await builder.BuildAsync(new(scope), run, conversation, cancellationToken).ConfigureAwait(false);
+        outcomes.RecordOpening(built.Lessons, scope);
+        return built;
+    }
+
+    public Task<Reply<ReflectionBegun>> BeginReflectionAsync(ReflectionCommands.Begin begin, CancellationToken cancellationToken) =>
+        registry.Get<ActorKeys.Learning>().AskEntityAsync<ReflectionBegun>(begin, ReflectorTimeout, (_, _) => NoResponse, cancellationToken);
+
+    public async Task<Reply<AgentMessages.RunClaims>> CheckClaimsAsync(TrajectoryCommands.Record run, AgentMessages.RunClaims claims) =>
+        await CheckClaimsAsync(claims).ConfigureAwait(false);
+
+    public async Task<AgentMessages.RunClaims> CheckClaimsAsync(AgentMessages.RunClaims claims) =>
+        claims with
+        {
+            Lessons = await builder.ConfineAsync(claims.Lessons, claims.Scope).ConfigureAwait(false),
+            Errors = Array.ConvertAll(claims.Errors, error => wording.Mask(claims.Scope.Tenant, error)),
+        };
+
+    public Task<Refusal?> CheckErasureAsync(AgentMessages.CheckErasure check) => eraser.CheckAsync(check);
+
+    public async Task<Refusal?> ReportRunAsync(AgentMessages.Recorded recorded)
+    {
+        if (recorded.Erasure is { } check && await eraser.CheckAsync(check).ConfigureAwait(false) is { } erased)
+        {
+            return erased;
+        }
+
+        effects.CountRun();
+        wording.Add(recorded.Tenant, recorded.Wording);
+        if (recorded.HasEffects && store.Find(recorded.Locator) is { } run && store.FindContent(run.Number) is { } content)
+        {
+            await effects.RecordAsync(run, content, recorded.HasFailures).ConfigureAwait(false);
+        }
+
+        // The application chose the ID, so feedback can come first.
+        await exchange.CollectAsync(recorded.Locator).ConfigureAwait(false);
+        return null;
+    }
+
+    public Task<Refusal?> ReportRatingAsync(RunRated change) => effects.ChangeAsync([change]);
+
+    public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope) =>
+        await runs.FindOwnAsync(submitted.RunId, scope).ConfigureAwait(false) is { } run
+            ? await rater.SaveAsync(run, submitted, scope, this).ConfigureAwait(false)
+            : await exchange.SealAsync(submitted.RunId, RunRater.ToWire(submitted, scope, NextTime()), scope).ConfigureAwait(false);
+}

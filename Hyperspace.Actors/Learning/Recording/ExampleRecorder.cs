@@ -1,0 +1,132 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Privacy;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Search;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>Records a run that can become an example, and has it signed and shared. Only the leader has this service. This type is thread-safe.</summary>
+internal sealed class ExampleRecorder(
+    IRunStore store,
+    RunRecorder recorder,
+    ILeaderState leader,
+    RecentWording wording,
+    RunInventory inventory,
+    RunPublisher publisher,
+    RunEffects effects,
+    ContextLog contexts,
+    TrajectoryServices services,
+    IReadOnlyActorRegistry registry
+)
+{
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(5);
+
+    // A run counts as waiting if no member confirms it within this time.
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Records a run.</summary>
+    public async Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command)
+    {
+        var redacted = TrajectoryMapper.FromRecord(command, new Redactor(Audience.Private), services.Time.GetUtcNow());
+        if (redacted.IsRefused)
+        {
+            return redacted.Refusal;
+        }
+
+        return await ValidateAsync(command, redacted.Value).ConfigureAwait(false) ?? await StoreAsync(command, redacted.Value).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<TrajectoryRecorded>> StoreAsync(TrajectoryCommands.Record command, Trajectory redacted)
+    {
+        if (command.Repairs is null)
+        {
+            var (tries, successes) = store.CountAttempts(command.TaskType, redacted.Input);
+            redacted.Tries = tries + 1;
+            redacted.Successes = Verdict.Accepts(command.Reward) is true ? successes + 1 : successes;
+        }
+
+        var signed = publisher.Sign(command, redacted);
+        if (signed.IsRefused)
+        {
+            return signed.Refusal;
+        }
+
+        var (sharing, copy, _, report) = signed.Value;
+        var composed = await recorder.ComposeAsync(copy?.Id, command, redacted, leader).ConfigureAwait(false);
+        if (composed.IsRefused)
+        {
+            return composed.Refusal;
+        }
+
+        // The run is stored before its copy leaves, so that an erasure finds every copy.
+        var added = composed.Value with { HasCopy = copy is not null };
+        wording.Add(command.Scope.Tenant, RecentWording.Extract(command));
+        added.Content.IsPublic = sharing.Audience.IsPublic;
+        var run = await store.AddAsync(added).ConfigureAwait(false);
+        registry.Notify<LearningKeys.Followed>(new TaskTypeUsed(command.TaskType, sharing.RevealsTaskType));
+        var published = await publisher.PublishAsync(signed.Value).ConfigureAwait(false);
+        if (published.IsRefused)
+        {
+            await store.EraseAsync(added.Run.Locator).ConfigureAwait(false);
+            return published.Refusal;
+        }
+
+        effects.CountRun();
+        await effects.RecordAsync(run!, added.Content, added.Failures is not null).ConfigureAwait(false);
+        var isWaiting = command.AwaitsMembers && sharing.Audience.CircleId is not null && !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
+        return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report) { IsWaiting = isWaiting };
+    }
+
+    private async Task<bool> IsConfirmedAsync(Publication publication)
+    {
+        await ((Task)publication.Confirmations).WaitAsync(ConfirmationTimeout, services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return publication.Confirmations.IsCompleted && await publication.Confirmations.ConfigureAwait(false) > 0;
+    }
+
+    private async Task<Refusal?> ValidateAsync(TrajectoryCommands.Record command, Trajectory run)
+    {
+        if (command.Repairs is { } id && !(inventory.FindExample(id) is { IsFailure: true } failed && IsSameTask(failed)))
+        {
+            const string Message = "The 'repairs' parameter must be the id of a stored run that failed on the same input. Record the run without 'repairs'.";
+            return new Refusal(ErrorCodes.InvalidParams, Message);
+        }
+
+        // The session must exist, because its contexts are credited with this run.
+        var refusal = command.SessionId is { Length: > 0 } session ? await CheckSessionAsync(new(session)).ConfigureAwait(false) : null;
+        return refusal ?? (command.ContextId is { } context ? await contexts.ValidateAsync(command.TaskType, context).ConfigureAwait(false) : null);
+
+        bool IsSameTask(StoredTrajectory other) => other.TaskType == run.TaskType && other.Goal == Wording.GetKey(Redactor.Apply(run.Input, other.Audience));
+    }
+
+    private async Task<Refusal?> CheckSessionAsync(SessionId sessionId)
+    {
+        if (!registry.TryGet<ActorKeys.Sessions>(out var sessions))
+        {
+            return new Refusal(ErrorCodes.SessionNotFound, "Sessions are not available on this peer. Record the run without a sessionId.");
+        }
+
+        try
+        {
+            var get = new SessionCommands.Get(sessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
+            return await sessions.AskAsync<object>(get, SessionTimeout).ConfigureAwait(false) as Refusal;
+        }
+        catch (AskTimeoutException)
+        {
+            return new(
+                ErrorCodes.Timeout,
+                $"The session did not respond within {SessionTimeout.TotalSeconds} seconds, so the run was not recorded. Try again."
+            );
+        }
+    }
+}

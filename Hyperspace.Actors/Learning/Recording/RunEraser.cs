@@ -1,0 +1,267 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>The result of erasing a run or an end user.</summary>
+/// <param name="Runs">The number of runs that this peer deleted.</param>
+/// <param name="Circles">The circles whose members delete theirs.</param>
+/// <param name="IsWaiting">Whether a circle has no other member that confirmed the request.</param>
+/// <param name="Lessons">The lessons that came from this peer's erased runs, in their new stages.</param>
+public sealed record RunsErased(int Runs, IReadOnlyList<Audience> Circles, bool IsWaiting, IReadOnlyList<LessonInfo> Lessons);
+
+/// <summary>Erases runs and end users, at this peer and at its circles' members. Only the leader has this service. This type is thread-safe.</summary>
+public sealed class RunEraser
+{
+    private const int MaxLocatorsPerRecord = 256;
+    private const int ErasureBytes = 512;
+
+    private static readonly Refusal TooManyErasures = new(
+        ErrorCodes.RateLimited,
+        $"Nothing was erased, because the token has sent {RunLogLimits.MaxSealedBytesPerDay / ErasureBytes} erasures today. "
+            + "Retry tomorrow, or ask the operator."
+    );
+
+    private static readonly Refusal UserErased = new(ErrorCodes.NotFound, "Nothing was saved, because the user was erased meanwhile. Do not send it again.");
+
+    private readonly string _self;
+    private readonly IRunStore _store;
+    private readonly RunInventory _runs;
+    private readonly RunCopies _copies;
+    private readonly RunEffects _effects;
+    private readonly IRunTraces _traces;
+    private readonly FeedbackRecords _sealed;
+    private readonly IEnumerable<IErasureParticipant> _participants;
+    private readonly RecordExchange _records;
+    private readonly IPeerDirectory _directory;
+
+    internal RunEraser(
+        IRunStore store,
+        RunInventory runs,
+        RunCopies copies,
+        RunEffects effects,
+        IRunTraces traces,
+        FeedbackRecords feedback,
+        IEnumerable<IErasureParticipant> participants,
+        TrajectoryServices services
+    )
+    {
+        _self = services.Self;
+        _store = store;
+        _runs = runs;
+        _copies = copies;
+        _effects = effects;
+        _traces = traces;
+        _sealed = feedback;
+        _participants = participants;
+        _records = services.Records;
+        _directory = services.Access.Directory;
+    }
+
+    /// <summary>Deletes an end user's runs and feedback in the scope's task types, and asks the members of the scope's circles to do the same.</summary>
+    public async Task<Reply<RunsErased>> EraseAsync(string user, ProjectScope scope)
+    {
+        var hash = RunKeys.HashUser(user);
+        var circles = _directory.In(scope).Circles.Select(circle => circle.Audience).ToList();
+        try
+        {
+            if (ValidateErasure(hash, scope) is { } invalid)
+            {
+                return invalid;
+            }
+
+            await PrepareAsync(ErasureTarget.In(scope, hash, runId: null)).ConfigureAwait(false);
+
+            // Without a circle, feedback waits for its run as a private record.
+            var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = _sealed.NextTime() };
+            List<SignedEnvelope> requests =
+            [
+                .. from audience in circles.Union([_directory.In(scope).DefaultAudience])
+                from taskType in scope.TaskTypes ?? [""]
+                select SignErasure(new RunErasure(erasure) { TaskType = taskType }, audience),
+            ];
+            var published = await _records.PublishAsync(requests).ConfigureAwait(false);
+
+            // The requests come first, because they also erase the runs that arrive later.
+            var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
+            var erased = await CompleteErasureAsync(changes).ConfigureAwait(false);
+            if (published.Refusal is { } refusal)
+            {
+                return refusal with { Message = $"This peer erased its runs, but could not ask the other members. {refusal.Message}" };
+            }
+
+            var isWaiting = circles.Count > 0 && await published.Value!.Confirmations.ConfigureAwait(false) == 0;
+            return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = isWaiting };
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return RunFile.ToRefusal(e);
+        }
+    }
+
+    /// <summary>Deletes one of this peer's runs and its feedback, and retracts its copy.</summary>
+    public async Task<Reply<RunsErased>> EraseRunAsync(string runId, ProjectScope scope)
+    {
+        try
+        {
+            await PrepareAsync(ErasureTarget.In(scope, userHash: null, runId)).ConfigureAwait(false);
+            if (await _runs.FindOwnAsync(runId, scope).ConfigureAwait(false) is not { } run)
+            {
+                return new Refusal(ErrorCodes.NotFound, $"This peer has recorded no run with the ID {runId}. Only its own peer can erase a run.");
+            }
+
+            Audience[] shared = _copies.Find(runId) is { Audience.IsPrivate: false } copy ? [copy.Audience] : [];
+            var erased = await CompleteErasureAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
+            return erased.IsRefused ? erased : erased.Value with { Circles = shared };
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return RunFile.ToRefusal(e);
+        }
+    }
+
+    /// <summary>Completes the erasures that a crash or a failure interrupted. A failure is thrown.</summary>
+    internal Task ResumeErasuresAsync() => _store.ListPendingErasures() is { Count: > 0 } pending ? CompleteErasureAsync(pending) : Task.CompletedTask;
+
+    /// <summary>Returns the check for a run or a rating that was on its way since a time, or null if it names no user or no time.</summary>
+    internal static AgentMessages.CheckErasure? CreateCheck(string? user, DateTimeOffset? since, PlaybookKey playbook, string? runId) =>
+        user is null || since is null ? null : new(user, since.Value, playbook.TaskType, playbook.Audience, runId);
+
+    /// <inheritdoc cref="AgentMessages.CheckErasure"/>
+    internal async Task<Refusal?> CheckAsync(AgentMessages.CheckErasure check)
+    {
+        var playbook = new PlaybookKey(check.TaskType, check.Audience);
+        if (!IsErased(ByteString.CopyFrom(RunKeys.HashUser(check.User)), check.Since.ToUnixTimeMilliseconds(), playbook))
+        {
+            return null;
+        }
+
+        // A participant would wait for the very request that records this run.
+        if (check.RunId is { } id && _store.Find(RunKeys.GetLocator(id)) is { } run && run.Playbook == playbook)
+        {
+            await CompleteErasureAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+
+        return UserErased;
+    }
+
+    // Nobody can read feedback while it waits, so only its run's peer can tell that its rater was erased.
+    internal bool IsErased(ByteString user, long sinceMs, PlaybookKey playbook) =>
+        !user.IsEmpty
+        && _records
+            .FindBySlot(GetErasureSlot(user, ""))
+            .Concat(_records.FindBySlot(GetErasureSlot(user, playbook.TaskType)))
+            .Any(record => record.Audience.Owner == playbook.Audience.Owner && record.TryParse(RunErasure.Parser)?.TimeMs >= sinceMs);
+
+    internal async Task ApplyErasureAsync(SignedEnvelope record, RunErasure erasure)
+    {
+        if (!erasure.User.IsEmpty && record.Author.ToString() != _self)
+        {
+            await PrepareAsync(ErasureTarget.From(erasure, record.Audience)).ConfigureAwait(false);
+            var erased = await _store.EraseAsync(record.Id, erasure.User.ToByteArray(), SelectRuns(erasure, record.Audience)).ConfigureAwait(false);
+            await CompleteErasureAsync(erased).ConfigureAwait(false);
+        }
+
+        // The feed repeats every record after a start, and each deletion rebuilds a file.
+        if (erasure.ResultTags.Count > 0 && record.Author.ToString() != _self && !_store.IsErased(record.Id))
+        {
+            await _traces.EraseResultsAsync(erasure.ResultTags.Take(MaxLocatorsPerRecord)).ConfigureAwait(false);
+            await _store.MarkErasedAsync(record.Id).ConfigureAwait(false);
+        }
+
+        var withdrawals = erasure
+            .Locators.Take(MaxLocatorsPerRecord)
+            .Where(locator => _sealed.FindOwn(locator, record.Audience) is { Payload.IsEmpty: false })
+            .Select(locator => _sealed.Sign(new SealedFeedback(), locator, record.Audience));
+        await _sealed.PublishAsync([.. withdrawals]).ConfigureAwait(false);
+    }
+
+    // Only its signer can replace a sealed record, and only this peer knows whose run it rates.
+    internal Task WithdrawAsync(List<LoggedRun> runs)
+    {
+        var requests =
+            from run in runs
+            from record in _records.FindBySlot(FeedbackRecords.SlotPrefix + run.Locator)
+            group run.Locator by record.Audience into locators
+            from chunk in locators.Distinct().Chunk(MaxLocatorsPerRecord)
+            select SignErasure(new RunErasure { Locators = { chunk } }, locators.Key);
+        return _sealed.PublishAsync([.. requests]);
+    }
+
+    private Task PrepareAsync(ErasureTarget target) => Task.WhenAll(_participants.Select(participant => participant.PrepareErasureAsync(target)));
+
+    private static string GetErasureSlot(ByteString user, string taskType)
+    {
+        var suffix = taskType.Length == 0 ? "" : $"/{RunKeys.HashToNumber(taskType):x}";
+        return user.IsEmpty ? "" : $"erasure/{Convert.ToHexStringLower(user.Span)}{suffix}";
+    }
+
+    private Refusal? ValidateErasure(byte[] user, ProjectScope scope)
+    {
+        if (scope.TaskTypes is null && FindNamesakes(user, run => run.IsIn(scope)) is { Count: > 0 } taskTypes)
+        {
+            return new(
+                ErrorCodes.InvalidParams,
+                $"Nothing was erased, because several tenants have a user with this ID. Pass one task type (--task-type): {string.Join(", ", taskTypes)}."
+            );
+        }
+
+        return scope is { TokenId: not null, Tenant: { } tenant } && !_sealed.TryCount($"erasures/{tenant}", ErasureBytes * scope.TaskTypes!.Count)
+            ? TooManyErasures
+            : null;
+    }
+
+    /// <summary>Returns the task types that know a user's ID, if it may name several people because each tenant chooses its own IDs.</summary>
+    private List<string> FindNamesakes(byte[] user, Predicate<LoggedRun> isIncluded)
+    {
+        var runs = _store.ListOfUser(user).FindAll(isIncluded);
+        var taskTypes = runs.Select(run => run.Playbook.TaskType).Distinct().Order(StringComparer.Ordinal).ToList();
+        return taskTypes.Count > 1 && runs.DistinctBy(run => run.TokenId).Count() > 1 ? taskTypes : [];
+    }
+
+    // A member that is offline for longer has no runs left to erase.
+    private SignedEnvelope SignErasure(RunErasure erasure, Audience audience) =>
+        _records.Sign(EnvelopeTypes.Erasure, erasure.ToByteArray(), audience, GetErasureSlot(erasure.User, erasure.TaskType), RunLogLimits.RunLifetime);
+
+    // The sender cannot see this peer's tenants. If it named none of several, their runs stay.
+    private Func<LoggedRun, bool> SelectRuns(RunErasure erasure, Audience audience)
+    {
+        if (erasure.TaskType.Length > 0)
+        {
+            return run => IsInCircle(run) && run.Playbook.TaskType == erasure.TaskType;
+        }
+
+        var isAmbiguous = FindNamesakes(erasure.User.ToByteArray(), IsInCircle).Count > 0;
+        return run => IsInCircle(run) && (!isAmbiguous || run.TokenId is null);
+
+        bool IsInCircle(LoggedRun run) => run.Playbook.Audience.Owner == audience.Owner;
+    }
+
+    private async Task<Reply<RunsErased>> CompleteErasureAsync(List<RunRated> changes)
+    {
+        var refusal = await _effects.ChangeAsync(changes).ConfigureAwait(false);
+        await WithdrawAsync(changes.ConvertAll(change => change.Run)).ConfigureAwait(false);
+        var requests =
+            from change in changes
+            from tag in change.ResultTags
+            group tag by change.Run.Playbook.Audience into tags
+            from chunk in tags.Distinct().Chunk(MaxLocatorsPerRecord)
+            select SignErasure(new RunErasure { ResultTags = { chunk } }, tags.Key);
+        await _sealed.PublishAsync([.. requests]).ConfigureAwait(false);
+        await _traces.EraseResultsAsync(changes.SelectMany(change => change.ResultTags)).ConfigureAwait(false);
+        var lessons = await _traces.WithholdLessonsAsync(changes).ConfigureAwait(false);
+        await _store.MarkCompletedAsync(changes).ConfigureAwait(false);
+        return refusal is null ? new RunsErased(changes.Count(change => change.IsErased), Circles: [], IsWaiting: false, lessons) : refusal;
+    }
+}

@@ -1,0 +1,70 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Recording;
+
+/// <summary>Saves feedback with its run, in any process of a peer. A failure of the store is thrown. This type is thread-safe.</summary>
+internal sealed class RunRater(IRunStore store)
+{
+    internal static readonly Refusal TooManyRaters = new(
+        ErrorCodes.TooLarge,
+        $"The feedback was not saved, because the run already has {RunLogLimits.MaxRaters} raters of this kind. "
+            + "Pass the 'rater' of earlier feedback to replace it."
+    );
+
+    /// <summary>Saves a conversation's first rating. The leader takes any other, because that can withdraw a lesson's evidence or a signed copy.</summary>
+    public Task<Reply<FeedbackSaved>> RateAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader) =>
+        store.Find(RunKeys.GetLocator(submitted.RunId)) is { IsConversation: true, Feedback: [] } run && run.IsIn(scope)
+            ? SaveAsync(run, submitted, scope, leader)
+            : leader.SubmitAsync(submitted, scope);
+
+    /// <summary>Saves feedback on a run of the scope, in place of its rater's earlier feedback.</summary>
+    public async Task<Reply<FeedbackSaved>> SaveAsync(LoggedRun run, RunFeedback submitted, ProjectScope scope, ILeaderState leader)
+    {
+        var feedback = ToWire(submitted, scope, leader.NextTime());
+        var erasure = RunEraser.CreateCheck(submitted.Rater, submitted.RatedAt, run.Playbook, runId: null);
+        if (erasure is not null && await leader.CheckErasureAsync(erasure).ConfigureAwait(false) is { } erased)
+        {
+            return erased;
+        }
+
+        if (!MayRate(feedback, run))
+        {
+            const string Message = "The feedback was not saved, because the run has no task type. Set the middleware's taskType, such as 'support'.";
+            return new Refusal(ErrorCodes.InvalidParams, Message);
+        }
+
+        var refusal = await store.RateAsync(run.Locator, [feedback]).ConfigureAwait(false) switch
+        {
+            null => TooManyRaters,
+            [var change] => await leader.ReportRatingAsync(change).ConfigureAwait(false),
+            _ => null,
+        };
+        return refusal is null ? new FeedbackSaved(IsWaiting: false, run.Playbook.Audience) : refusal;
+    }
+
+    // Feedback on a conversation without a task type would change nothing.
+    internal static bool MayRate(Feedback feedback, LoggedRun run) =>
+        run is not { IsConversation: true, Playbook.TaskType: TaskTypes.Default }
+        && (feedback.TaskTypes.Count == 0 || feedback.TaskTypes.Contains(run.Playbook.TaskType));
+
+    internal static Feedback ToWire(RunFeedback feedback, ProjectScope scope, long timeMs) =>
+        new()
+        {
+            Rater = feedback.Rater is null ? ByteString.Empty : ByteString.CopyFrom(RunKeys.HashUser(feedback.Rater)),
+            IsReviewer = feedback.IsReviewer,
+            Link = feedback.Link ?? "",
+            Reward = feedback.Reward,
+            Correction = Truncation.ToLength(Redactor.Apply(feedback.Correction ?? "", Audience.Private), RunFeedback.MaxCorrectionLength),
+            TimeMs = timeMs,
+            RatedMs = feedback.RatedAt?.ToUnixTimeMilliseconds() ?? 0,
+            TaskTypes = { scope.TaskTypes ?? [] },
+        };
+}

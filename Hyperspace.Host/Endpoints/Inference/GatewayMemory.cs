@@ -1,0 +1,18 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Learning.Recording;
+
+namespace Hyperspace.Host.Endpoints.Inference;
+
+/// <summary>The end users' text that the gateway holds in memory, which an erasure must reach. This type is thread-safe.</summary>
+internal sealed class GatewayMemory(AttachedAgents agents) : IErasureParticipant
+{
+    public ResponseStore Responses { get; } = new();
+
+    public ConcurrentDictionary<RequestOrigin, bool> InFlight { get; } = new();
+
+    public Task PrepareErasureAsync(ErasureTarget target)
+    {
+        Responses.Erase(target, InFlight.Select(request => request.Key));
+        return agents.PrepareErasureAsync(target);
+    }
+}
