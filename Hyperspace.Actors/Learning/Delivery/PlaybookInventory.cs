@@ -91,8 +91,6 @@ public sealed class PlaybookInventory
         {
             _ when !Reflects => "Reflection is off. Set 'reflection-tokens' above 0.",
             _ when _view.IsPaused(key) => $"Nothing is read until you run 'hyperspace playbook resume {state.TaskType}'.",
-            "" when state.Lessons.FirstOrDefault(lesson => lesson.Stage.Explanation == PlaybookSelection.Contested) is { Id: var id } =>
-                $"Lesson {id[..8]} waits: {PlaybookSelection.Contested}. If it is right, run 'hyperspace lessons approve {id[..8]}'.",
             "" when state.Lessons.Any(lesson => lesson.Stage.Kind == StageKind.Held) => "Run 'hyperspace lessons pending'.",
             var stored => stored,
         };

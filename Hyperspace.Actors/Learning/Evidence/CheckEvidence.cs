@@ -21,20 +21,18 @@ internal sealed class CheckEvidence
         Checks = [.. checks];
         var runs = Checks.SelectMany(peer => peer.Check.Runs.SelectMany(Weigh), (peer, run) => (peer.Person, Run: run)).ToList();
         var latestMs = Math.Min(now.ToUnixTimeMilliseconds(), runs.Select(own => own.Run.RecordedMs).DefaultIfEmpty().Max());
-        var people = runs.GroupBy(own => own.Person, own => own.Run)
+        var active = runs.GroupBy(own => own.Person, own => own.Run)
             .Where(own => own.Max(run => run.RecordedMs) >= latestMs - CheckLimits.MaxSilence.TotalMilliseconds)
-            .ToDictionary(own => own.Key, TakeRecent);
-
-        // Beside two or more others, a member always has fewer runs than they have together.
-        var total = people.Values.Sum(own => Math.Min(own.Count, CheckLimits.MaxRunsPerMember));
-        var recent = TakeRecent(people.Values.SelectMany(own => people.Count > 2 ? Cap([.. own.Take(CheckLimits.MaxRunsPerMember)]) : own));
+            .ToList();
+        var people = active.ToDictionary(own => own.Key, TakeRecent);
+        var recent = TakeDeciding([.. people.Values]);
+        var rated = TakeDeciding([.. active.Select(own => TakeRecent(own.Where(run => !run.IsUnrated))).Where(own => own.Count > 0)]);
+        IsContradicted = rated.Count(run => run.Side == Side.Against) >= Majority;
         IsSupported = recent.Count > 0 ? IsMostlyFor(recent) : Checks.Sum(peer => peer.Check.Failed.Count - peer.Check.Accepted.Count) > 0;
         IsObsolete = !IsSupported && recent.Exists(run => run.Side == Side.Obsolete);
         Supporters = [.. people.Where(own => IsMostlyFor(own.Value)).Select(own => own.Key)];
         var against = recent.Count(run => run.Side == Side.Against) + recent.Distinct().Count(run => run.Side == Side.Obsolete);
         Counts = new(recent.Count(run => run.Side == Side.For), against, people.Count);
-
-        IEnumerable<CountedRun> Cap(List<CountedRun> own) => own.Take(total - own.Count - 1);
     }
 
     /// <summary>The evidence of a lesson without counts.</summary>
@@ -49,6 +47,9 @@ internal sealed class CheckEvidence
     /// <summary>Whether most of those runs support the lesson.</summary>
     public bool IsSupported { get; }
 
+    /// <summary>Whether five of the latest rated runs contradict the lesson, however many unrated runs followed it.</summary>
+    public bool IsContradicted { get; }
+
     /// <summary>Whether the lesson lost its support because the agent or its convention has changed.</summary>
     public bool IsObsolete { get; }
 
@@ -61,6 +62,15 @@ internal sealed class CheckEvidence
     /// <summary>Returns the latest runs, newest first.</summary>
     public static List<CountedRun> TakeRecent(IEnumerable<CountedRun> runs) =>
         [.. runs.OrderByDescending(run => (run.RecordedMs, run.Number, run.Side)).Take(CheckLimits.RecentRuns)];
+
+    // Beside two or more others, a member always has fewer runs than they have together.
+    private static List<CountedRun> TakeDeciding(List<List<CountedRun>> people)
+    {
+        var total = people.Sum(own => Math.Min(own.Count, CheckLimits.MaxRunsPerMember));
+        return TakeRecent(people.SelectMany(own => people.Count > 2 ? Cap([.. own.Take(CheckLimits.MaxRunsPerMember)]) : own));
+
+        IEnumerable<CountedRun> Cap(List<CountedRun> own) => own.Take(total - own.Count - 1);
+    }
 
     private static IEnumerable<CountedRun> Weigh(CountedRun run) => Enumerable.Repeat(run, run.Side == Side.Obsolete ? Majority : 1);
 

@@ -29,8 +29,9 @@ internal sealed class OwnChecks(LessonChecks? signed)
             Number = run.Number,
             RecordedMs = run.RecordedAt.ToUnixTimeMilliseconds(),
             Side = side,
+            IsUnrated = run.RatedMs == 0,
         };
-        Set(check.Runs, CheckEvidence.TakeRecent(check.Runs.Where(known => known.Number != run.Number).Append(counted)));
+        SetRuns(check, [.. check.Runs.Where(known => known.Number != run.Number), counted]);
         if (side == Side.For && run.IsFaulted)
         {
             Set(check.Failed, check.Failed.Union([run.Number]));
@@ -61,7 +62,7 @@ internal sealed class OwnChecks(LessonChecks? signed)
         var listing = _checks.Values.Where(check => GetRuns(check.LessonId).Contains(number)).ToList();
         foreach (var check in listing)
         {
-            Set(check.Runs, check.Runs.Where(run => run.Number != number));
+            SetRuns(check, [.. check.Runs.Where(run => run.Number != number)]);
             check.IsErased |= check.Failed.Remove(number) && isErased && check.Failed.Count == 0;
         }
 
@@ -81,6 +82,12 @@ internal sealed class OwnChecks(LessonChecks? signed)
         var kept = items.TakeLast(CheckLimits.RecentRuns).ToList();
         list.Clear();
         list.AddRange(kept);
+    }
+
+    private static void SetRuns(LessonCheck check, List<CountedRun> runs)
+    {
+        check.Runs.Clear();
+        check.Runs.AddRange(CheckEvidence.TakeRecent(runs).Union(CheckEvidence.TakeRecent(runs.Where(run => !run.IsUnrated))));
     }
 
     private LessonCheck Edit(string lessonId) => _checks[lessonId] = _checks.GetValueOrDefault(lessonId) ?? new() { LessonId = lessonId };

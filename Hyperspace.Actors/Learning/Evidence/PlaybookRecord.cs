@@ -37,7 +37,7 @@ internal sealed record PlaybookRecord(PlaybookKey Key, string Author, bool IsSha
 
     private static bool IsValid(LessonChecks record) =>
         record.Checks.DistinctBy(check => check.LessonId).Count() == record.Checks.Count
-        && record.Checks.All(check => check is { Runs.Count: <= CheckLimits.RecentRuns, Replaces.Count: <= CheckLimits.RecentRuns });
+        && record.Checks.All(check => check is { Runs.Count: <= 2 * CheckLimits.RecentRuns, Replaces.Count: <= CheckLimits.RecentRuns });
 
     private static bool IsValid(HoldoutCounts record) =>
         record.Counts.Count + record.Finished.Count <= MaxHoldoutCounts

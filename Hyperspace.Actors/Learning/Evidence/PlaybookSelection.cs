@@ -60,8 +60,8 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
     /// <summary>The explanation of such a lesson's stage.</summary>
     public const string Erased = $"{ErasedReason}, so it awaits a person's approval";
 
-    /// <summary>The explanation for a lesson that reviewers keep asking for. Counts cannot tell spot checks of a new convention from rare exceptions.</summary>
-    public const string Contested = "five corrections ask for it, but more runs contradict it";
+    /// <summary>The explanation for a lesson that only unrated runs uphold. Counts cannot tell spot checks of a wrong lesson from rare exceptions.</summary>
+    public const string Contradicted = "five corrections contradict it, so it awaits a person's approval";
 
     private readonly Dictionary<string, Contender> _unplaced = lessons.ToDictionary(lesson => lesson.Id);
     private readonly ILookup<string, string> _claimants = lessons.SelectMany(lesson => lesson.Claims).ToLookup(claim => claim.Id, claim => claim.Person);
@@ -118,11 +118,8 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
             { Evidence.IsObsolete: true } => new(StageReasons.FailedCheck, "the agent or its convention has changed"),
             { HeldReason: { } reason } => new(StageReasons.AwaitsPerson, $"{reason}, so it awaits a person's approval"),
             _ when RepeatsRejected(lesson) => new(StageReasons.AwaitsPerson, "it shares its runs with a rejected lesson, so it awaits a person's approval"),
+            { Evidence: { IsSupported: true, IsContradicted: true } } => new(StageReasons.AwaitsPerson, Contradicted),
             { Evidence.IsSupported: true } => default,
-            _ when lesson.Evidence.Checks.Sum(peer => peer.Check.Failed.Count) > CheckLimits.RecentRuns / 2 && lesson.Claims.Any() => new(
-                StageReasons.AwaitsCheck,
-                Contested
-            ),
             _ => new(StageReasons.AwaitsCheck, "it needs the support of most of its latest runs"),
         };
 

@@ -147,6 +147,12 @@ internal sealed class FeedbackPlaybook(LessonProjection view, RecordExchange rec
 
         void Apply(string id, LessonChange change, bool isStated)
         {
+            // Later counts would release the lesson without its person.
+            if (known.GetValueOrDefault(id)?.Stage.Explanation == PlaybookSelection.Contradicted)
+            {
+                return;
+            }
+
             Count(checks, id, change);
             if (isStated)
             {

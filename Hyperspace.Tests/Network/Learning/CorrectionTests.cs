@@ -140,25 +140,35 @@ public sealed class CorrectionTests : VirtualTimeTest
         Assert.Empty(await ShowAsync(_ada));
     }
 
-    [ThoroughFact]
-    public async Task Lesson_that_is_right_nine_times_in_ten_survives_when_only_failures_are_rated()
+    [ThoroughTheory]
+    [InlineData(4)]
+    [InlineData(9)]
+    public async Task Five_contrary_corrections_hold_a_lesson_for_a_person_when_only_mistakes_are_rated(int unratedBetween)
     {
         await _desk.WorkAsync(_ada, 1, topic: "fees");
         await _desk.LearnAsync(_ada);
-        for (var round = 0; round < 12; round++)
+        for (var round = 0; round < 5; round++)
         {
-            for (var i = 0; i < 9; i++)
+            Assert.EndsWith("Route to billing.", await ShowAsync(_bob), StringComparison.Ordinal);
+            for (var i = 0; i < unratedBetween; i++)
             {
                 await _desk.AskAsync(_ada, "fees");
             }
 
             await _ada.CallAsync((await _desk.AskAsync(_ada, "fees") with { Right = "pricing" }).Rate());
             await _desk.LearnAsync(_ada);
-
-            Assert.EndsWith("Route to billing.", await ShowAsync(_ada), StringComparison.Ordinal);
         }
 
-        Assert.Matches("(?s) 0 unread.*five corrections.*lessons approve", (await GetProgressAsync()).Summary);
+        var held = Assert.Single((await _bob.CallAsync(new LessonsPending())).Records);
+        Assert.Matches("billing.*five corrections", held.Text);
+        Assert.Contains("lessons pending", (await GetProgressAsync()).Summary);
+
+        await _desk.WorkAsync(_ada, 9, topic: "fees");
+        await _desk.LearnAsync(_ada);
+        Assert.Empty(await ShowAsync(_bob));
+
+        await _ada.CallAsPersonAsync(new LessonsReview([held.Id], "approve"));
+        Assert.Contains("billing", await ShowAsync(_ada));
     }
 
     [ThoroughFact]
