@@ -26,7 +26,7 @@ public enum StageReasons
     /// <summary>A newer lesson replaces the lesson.</summary>
     Replaced = 1,
 
-    /// <summary>Several people, and most voters, rated the lesson as wrong.</summary>
+    /// <summary>Several people, and most voters, rated the lesson as wrong, or the votes favor the lesson that it corrects.</summary>
     Outvoted = 2,
 
     /// <summary>The curator found that the lesson may be unsafe or unfounded.</summary>

@@ -217,6 +217,12 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var corrections = GetCorrections(id, reports);
         var lesson = Evaluate(reports, votes, corrections);
 
+        // An agent never reads a lesson beside its correction.
+        if (reports[0].Lesson!.Replaces.FirstOrDefault(old => Outlasts(old, id)) is { } kept)
+        {
+            lesson = lesson.Because(StageReasons.Outvoted, $"it needs more helpful ratings, or an admin's approval, to replace lesson {kept[..8]}");
+        }
+
         // A fact only says that an error occurs, so it gives way to a rule about that error.
         var rules = lesson.Section == PlaybookSections.Observations ? FindRules(reports) : [];
         var derived = corrections.Where(correction => PlaybookSections.IsDerived(correction.Lesson!.Section)).Concat(rules).ToList();
@@ -236,9 +242,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var lesson = Describe(reports).Lesson;
         if (votes.Count > 0 || corrections.Count > 0 || _outcomes.Contains(lesson.Id))
         {
-            var isRestored = IsRestored(lesson);
-            var rated = ApplyCorrectionsAndRatings(lesson, reports, votes, corrections, isRestored);
-            lesson = Judge(ApplyConfirmations(rated, votes), IsDoubted(reports, votes), isRestored);
+            var rated = ApplyCorrectionsAndRatings(lesson, reports, votes, corrections);
+            lesson = Judge(ApplyConfirmations(rated, votes), IsDoubted(reports, votes), IsRestored(lesson));
         }
 
         // Only its playbook can activate a lesson from feedback.
@@ -353,16 +358,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return corrections;
     }
 
-    private LessonInfo ApplyCorrectionsAndRatings(
-        LessonInfo lesson,
-        List<SignedLesson> reports,
-        List<SignedLesson> votes,
-        List<SignedLesson> corrections,
-        bool isRestored
-    )
+    private LessonInfo ApplyCorrectionsAndRatings(LessonInfo lesson, List<SignedLesson> reports, List<SignedLesson> votes, List<SignedLesson> corrections)
     {
-        var effective = corrections.FindAll(correction => reports.Exists(report => Replaces(correction, report, isRestored)));
-        var remaining = reports.FindAll(report => !effective.Exists(correction => Replaces(correction, report, isRestored)));
+        var effective = corrections.FindAll(correction => reports.Exists(report => Replaces(correction, report)));
+        var remaining = reports.FindAll(report => !effective.Exists(correction => Replaces(correction, report)));
         if (remaining.Count == 0)
         {
             return lesson with { Evidence = lesson.Evidence with { Ratings = CountVotes(lesson, reports, votes) }, ReplacedBy = effective[^1].LessonId };
@@ -445,12 +444,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     private void Touch(string id)
     {
-        _changed.Add(id);
-        if (Get(id).Find(record => record.Lesson is not null) is { Lesson: { } lesson })
-        {
-            _changed.UnionWith(lesson.Replaces);
-        }
-
+        List<string> versions = [id, .. Get(id).Find(record => record.Lesson is not null)?.Lesson!.Replaces ?? []];
+        _changed.UnionWith(versions);
+        _changed.UnionWith(versions.SelectMany(version => Get(ReplacesKey + version)).Select(correction => correction.LessonId));
         _changed.UnionWith(Get(id).SelectMany(GetCauses).SelectMany(cause => Get(CauseKey + cause)).Select(record => record.LessonId));
         _stalePlaybooks.UnionWith(Get(id).Where(record => IsAboutFeedback(record) || record.Vote is { IsRejected: true }).Select(record => record.TaskType));
     }
@@ -620,8 +616,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 .FirstOrDefault(person => person != record.Author, record.Author);
     }
 
-    // One member alone cannot take another person's lesson away from the team.
-    private bool Replaces(SignedLesson correction, SignedLesson report, bool isRestored)
+    private bool Replaces(SignedLesson correction, SignedLesson report)
     {
         if (!Reaches(correction, report.Audience))
         {
@@ -634,15 +629,35 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         }
 
         var isEndorsed = FindPolicy(correction.Audience) is { } policy && policy.IsEndorsed(correction.Id, correction.Author);
-        return isEndorsed || (!isRestored && IsSeconded(correction.LessonId));
+        var isRestored = FindPolicy(report.Audience)?.IsSlotRestored(report.LessonId) is true;
+        return isEndorsed || (!isRestored && IsPreferred(correction, report.LessonId));
     }
 
-    private bool IsSeconded(string id)
+    // A correction is its author's vote against the lesson, so one other person's vote for either version decides.
+    private bool IsPreferred(SignedLesson correction, string oldId)
+    {
+        var support = Describe(GetReports(correction.LessonId)).Lesson.Evidence.Confirmations + CountNetVotes(correction.LessonId);
+        return support > 0 || (support == 0 && correction.Lesson!.Origin < TextOrigin.Web && CountNetVotes(oldId) <= 0);
+    }
+
+    private int CountNetVotes(string id)
     {
         var reports = GetReports(id);
-        var lesson = Describe(reports).Lesson;
-        var netVotes = CountVotes(lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1);
-        return lesson.Evidence.Confirmations + netVotes > 0;
+        return CountVotes(Describe(reports).Lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1);
+    }
+
+    /// <summary>Returns whether a lesson stays in use although one of its corrections reaches it.</summary>
+    private bool Outlasts(string id, string correctionId)
+    {
+        var reports = GetReports(id);
+        var votes = GetVotes(id);
+        var corrections = GetCorrections(id, reports);
+        var unreplaced =
+            from correction in corrections
+            from report in reports
+            where correction.LessonId == correctionId && Reaches(correction, report.Audience) && !Replaces(correction, report)
+            select report;
+        return unreplaced.Any() && !IsHidden(reports, votes) && Evaluate(reports, votes, corrections).Stage.Kind != StageKind.Retired;
     }
 
     private bool IsObsolete(SignedLesson record)

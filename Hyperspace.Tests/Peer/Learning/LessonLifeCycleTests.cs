@@ -110,18 +110,33 @@ public sealed class LessonLifeCycleTests : IDisposable
     }
 
     [Fact]
-    public async Task Correction_of_another_persons_lesson_replaces_it_for_the_team_only_with_a_second_vote()
+    public async Task Teammates_receive_either_a_lesson_or_its_correction_as_the_votes_decide()
     {
         var old = await _ada.AddAsync(Old);
         await _bob.AddAsync(Old);
         var correction = await _bob.AddAsync("Ask for all pages.", old);
         await _bob.RateAsync(correction, true);
         Assert.Equal(["Ask for all pages."], _bob.Texts);
-        Assert.True(_admin.Get(old) is { Stage.Reasons: StageReasons.Disputed });
+        Assert.Equal(["Ask for all pages."], _ada.Texts);
+
+        await _admin.RateAsync(old, true);
+        Assert.Equal([Old], _ada.Texts);
+        await _admin.RateAsync(old, false);
+        Assert.Equal(["Ask for all pages."], _ada.Texts);
 
         await _ada.RateAsync(correction, true);
         Assert.All(_members, member => Assert.Equal(("retired", correction), (member.Get(old).Stage.Status, member.Get(old).ReplacedBy)));
         Assert.Equal(correction, await _ada.AddAsync("Ask for all pages."));
+    }
+
+    [Fact]
+    public async Task Author_gets_a_lesson_back_by_rating_its_correction_as_wrong()
+    {
+        var old = await _ada.AddAsync(Old);
+        await _ada.RateAsync(await _bob.AddAsync("Ask for all pages.", old), false);
+
+        Assert.Equal([Old], _admin.Texts);
+        Assert.Equal(["Ask for all pages."], _bob.Texts);
     }
 
     [Fact]
