@@ -31,7 +31,9 @@ internal sealed class FeedbackBatch
         var space = maxTokens - FeedbackPrompts.InstructionTokens - FeedbackPrompts.Measure(agent);
         var lines = new Dictionary<RatedRun, JsonObject>();
 
-        var dueTokens = Take(due, FeedbackLimits.MaxBatchRuns, space / 2, space / 2);
+        // Any part of a corrected run can hold the deciding fact. Its size earns it no more runs for comparison.
+        var dueTokens = Take(due, FeedbackLimits.MaxBatchRuns, space / 2, First.IsFaulted ? space / 2 : RatedRun.UsualTokens);
+        dueTokens = Math.Min(dueTokens, lines.Count * RatedRun.UsualTokens);
         lines.TryAdd(due[0], due[0].ToJson(current, space / 2));
         var topics = lines.Keys.Select(GetTopic).ToList();
         var similar = Rankings.ByRelevance(others, GetTopic, topics).ToLookup(run => run.Logged.Reading == Reading.Done);

@@ -10,11 +10,9 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <summary>A run with its text, as a model reads it.</summary>
 internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
 {
-    /// <summary>The size above which a run's tool results are shortened, in tokens.</summary>
+    /// <summary>The size of a run that is only shown for comparison, in tokens.</summary>
     public const int UsualTokens = 500;
 
-    private const int MaxResultLength = 1_200;
-    private const int MinResultLength = 150;
     private const int MaxTextLength = 8_192;
     private const int MinTextLength = 64;
     private const int MaxCalls = 16;
@@ -43,24 +41,13 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
     /// <summary>Returns the system prompt without some sentences.</summary>
     public string GetOwnPrompt(string[] common) => string.Concat(Prompt.Except(common)).Trim();
 
-    /// <summary>Returns the run as one line of a prompt. Tool results are shortened first, and the rest only to fit a number of tokens.</summary>
+    /// <summary>Returns the run as one line of a prompt. Its parts share a number of tokens, and the longest are shortened first.</summary>
     public JsonObject ToJson(string[] commonPrompt, int maxTokens)
     {
-        var resultLength = MaxResultLength;
-        var textLength = MaxTextLength;
-        while (true)
+        for (var textLength = MaxTextLength; ; textLength = textLength * 3 / 4)
         {
-            var line = ToJson(GetOwnPrompt(commonPrompt), Math.Min(resultLength, textLength), textLength);
-            var tokens = FeedbackPrompts.Measure(line);
-            if (tokens > Math.Min(UsualTokens, maxTokens) && resultLength > MinResultLength)
-            {
-                resultLength /= 2;
-            }
-            else if (tokens > maxTokens && textLength > MinTextLength)
-            {
-                textLength = textLength * 3 / 4;
-            }
-            else
+            var line = ToJson(GetOwnPrompt(commonPrompt), textLength);
+            if (FeedbackPrompts.Measure(line) <= maxTokens || textLength <= MinTextLength)
             {
                 return line;
             }
@@ -73,7 +60,7 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
 
     private bool Continues(RatedRun other) => content.Run.Input.StartsWith($"{other.Content.Run.Input}\n", StringComparison.Ordinal);
 
-    private JsonObject ToJson(string ownPrompt, int resultLength, int textLength)
+    private JsonObject ToJson(string ownPrompt, int textLength)
     {
         var line = new JsonObject { ["run"] = 0 };
         Add("system", ownPrompt);
@@ -114,7 +101,7 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
             {
                 ["tool"] = ReflectedCall.GetName(step.Name),
                 ["arguments"] = Flatten(step.Input, textLength),
-                [step.Ok ? "result" : "error"] = Flatten(step.Ok ? step.Output : step.Error, resultLength),
+                [step.Ok ? "result" : "error"] = Flatten(step.Ok ? step.Output : step.Error, textLength),
             };
     }
 

@@ -15,8 +15,8 @@ public static class RunLogLimits
     /// <summary>The number of the latest runs with one input that count as earlier attempts.</summary>
     public const int MaxCountedAttempts = 1_023;
 
-    /// <summary>The number of characters that are stored of each successful tool result in a conversation.</summary>
-    public const int MaxResultLength = 1_000;
+    /// <summary>The number of characters that the successful tool results of a conversation's run share. The longest are cut first.</summary>
+    public const int MaxResultsLength = 7_000;
 
     /// <summary>The maximum number of raters of one run.</summary>
     public const int MaxRaters = 16;

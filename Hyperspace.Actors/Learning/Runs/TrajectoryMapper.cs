@@ -41,9 +41,9 @@ internal static class TrajectoryMapper
             ResultRemoval.Apply(run, redactor);
         }
 
-        // No prompt shows more of a conversation's results.
-        var results = run.Steps.Where(step => record.Adapter is not null && step.Ok && step.Output.Length > RunLogLimits.MaxResultLength).ToList();
-        var starts = results.ConvertAll(step => $"{redactor.RedactStart("result", step.Output, RunLogLimits.MaxResultLength)}\n[truncated]");
+        var maxLength = Truncation.GetFairLength(run.Steps.Where(step => step.Ok).Select(step => step.Output.Length), RunLogLimits.MaxResultsLength);
+        var results = run.Steps.Where(step => record.Adapter is not null && step.Ok && step.Output.Length > maxLength).ToList();
+        var starts = results.ConvertAll(step => $"{redactor.RedactStart("result", step.Output, maxLength)}\n[truncated]");
         results.ForEach(step => step.Output = "");
         TrajectoryRedaction.Apply(run, redactor);
         foreach (var (step, start) in results.Zip(starts))

@@ -21,6 +21,18 @@ public static class Truncation
         return $"{text.AsSpan(0, prefixLength)}\n[truncated: {text.Length - prefixLength} more characters]";
     }
 
+    /// <summary>Returns the greatest length to which the longest texts can be cut so that all texts fit a total.</summary>
+    public static int GetFairLength(IEnumerable<int> lengths, int total)
+    {
+        var remaining = new Queue<int>(lengths.Order());
+        while (remaining.Count > 1 && remaining.Peek() <= total / remaining.Count)
+        {
+            total -= remaining.Dequeue();
+        }
+
+        return total / Math.Max(1, remaining.Count);
+    }
+
     /// <summary>Returns the longest prefix of a string that fits in the given number of UTF-16 code units.</summary>
     public static ReadOnlySpan<char> GetPrefix(ReadOnlySpan<char> text, int maxLength)
     {

@@ -58,7 +58,8 @@ internal static class RunShortener
         steps = steps.ConvertAll(step => Truncate(step, fieldBytes));
 
         // Only the start of a conversation's results is stored anyway.
-        var ignoresResults = run.Adapter is not null && fieldBytes >= RunLogLimits.MaxResultLength;
+        var storedLength = Truncation.GetFairLength(run.Steps.Select(step => step.Output?.Length ?? 0), RunLogLimits.MaxResultsLength);
+        var ignoresResults = run.Adapter is not null && fieldBytes >= storedLength;
         TrajectoryStepView GetStored(TrajectoryStepView step) => ignoresResults ? step with { Output = null } : step;
         if (shortened == run && steps.Select(GetStored).SequenceEqual(run.Steps.Select(GetStored)))
         {

@@ -73,6 +73,21 @@ public sealed class CorrectionTests : VirtualTimeTest
         Assert.DoesNotContain("pass all", await AnswerAsync(Passed));
     }
 
+    [ThoroughTheory]
+    [InlineData(1_100, 15_000)]
+    [InlineData(6_000, 20)]
+    public async Task Reflector_and_reviewer_see_a_fact_deep_in_a_result(int position, int otherLengths)
+    {
+        var filler = string.Concat(Enumerable.Repeat("Item ok. ", 1700));
+        var other = new AgentCall("list", "{}", filler[..otherLengths]);
+        await RateAsync("Go", "Use billing.", run: new([other, new("look_up", "{}", filler.Insert(position, " OVERDUE ")), other], "general"));
+
+        var results = string.Concat((await _ada.CallAsync(new RunsList(TaskType)))[0].Steps.Select(step => step.Output));
+        Assert.Contains("OVERDUE", results);
+        Assert.InRange(results.Length, 6_900, 7_100);
+        Assert.Contains("OVERDUE", await AnswerAsync(Nothing));
+    }
+
     [ThoroughFact]
     public async Task Background_request_waits_for_a_batch_for_half_a_minute()
     {
