@@ -57,6 +57,7 @@ internal static partial class RunMasker
             OfferedTools = { offered },
             Signatures = { signatures.ToDictionary() },
             HasOutsideText = hasOutsideText || IsTruncated(run.Input) || run.Steps.Any(step => IsTruncated(step.Input)),
+            NamesUser = run.User is not null,
             IsConfined = run.Scope.IsConfined,
         };
     }

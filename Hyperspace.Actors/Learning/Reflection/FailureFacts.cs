@@ -17,6 +17,9 @@ internal sealed record FailureFact(string Tool, string Error, string Repair)
     /// <inheritdoc cref="CallFailure.Cause"/>
     public string Cause { get; init; } = "";
 
+    /// <summary>The reason that the fact waits for a person, or null.</summary>
+    public string? Hold { get; init; }
+
     /// <summary>The fact as a lesson. It gives no order.</summary>
     public string Text => Introduction + $"{Error}\"." + (Repair.Length == 0 ? "" : $"{RepairIntroduction}{Repair}.");
 
@@ -55,8 +58,7 @@ internal static partial class FailureFacts
         FailureFact? FindBest(CallFailure failure)
         {
             var candidates = from other in others from known in other.GetConfirmations(run, failure) select State(failure, known, [run, other]);
-            var facts = candidates.OfType<FailureFact>().ToList();
-            return facts.Find(fact => fact.Repair.Length > 0) ?? facts.FirstOrDefault();
+            return candidates.OfType<FailureFact>().OrderBy(fact => fact.Hold is not null).ThenBy(fact => fact.Repair.Length == 0).FirstOrDefault();
         }
     }
 
@@ -90,7 +92,7 @@ internal static partial class FailureFacts
         var isEvaded = overrides.Count > 0 || first.IsEvaded || second.IsEvaded;
         var hasPoorRun = runs.Any(run => run.Reward < Verdict.NeutralReward);
         var repair = isEvaded || hasPoorRun ? "" : DescribeRepair(first, second, error);
-        return new FailureFact(first.Call.Tool, error, repair) { Cause = first.Cause };
+        return new FailureFact(first.Call.Tool, error, repair) { Cause = first.Cause, Hold = runs.Any(run => run.IsAnonymous) ? ErrorAudit.Hold : null };
     }
 
     private static HashSet<string> GetSharedWords(CallFailure first, CallFailure second, ReflectedRun[] runs)

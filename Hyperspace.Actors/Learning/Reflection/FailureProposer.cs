@@ -11,6 +11,7 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <summary>Draws lessons from a task type's failed calls (ADR-0090). It states facts itself, and asks a model for rules.</summary>
 internal sealed class FailureProposer(string taskType, IRunStore store, LessonSelector selector, LessonWriter writer, TimeProvider time) : ILessonProposer
 {
+    private readonly Dictionary<object, Request> _audits = [];
     private ReflectorState? _state;
 
     /// <summary>Reads a new run, and saves the facts that it confirms. Returns the failures to do so.</summary>
@@ -39,6 +40,12 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             return null;
         }
 
+        // If a run was erased meanwhile, the reflection is repeated without it.
+        if (_audits.Remove(first.Topic, out var audit) && audit.Runs.All(run => runs.Exists(recent => recent.Stored.Number == run.Number)))
+        {
+            return audit;
+        }
+
         var tools = runs.SelectMany(recent => recent.Run.Failures).Select(failure => failure.Call.Tool).Distinct().ToList();
         var known = await FindLessonsAsync(first, tools).ConfigureAwait(false);
         var lessons = known
@@ -63,8 +70,15 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             return null;
         }
 
-        var (runs, batch) = (Request)request;
-        var validated = FailureValidator.Review(batch, answer);
+        var open = (Request)request;
+        var (runs, batch, unaudited) = open;
+        var validated = unaudited is null ? FailureValidator.Review(batch, answer) : ErrorAudit.Apply(unaudited, answer);
+        if (unaudited is null && validated.Lessons.Count > 0 && batch.Earlier.Any(run => run.IsAnonymous))
+        {
+            _audits[open.Subject] = open with { Prompt = ErrorAudit.ToPrompt(validated), Unaudited = validated };
+            return new([], []);
+        }
+
         var commands =
             from lesson in validated.Lessons
             let source = runs.MaxBy(recent =>
@@ -113,7 +127,8 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             {
                 var topic = new ReflectionTopic(taskType, run.Playbook.Audience, content.Project is "" ? null : content.Project);
                 var calls = ReflectedRun.From(content.Run.Input is "" ? content.Run.Steps[0].Input : content.Run.Input, evidence);
-                yield return new(run, run.IsConversation ? run.Locator : content.Id, topic, evidence, calls with { Reward = run.Reward, Source = run.Source });
+                calls = calls with { Reward = run.Reward, Source = run.Source, IsAnonymous = run.IsConversation && !evidence.NamesUser };
+                yield return new(run, run.IsConversation ? run.Locator : content.Id, topic, evidence, calls);
             }
         }
     }
@@ -128,7 +143,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
             var same = known.FindAll(lesson => fact.HasErrorOf(lesson.Text));
             if (known.Count - same.Count < ReflectionLimits.MaxFactsPerTool && same.TrueForAll(lesson => fact.Completes(lesson.Text)))
             {
-                var lesson = new DerivedLesson(fact.Tool, fact.Text, same.FirstOrDefault()?.Id) { Causes = [fact.Cause] };
+                var lesson = new DerivedLesson(fact.Tool, fact.Text, same.FirstOrDefault()?.Id, fact.Hold) { Causes = [fact.Cause] };
                 var derive = GetState().Derive(source, PlaybookSections.Observations, lesson);
                 if ((await writer.SaveAsync(derive).ConfigureAwait(false)).Refusal is { Code: not ErrorCodes.Conflict } refusal)
                 {
@@ -149,6 +164,6 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
         return [.. selected.Select(lesson => lesson.Lesson)];
     }
 
-    private sealed record Request(List<RecentRun> Recent, ReflectionBatch Batch)
+    private sealed record Request(List<RecentRun> Recent, ReflectionBatch Batch, ValidatedAnswer? Unaudited = null)
         : ModelRequest(Recent[0].Topic, Recent[0].Topic.Audience, Batch.ToPrompt(), ReflectionLimits.MaxAnswerTokens, Recent.ConvertAll(run => run.Stored));
 }

@@ -115,11 +115,19 @@ internal static class FeedbackPrompts
     /// <summary>Returns the number of tokens that a line takes in a prompt.</summary>
     public static int Measure(JsonObject line) => TokenCounter.Count(line.ToJsonString(Readable)) + 1;
 
+    /// <summary>Returns an audit's finding by each lesson's number. A lesson without exactly one finding is left out.</summary>
+    public static Dictionary<int, string?> ReadFindings(string answer) =>
+        (ModelAnswer.Parse<Judgement>(answer) ?? [])
+            .OfType<Judgement>()
+            .GroupBy(entry => entry.Lesson, entry => entry.Finding?.ToLowerInvariant())
+            .Where(findings => findings.Distinct().Count() == 1)
+            .ToDictionary(findings => findings.Key, findings => findings.First());
+
     private static string Fit(string text, int maxTokens) =>
         RatedRun.Shorten(text, (int)(text.Length * Math.Min(1, maxTokens / (TokenCounter.Count(text) + 1.0))));
 
     // The instructions come last, because a server with a small context drops the start of a prompt.
-    private static string Join(string heading, IEnumerable<JsonObject> lines, string instructions) =>
+    public static string Join(string heading, IEnumerable<JsonObject> lines, string instructions) =>
         $"{heading}\n\n{string.Join('\n', lines.Select(line => line.ToJsonString(Readable)))}\n\n{instructions}";
 
     /// <summary>An entry in the answer to a reflection: a new lesson, or the number of a current one.</summary>

@@ -74,12 +74,11 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
     /// <summary>Reads the audit of the first unaudited lessons. Those without exactly one finding stay. Returns false if none has one.</summary>
     public bool ReadAudit(string answer, int count)
     {
-        var findings = ModelAnswer.Parse<FeedbackPrompts.Judgement>(answer) ?? [];
+        var findings = FeedbackPrompts.ReadFindings(answer);
         var before = Unaudited.Count;
         foreach (var (index, lesson) in Unaudited[..count].Index())
         {
-            var own = findings.Where(entry => entry?.Lesson == index + 1).Select(entry => entry!.Finding?.ToLowerInvariant()).Distinct().ToList();
-            switch (own is [var finding] ? finding : null)
+            switch (findings.GetValueOrDefault(index + 1))
             {
                 case "personal":
                     Discard(lesson.Change.Grounds, "A lesson was discarded, because it tells of a private person.");

@@ -59,6 +59,9 @@ public sealed record ReflectedRun(string Task, IReadOnlyList<ReflectedCall> Call
     /// <inheritdoc cref="LoggedRun.Source"/>
     internal long Source { get; init; } = RunKeys.HashToNumber(Task);
 
+    /// <summary>Whether the run is an unnamed end user's, who may also be behind any other run.</summary>
+    internal bool IsAnonymous { get; init; }
+
     /// <summary>The tools that the agent was offered, if they are known.</summary>
     internal IReadOnlyList<string> OfferedTools { get; init; } = [];
 

@@ -49,6 +49,11 @@ internal sealed partial class SupportModel
 
     private static object Reflect(string prompt)
     {
+        if (prompt.StartsWith("Audit", StringComparison.Ordinal))
+        {
+            return new { role = "assistant", content = """{"lessons":[{"lesson":1,"finding":"none"}]}""" };
+        }
+
         var tool = FailedTool().Match(prompt).Groups[1].Value;
         return new
         {
