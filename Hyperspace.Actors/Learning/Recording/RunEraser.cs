@@ -85,24 +85,21 @@ public sealed class RunEraser
 
             // Without a circle, feedback waits for its run as a private record.
             var erasure = new RunErasure { User = ByteString.CopyFrom(hash), TimeMs = _sealed.NextTime() };
-            List<SignedEnvelope> requests =
-            [
-                .. from audience in circles.Union([_directory.In(scope).DefaultAudience])
-                from taskType in scope.TaskTypes ?? [""]
-                select SignErasure(new RunErasure(erasure) { TaskType = taskType }, audience),
-            ];
-            var published = await _records.PublishAsync(requests).ConfigureAwait(false);
+            var audiences = circles.Union([_directory.In(scope).DefaultAudience]);
+            var requests = (scope.TaskTypes ?? [""]).Select(taskType => new RunErasure(erasure) { TaskType = taskType });
+            var publishing = audiences.Select(audience => _records.PublishAsync([.. requests.Select(request => SignErasure(request, audience))]));
+            var published = await Task.WhenAll(publishing).ConfigureAwait(false);
 
             // The requests come first, because they also erase the runs that arrive later.
             var changes = await _store.EraseAsync(Guid.NewGuid().ToString(), hash, run => run.IsIn(scope)).ConfigureAwait(false);
             var erased = await CompleteErasureAsync(changes).ConfigureAwait(false);
-            if (published.Refusal is { } refusal)
+            if (published.Select(reply => reply.Refusal).OfType<Refusal>().FirstOrDefault() is { } refusal)
             {
                 return refusal with { Message = $"This peer erased its runs, but could not ask the other members. {refusal.Message}" };
             }
 
-            var isWaiting = circles.Count > 0 && await published.Value!.Confirmations.ConfigureAwait(false) == 0;
-            return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = isWaiting };
+            var confirmations = await Task.WhenAll(published.Take(circles.Count).Select(reply => reply.Value!.Confirmations)).ConfigureAwait(false);
+            return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = confirmations.Contains(0) };
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
         {

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
@@ -150,7 +151,8 @@ internal sealed class RunMethods(
 
     private async Task<Dto.ErasedRuns> EraseAsync(Dto.RunsErase request)
     {
-        var scope = request.TaskType is { } taskType ? actors.Scope with { TaskTypes = [taskType] } : actors.Scope;
+        var reach = RequestScope.Caller.IsOwner ? actors.Scope with { Kind = ScopeKind.All } : actors.Scope;
+        var scope = request.TaskType is { } taskType ? reach with { TaskTypes = [taskType] } : reach;
         var reply = request switch
         {
             { User: null, Id: { } id } => await eraser.EraseRunAsync(ResponseIds.ToRunId(id), scope),

@@ -187,6 +187,22 @@ public sealed class UserErasureTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Owners_erasure_covers_every_circle()
+    {
+        var run = new SelfImprovingRecordTrajectory(TaskType, [new("book")], 1, User: "jane");
+        await _ada.CallAsPersonAsync(new CircleCreate("second"));
+        await _ada.CallAsync(run with { Audience = TestNetwork.CircleName });
+        await _ada.CallAsync(run with { Audience = "second" });
+        await _bob.CallAsync(run);
+
+        var erased = await _ada.CallAsync(new RunsErase("jane"));
+
+        Assert.Equal(2, erased.Runs);
+        Assert.Equal(["second", TestNetwork.CircleName], erased.Circles.Order());
+        await Network.PollAsync(() => _bob.CallAsync(new RunsList(TaskType)), runs => runs.Count == 0);
+    }
+
+    [Fact]
     public async Task Erasure_that_stops_after_deleting_the_runs_reaches_their_lessons_and_results_after_a_restart()
     {
         var desk = new TriageDesk();
