@@ -71,7 +71,7 @@ public static class PeerExtensions
         services.AddSingleton<PublicOffersSource>(s => s.GetRequiredService<ToolsRuntime>().GetPublicOffersAsync);
         services.AddInference();
         services.AddSingleton<DailyQuotas>();
-        services.AddSingleton<PublicTools>();
+        services.AddSingleton<PublicTools>().AddSingleton<ObservedCalls>();
         services.AddSingleton<ToolHashes>();
         services.AddSingleton<Tools.Discovery.CachedTools>();
         if (options.Learning.Embedder is { } model)

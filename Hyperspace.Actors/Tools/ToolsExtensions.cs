@@ -208,6 +208,7 @@ public static class ToolsExtensions
         catalog.Changed += queue.OnProvidersChanged;
         var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster)
         {
+            Observed = resolver.GetService<ObservedCalls>(),
             Queue = queue,
             Slots = seller.Slots,
         };

@@ -177,7 +177,7 @@ public sealed class FollowerAgents : IDisposable
         // Most runs claim only their snapshot's lessons, which spares the leader a request.
         public async Task<Reply<AgentMessages.RunClaims>> CheckClaimsAsync(TrajectoryCommands.Record run, AgentMessages.RunClaims claims)
         {
-            var isKnown = claims is { Errors: [] } && (claims.Lessons is [] || await CitesSnapshotAsync().ConfigureAwait(false));
+            var isKnown = claims is { Errors: [], Calls: [] } && (claims.Lessons is [] || await CitesSnapshotAsync().ConfigureAwait(false));
             return isKnown ? claims : await Link.EnqueueAsync<AgentMessages.RunClaims>(claims).ConfigureAwait(false);
 
             async Task<bool> CitesSnapshotAsync()

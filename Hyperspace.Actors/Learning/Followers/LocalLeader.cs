@@ -5,6 +5,7 @@ using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -24,6 +25,7 @@ internal sealed class LocalLeader(
     FeedbackExchange exchange,
     FeedbackRecords records,
     RecentWording wording,
+    ObservedCalls calls,
     LessonProjection view,
     ContextBuilder builder,
     LessonOutcomes outcomes,
@@ -57,6 +59,7 @@ internal sealed class LocalLeader(
         claims with
         {
             Lessons = await builder.ConfineAsync(claims.Lessons, claims.Scope).ConfigureAwait(false),
+            Calls = calls.Claim($"{claims.Scope.Tenant}", claims.RunId, claims.Calls),
             Errors = Array.ConvertAll(claims.Errors, error => wording.Mask(claims.Scope.Tenant, error)),
         };
 

@@ -115,7 +115,8 @@ internal sealed class RunEffects(IRunStore store, RunPublisher publisher, Contex
     /// </summary>
     internal static List<Outcome> GetToolOutcomes(LoggedRun run, RunContent content, bool isFirst)
     {
-        var calls = content.Run.Steps.Where(step => step.Kind == StepKinds.Tool && !content.UngrantedTools.Contains(step.Name)).ToList();
+        var seen = content.Run.Steps.Where((_, index) => !content.UnseenSteps.Contains(index));
+        var calls = seen.Where(step => step.Kind == StepKinds.Tool && !content.UngrantedTools.Contains(step.Name)).ToList();
         var isAccepted = content.Run.Repairs.IsEmpty && !run.HasCrashed ? run.Verdict?.IsAccepted : null;
         var isNew = isFirst || isAccepted != Verdict.Accepts(content.Run.Reward);
         var isJudged = isAccepted is true || (isAccepted is false && calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok)));

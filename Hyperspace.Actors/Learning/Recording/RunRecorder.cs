@@ -20,7 +20,7 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// A run passes four steps:
 /// <list type="number">
 /// <item>The recorder validates, shortens and redacts it.</item>
-/// <item>The leader checks its claims, such as the lessons that it cites.</item>
+/// <item>The leader checks its claims: the lessons that it cites, the calls that it made, and the words in its errors.</item>
 /// <item>The store commits it.</item>
 /// <item>The leader checks whether its user was erased, applies feedback that came first, and notifies the playbook's actors.</item>
 /// </list>
@@ -55,13 +55,22 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
     public async Task<Reply<NewRun>> ComposeAsync(string? id, TrajectoryCommands.Record command, Trajectory redacted, ILeaderState leader)
     {
         var added = Compose(id ?? RandomNumberGenerator.GetHexString(64, lowercase: true), command, redacted, leader);
-        var claims = new AgentMessages.RunClaims(command.Scope, [.. added.Content.Lessons], [.. added.FailedCalls.Select(call => call.Error)]);
+        var calls = redacted.Steps.Index().Where(step => command.Scope.Tenant is not null && StoredTrajectory.FindProvider(step.Item.Name) is not null);
+        var errors = added.FailedCalls.Select(call => call.Error);
+        var tools = calls.Select(call => call.Item.Name);
+        var claims = new AgentMessages.RunClaims(command.Scope, added.Content.Id, [.. added.Content.Lessons], [.. errors], [.. tools]);
         var verified = await leader.CheckClaimsAsync(command, claims).ConfigureAwait(false);
         if (verified.IsRefused)
         {
             return verified.Refusal;
         }
 
+        // A call that the peer refused has failed without reaching its tool, so the successful calls are matched first.
+        var unseen = calls
+            .OrderBy(call => !call.Item.Ok)
+            .GroupBy(call => call.Item.Name, call => call.Index)
+            .SelectMany(same => same.Skip(verified.Value.Calls.Count(same.Key)));
+        added.Content.UnseenSteps.AddRange(unseen);
         added.Content.Lessons.Clear();
         added.Content.Lessons.AddRange(verified.Value.Lessons);
         foreach (var (call, masked) in added.FailedCalls.Zip(verified.Value.Errors))
@@ -97,7 +106,6 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             Run = redacted,
             Project = LearningAccess.GetProject(command.Scope, playbook.Audience) ?? "",
             PublishesCounts = access.PublishesCounts(command),
-            UngrantedTools = { access.ListUngranted(command) },
             ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",

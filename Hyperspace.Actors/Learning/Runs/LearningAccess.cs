@@ -1,4 +1,3 @@
-using System.IO.Enumeration;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
@@ -88,16 +87,6 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
         // Only an adapter is certain to name a stranger's tool by its ID.
         return WebTools.Contains(tool) || (run.Adapter is null && run.Scope.Origin >= Contracts.Wire.TextOrigin.Web);
     }
-
-    /// <summary>Returns the network's tools that a run claims to have called, although its token does not name them.</summary>
-    public IEnumerable<string> ListUngranted(TrajectoryCommands.Record run) =>
-        from tool in run.Steps.Select(step => step.Name).Distinct()
-        where run.Scope.Tools?.Contains(tool) == false
-        let provider = StoredTrajectory.FindProvider(tool)
-        let name = ReflectedCall.GetName(tool)
-        let isNamed = run.Scope.Tools!.Any(granted => FileSystemName.MatchesSimpleExpression(granted, name, ignoreCase: false))
-        where provider is not null && !(isNamed && Directory.IsTrusted(provider))
-        select tool;
 
     /// <summary>Returns the audience of a run's lessons, or a refusal if the requested audience is outside the run's audience.</summary>
     /// <param name="requested">The requested audience, or null for the default.</param>

@@ -54,6 +54,8 @@ internal sealed class InvocationServices(
 
     public required CallQueue Queue { get; init; }
 
+    public required ObservedCalls Observed { get; init; }
+
     /// <summary>The slots of this peer's own tools.</summary>
     public required ToolSlots Slots { get; init; }
 

@@ -231,6 +231,11 @@ internal abstract class ToolCall : IDisposable
         bool isLost = false
     )
     {
+        if (Command.Scope.Tenant is { } tenant)
+        {
+            Services.Observed.Add(tenant, Command.ToolId.Value);
+        }
+
         var result = CreateResult(run, cost, receipt);
         var stored = isLost || Command.IdempotencyKey is null ? null : Store(run.ToOutcome(result.Duration), receipt);
 

@@ -176,6 +176,29 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         Assert.Equal(ErrorCodes.OperationDenied, await CallAsync(narrow, vote).ErrorCodeAsync());
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task Runs_of_a_token_rate_a_tool_only_by_the_calls_that_it_made(int made)
+    {
+        var tool = $"{_mate.Id}/count";
+        var session = await CallAsync(_acme, new StateBegin(1m));
+        for (var i = 0; i < made; i++)
+        {
+            await CallAsync(_acme, new ToolInvoke(ToolId: tool, SessionId: session.Id, Params: ToJson(new { n = i }), MaxPrice: Trading.Price));
+        }
+
+        for (var i = 0; i < 6; i++)
+        {
+            var run = new AgentStep(Task: Topic, Run: new([new(tool)], Id: $"{Guid.NewGuid()}"));
+            await CallAsync(_acme, run);
+            await CallAsync(_acme, new LearningFeedback((await CallAsync(_acme, run)).RunId!, ToJson(false)));
+            await CallAsync(_acme, new SelfImprovingRecordTrajectory(Acme, [new(tool, Ok: false)], 0, ToJson(Topic)));
+        }
+
+        Assert.Equal(made + 1, (await _peer.CallAsync(new MatrixFeedback(1, tool, Topic))).Outcomes);
+    }
+
     [Fact]
     public async Task Token_that_names_tools_finds_no_other_private_tool_and_pays_nobody()
     {

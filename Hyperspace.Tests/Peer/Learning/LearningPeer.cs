@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;
@@ -86,6 +87,7 @@ internal sealed class LearningPeer : IAsyncDisposable
                     .AddSingleton(peer.Identity)
                     .AddSingleton<IPeerDirectory>(peer.Directory)
                     .AddSingleton<PublicTools>()
+                    .AddSingleton<ObservedCalls>()
                     .AddLessons()
                     .AddSingleton(new HybridClock(peer.Time))
                     .AddSingleton<TimeProvider>(peer.Time)

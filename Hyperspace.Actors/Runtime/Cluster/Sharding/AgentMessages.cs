@@ -32,9 +32,11 @@ internal static class AgentMessages
 
     /// <summary>The parts of a run that only the leader can check. The reply has the checked values.</summary>
     /// <param name="Scope">The scope that records the run.</param>
+    /// <param name="RunId">The run's ID.</param>
     /// <param name="Lessons">The cited lessons. The reply keeps those that the scope may have received.</param>
     /// <param name="Errors">The tools' errors. The reply masks the words that the tenant's earlier runs passed to tools.</param>
-    public sealed record RunClaims(ProjectScope Scope, string[] Lessons, string[] Errors) : IInternalMessage;
+    /// <param name="Calls">The ID of the network's tool in each of a token's calls. The reply keeps the calls that this peer saw.</param>
+    public sealed record RunClaims(ProjectScope Scope, string RunId, string[] Lessons, string[] Errors, string[] Calls) : IInternalMessage;
 
     /// <summary>Checks whether an end user was erased since a time. If so, the leader erases the given run, and refuses.</summary>
     public sealed record CheckErasure(string User, DateTimeOffset Since, string TaskType, Audience Audience, string? RunId) : IInternalMessage;
