@@ -32,6 +32,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
 
     private LessonDeletion Deletion => new(taskType, state, scope, Voting);
 
+    // A freeze binds tokens, because no rollback restores a deleted text.
+    private bool IsFrozen => scope.Tenant is not null && view.Catalog.GetPlaybook(taskType).GetBinding(scope).Any(part => part.FrozenAt is not null);
+
     /// <summary>Returns the effects of a command, or a refusal.</summary>
     public Reply<LessonEdit> Decide(ILessonCommand command) =>
         command switch
@@ -71,6 +74,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
             return new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
         }
 
+        if (IsFrozen)
+        {
+            return new Refusal(ErrorCodes.OperationDenied, "Nothing was changed: the playbook is frozen. Ask the user to do it, or to resume the playbook.");
+        }
+
         var lesson = view.Catalog.GetStaged(entry.Lesson, scope, access.Directory);
         return MayChange(lesson)
             ? decide(lesson)
@@ -85,7 +93,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
             && (lesson.IsGenerated ? scope.Allows(taskType) : scope.OwnsText(lesson.TenantId))
         );
 
-    private bool IsProtected(string id) => scope.Tenant is not null && state.Find(id)?.Lesson.In(scope) is { } known && !MayChange(known);
+    private bool IsProtected(string id) => scope.Tenant is not null && state.Find(id)?.Lesson.In(scope) is { } known && (IsFrozen || !MayChange(known));
 
     // An agent's edit or publication would release a derived lesson without its check or approval.
     private Reply<LessonEdit> WithDecidedLesson(string id, Func<LessonInfo, Reply<LessonEdit>> decide)

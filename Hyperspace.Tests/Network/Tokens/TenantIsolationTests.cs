@@ -115,6 +115,24 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Token_changes_no_lesson_of_a_frozen_playbook()
+    {
+        var own = await CallAsync(_acme, new LessonsAdd(Topic, Tools: ["refund"]));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        await _peer.CallAsPersonAsync(new PlaybookFreeze(Acme));
+
+        foreach (var change in (IRequest[])[new LessonsDelete(own.Id), new LessonsAdd(Order, Replaces: own.Id), new LessonsRate(own.Id, "wrong")])
+        {
+            Assert.Contains("is frozen", await SendAsync(_acme, change), StringComparison.Ordinal);
+        }
+
+        await CallAsync(_acme, new LessonsAdd(Topic, Tools: ["other"]));
+        Assert.Equal([own.Id], (await _peer.CallAsync(new PlaybookShow(Acme, ["refund"]))).Lessons);
+        await _peer.CallAsPersonAsync(new PlaybookResume(Acme));
+        await CallAsync(_acme, new LessonsDelete(own.Id));
+    }
+
+    [Fact]
     public async Task Token_with_the_task_type_reads_no_held_text_or_conversation_of_the_owner_and_replaces_no_rating()
     {
         await _peer.CallAsync(Converse(RunId) with { TaskType = Acme });
