@@ -254,6 +254,7 @@ public sealed record LessonPage(
 /// In a lesson for a tool's buyers, the number of buyers whose repaired calls taught it, or 0 if you wrote it. Absent otherwise. Such a lesson has the audience
 /// "buyers", and the Unix epoch as its time.
 /// </param>
+/// <param name="Reviewer">The name of the review link through which the lesson was written. Otherwise absent.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -286,7 +287,8 @@ public sealed record Lesson(
     string Stops = "",
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonCheck? Check = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Subscribed = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? Buyers = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? Buyers = null,
+    string? Reviewer = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>

@@ -57,6 +57,7 @@ public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenIn
 /// <param name="TaskTypes">The token's task types. Tokens with the same ones are one tenant. Null for a scope that has no runs.</param>
 /// <param name="Tools">The tools that were named for the token, or null.</param>
 /// <param name="Warnings">After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null.</param>
+/// <param name="Lessons">After revoking a review link, the IDs of the remaining lessons that it wrote or taught. Otherwise null.</param>
 public sealed record TokenInfo(
     string Name,
     string Scope,
@@ -67,7 +68,8 @@ public sealed record TokenInfo(
     DateTimeOffset? ExpiresAt,
     IReadOnlyList<string>? TaskTypes = null,
     IReadOnlyList<string>? Tools = null,
-    IReadOnlyList<string>? Warnings = null
+    IReadOnlyList<string>? Warnings = null,
+    IReadOnlyList<string>? Lessons = null
 );
 
 /// <summary>A new token.</summary>

@@ -21,6 +21,9 @@ public static class LessonCommands
         /// <summary>Whether the lesson counts as an approved lesson from feedback. Set it only for a person.</summary>
         public bool IsConvention { get; init; }
 
+        /// <inheritdoc cref="LessonInfo.Reviewer"/>
+        public string Reviewer { get; init; } = "";
+
         /// <summary>Phrases that name the task or symptom to which the lesson applies.</summary>
         public IReadOnlyList<string> AppliesWhen { get; init; } = [];
 

@@ -298,6 +298,9 @@ public sealed record LessonInfo(string Id, string Section, string Text, ulong He
     /// <inheritdoc cref="ProjectScope.TenantId"/>
     public string TenantId { get; init; } = "";
 
+    /// <summary>The name of the review link through which the lesson was written at its author's peer, or an empty string.</summary>
+    public string Reviewer { get; init; } = "";
+
     /// <summary>The writer of the lesson.</summary>
     public Wire.TextOrigin Origin { get; init; }
 
@@ -368,6 +371,7 @@ public sealed record LessonInfo(string Id, string Section, string Text, ulong He
             Origins = [],
             Location = "",
             Source = "",
+            Reviewer = "",
             Tools = [],
             AppliesWhen = [],
             Sources = [],

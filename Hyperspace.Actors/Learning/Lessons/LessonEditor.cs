@@ -470,6 +470,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         {
             copy.Project = "";
             copy.Source = "";
+            copy.Reviewer = "";
             SetItems(copy.Tools, lesson.Tools.Where(tool => access.Tools.Contains(tool.Id)));
         }
 
@@ -605,6 +606,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LessonPro
         return new LessonRecord(CreateLesson(text, add.Project, tools))
         {
             Section = add.IsConvention ? PlaybookSections.Feedback : PlaybookSections.Insights,
+            Reviewer = add.Reviewer,
             AppliesWhen = { add.AppliesWhen },
             Before = { (add.Before ?? []).Select(TriggerRules.ToWire) },
         };

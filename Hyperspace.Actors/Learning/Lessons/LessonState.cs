@@ -490,6 +490,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             IsGenerated = PlaybookSections.IsDerived(section),
             Location = content.Location,
             Source = content.Source,
+            Reviewer = content.Reviewer,
             TenantId = reports.TrueForAll(report => report.Lesson!.TenantId.Length > 0) ? content.TenantId : "",
             Origin = writer,
             IsSubscribed = !IsTrusted(first),

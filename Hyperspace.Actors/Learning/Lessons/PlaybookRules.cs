@@ -123,10 +123,9 @@ public static partial class PlaybookRules
 
     private static bool HasValidOrigin(LessonRecord lesson)
     {
-        var hasValidSource = lesson.Source.Length == 0 || IsValidText(lesson.Source);
         var hasValidProject = lesson.Project.Length == 0 || IsValidProject(lesson.Project);
-        var hasValidHold = lesson.HeldReason.Length == 0 || IsValidText(lesson.HeldReason);
-        return hasValidSource && hasValidProject && hasValidHold && lesson.Origin >= TextOrigin.Agent && lesson.Location.Length <= MaxToolIdBytes;
+        var hasValidTexts = new[] { lesson.Source, lesson.HeldReason, lesson.Reviewer }.All(text => text.Length == 0 || IsValidText(text));
+        return hasValidProject && hasValidTexts && lesson.Origin >= TextOrigin.Agent && lesson.Location.Length <= MaxToolIdBytes;
     }
 
     private static bool HasValidCounts(LessonRecord lesson) =>

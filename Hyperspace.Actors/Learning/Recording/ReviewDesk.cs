@@ -100,6 +100,10 @@ public sealed class ReviewDesk
         ];
     }
 
+    /// <summary>Returns whether a review link rated one of the stored runs that a lesson cites.</summary>
+    public bool HasRated(string link, IEnumerable<string> locators) =>
+        locators.Where(TrajectoryRules.IsTrajectoryId).Any(locator => _store.Find(locator)?.Feedback.Any(feedback => feedback.Link == link) == true);
+
     /// <summary>Returns the gateway's models whose corrected or failed runs await a reflection.</summary>
     public IEnumerable<GatewayModel> ListAwaitedModels(string taskType) =>
         from key in _store.ListPlaybooks(taskType)

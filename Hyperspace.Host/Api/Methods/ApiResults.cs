@@ -168,7 +168,7 @@ internal static class ApiResults
             bullet.Authors,
             bullet.LearntAt,
             bullet.Author,
-            directory.GetDisplayName(bullet.Author),
+            LessonResults.GetAuthorName(bullet, directory),
             directory.GetAudienceName(bullet.Audience),
             JsonRpc.OutsideText.GetName(bullet.Origin),
             bullet.IsSubscribed ? true : null

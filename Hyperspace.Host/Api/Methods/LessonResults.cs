@@ -81,7 +81,7 @@ internal sealed class LessonResults(
             entry.Text,
             entry.TaskType,
             entry.Author,
-            directory.GetDisplayName(entry.Author),
+            GetAuthorName(entry.Lesson, directory),
             entry.CreatedAt,
             entry.Lesson.Project,
             directory.GetAudienceName(entry.Audience),
@@ -105,7 +105,8 @@ internal sealed class LessonResults(
             Before: entry.Lesson.Before.Count > 0 ? [.. entry.Lesson.Before.Select(ToApi)] : null,
             Stops: LessonLabels.DescribeStops(entry.Lesson),
             Check: entry.Lesson.Evidence.Check is { } check ? new(check.For, check.Against, check.Peers) : null,
-            Subscribed: entry.Lesson.IsSubscribed ? true : null
+            Subscribed: entry.Lesson.IsSubscribed ? true : null,
+            Reviewer: entry.Lesson.Reviewer is { Length: > 0 } reviewer ? reviewer : null
         );
 
     /// <summary>Converts a trigger to its API value.</summary>
@@ -123,6 +124,16 @@ internal sealed class LessonResults(
             false => "delivered",
             null => null,
         };
+
+    /// <summary>Returns the name of a lesson's author. A reviewer's includes the member who vouches for it, because each peer names its own links.</summary>
+    public static string? GetAuthorName(LessonInfo lesson, IPeerDirectory directory)
+    {
+        var member = directory.GetDisplayName(lesson.Author);
+        return lesson.Reviewer.Length == 0 ? member : $"{lesson.Reviewer}, reviewer at {member ?? lesson.Author}";
+    }
+
+    private bool IsBy(LessonInfo lesson, string author) =>
+        author == lesson.Author || author == (lesson.Reviewer.Length > 0 ? lesson.Reviewer : directory.GetDisplayName(lesson.Author));
 
     private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStats.Sum(outcomes.GetDays(entry, directory.GetRequestScope()));
 
@@ -155,7 +166,7 @@ internal sealed class LessonResults(
                 .ThenBy(entry => entry.Lesson.Evidence.Observed.Repeated - entry.Lesson.Evidence.Observed.Changed),
             "failing" => entries.OrderBy(entry => entry.Lesson.Score),
             "shown" => entries.OrderByDescending(entry => Count(entry).Shown),
-            "author" => entries.OrderBy(entry => directory.GetDisplayName(entry.Author) ?? entry.Author),
+            "author" => entries.OrderBy(entry => GetAuthorName(entry.Lesson, directory) ?? entry.Author),
             "audience" => entries.OrderBy(entry => directory.GetAudienceName(entry.Audience)),
             _ => entries.OrderByDescending(entry => entry.CreatedAt),
         };
@@ -165,7 +176,7 @@ internal sealed class LessonResults(
         var audience = request.Audience is null or "public" ? request.Audience : directory.GetAudienceName(directory.ResolveAudience(request.Audience));
         var all = await GetAllAsync(request.TaskType, cancellationToken);
         var matches = all.Where(entry => audience is null || HasAudience(entry, audience))
-            .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))
+            .Where(entry => request.Author is null || IsBy(entry.Lesson, request.Author))
             .Where(entry => request.Project is null || ProjectScope.Matches(entry.Lesson.Project, request.Project))
             .Where(entry => request.Status is null || entry.Lesson.ListedStage.Status == request.Status)
             .Where(entry => request.Reason is null || entry.Lesson.ListedStage.ReasonName == request.Reason)

@@ -108,6 +108,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
             Replaces = old.Id,
             Project = old.Project,
             IsConvention = true,
+            Reviewer = RequestScope.Caller.ReviewLink ?? "",
         };
         return ToApi(await actors.AskAsync<ActorKeys.Learning, LessonInfo>(add, null, cancellationToken, PersonScope));
     }

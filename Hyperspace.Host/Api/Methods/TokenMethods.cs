@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using Hyperspace.Actors.Guard.Tokens;
+using Hyperspace.Actors.Learning.Lessons;
+using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -16,7 +18,15 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>token.*</c> and <c>dashboard.link</c> API methods.</summary>
-internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory, IServer server, PeerOptions options, TaskTypeMethods learning)
+internal sealed class TokenMethods(
+    ScopedTokens tokens,
+    IPeerDirectory directory,
+    IServer server,
+    PeerOptions options,
+    TaskTypeMethods learning,
+    LessonInventory lessons,
+    ReviewDesk desk
+)
 {
     private const decimal DefaultLimitUsdc = 1;
     private const int LinkSuffixLength = 8;
@@ -26,7 +36,7 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             ApiMethod.Create((Dto.TokenCreate r, CancellationToken ct) => CreateAsync(r, ct)),
             ApiMethod.Create(async (Dto.TokenList _, CancellationToken _) => ApiResults.MapAll(await tokens.ListAsync(), token => ToApi(token))),
             ApiMethod.Create((Dto.TokenUpdate r, CancellationToken _) => UpdateAsync(r)),
-            ApiMethod.Create(async (Dto.TokenRevoke r, CancellationToken _) => ToApi(await tokens.RevokeAsync(r.Name))),
+            ApiMethod.Create((Dto.TokenRevoke r, CancellationToken ct) => RevokeAsync(r.Name, ct)),
             ApiMethod.Create((Dto.DashboardLink _, CancellationToken _) => CreateLinkAsync()),
         ];
 
@@ -86,6 +96,22 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
 
         var lifetime = request.ExpiresInSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null;
         return await WarnAsync(ToApi(await tokens.UpdateAsync(request.Name, request.Limit?.ToAmount(Currency.Usdc), lifetime, circle)));
+    }
+
+    private async Task<Dto.TokenInfo> RevokeAsync(string name, CancellationToken cancellationToken)
+    {
+        var token = ToApi(await tokens.RevokeAsync(name));
+        if (token.Scope != "review")
+        {
+            return token;
+        }
+
+        var own =
+            from entry in await lessons.ListAsync(ProjectScope.Unrestricted, taskType: null, cancellationToken)
+            where entry.Lesson is { IsGenerated: true, ReplacedBy: null } && directory.GetRelation(entry.Author) == PeerRelation.Self
+            where entry.Lesson.Reviewer == name || desk.HasRated(name, entry.Lesson.Sources)
+            select entry.Id;
+        return token with { Lessons = [.. own] };
     }
 
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request, CancellationToken cancellationToken)

@@ -35,11 +35,18 @@ internal static class TokenCommand
                 .With(r => r.Limit)
                 .Option(r => r.ExpiresInSeconds, "--expires", "The token's new lifetime from now, such as 30m, 12h or 7d.", Values.Seconds)
                 .Runs((cli, r) => cli.ShowAsync(r with { Audience = GetCircle(cli) }, FormatUpdated)),
-            new ApiCommand<TokenRevoke>("revoke", "Revoke a token, and close its connections.").Shows(token => $"Revoked the token '{token.Name}'."),
+            new ApiCommand<TokenRevoke>("revoke", "Revoke a token, and close its connections.").Shows(DescribeRevoked),
         };
 
     /// <summary>Limits a new token to the circle of the <c>--circle</c> option.</summary>
     public static TokenCreate BindToCircle(CommandContext cli, TokenCreate request) => request with { Audience = GetCircle(cli) };
+
+    private static string DescribeRevoked(TokenInfo token)
+    {
+        const string Kept = "These lessons came from its reviewer, and stay. Read one with 'hyperspace lessons show ID', or remove it with 'lessons takedown':";
+        var revoked = $"Revoked the token '{token.Name}'.";
+        return token.Lessons is [_, ..] ids ? string.Join('\n', [revoked, Kept, .. ids.Select(id => $"  {id[..8]}")]) : revoked;
+    }
 
     /// <summary>Returns the sentences that name a new token's task types and warnings.</summary>
     public static IEnumerable<string> DescribeAccess(TokenInfo token) =>

@@ -161,6 +161,22 @@ public sealed class ReviewLinkTests : VirtualTimeTest
         Assert.Equal("team", Assert.Single(await _peer.CallAsync(new TokenList())).Audience);
     }
 
+    [Fact]
+    public async Task Reviewer_is_the_author_of_a_rewording_and_revoking_the_link_lists_their_lessons()
+    {
+        using var dana = await ConnectAsync("dana");
+        using var eve = await ConnectAsync("eve");
+        var reworded = await CallAsync(dana, new ReviewDecide((await TeachAsync(eve)).Id, "Fees go to accounts."));
+        await CallAsync(eve, (await _desk.AskAsync(_peer, "pins")).Rate());
+        await _desk.LearnAsync(_peer);
+
+        var listed = Assert.Single((await _mate.CallAsync(new LessonsList(Author: "dana"))).Lessons);
+        Assert.StartsWith("dana, reviewer at ", listed.AuthorName, StringComparison.Ordinal);
+        Assert.Equal([reworded.Id], (await _peer.CallAsync(new TokenRevoke("dana"))).Lessons);
+        var taught = Assert.Single((await _peer.CallAsync(new TokenRevoke("eve"))).Lessons!);
+        Assert.Contains("pins", (await _peer.CallAsync(new LessonsGet(taught))).Text, StringComparison.Ordinal);
+    }
+
     private async Task<ReviewedLesson> TeachAsync(ApiClient reviewer)
     {
         await CallAsync(reviewer, (await _desk.AskAsync(_peer, "fees")).Rate());

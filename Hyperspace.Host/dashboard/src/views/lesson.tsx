@@ -56,7 +56,7 @@ function Source({ of: lesson }: { of: Lesson }) {
   const runs = useQuery(() => Promise.all((lesson.sources ?? []).map(id => peer.runs.list({ id }))), lesson.id)
   return (
     <>
-      <dd><Peer id={lesson.author} />, <When at={lesson.createdAt} />, {lesson.generated ? 'generated from runs' : <Origin of={lesson.origin} />}</dd>
+      <dd>{lesson.reviewer && <span>{lesson.reviewer}, reviewer at </span>}<Peer id={lesson.author} />, <When at={lesson.createdAt} />, {lesson.generated ? 'generated from runs' : <Origin of={lesson.origin} />}</dd>
       {lesson.project && <dd>Learned in {[lesson.project, lesson.location].filter(Boolean).join('/')}</dd>}
       {lesson.source && <dd>Imported from {lesson.source}</dd>}
       {runs.data?.flat().map(run => <dd key={run.runId}>Run: <RunLink of={run} /></dd>)}

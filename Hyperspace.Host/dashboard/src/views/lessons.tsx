@@ -156,7 +156,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
         <p class={lesson.status === 'retired' ? 'muted' : ''}><LessonText of={lesson.text} /></p>
         <small>
           <a href={`#/lessons/show/${lesson.id}`} title="Show this lesson’s trigger and source"><code>{shortId(lesson.id)}</code></a>
-          <Peer id={lesson.author} />
+          {lesson.reviewer && <span>{lesson.reviewer}, reviewer at </span>}<Peer id={lesson.author} />
           <When at={lesson.createdAt} />
           {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
           {lesson.taskType !== 'general' && <button class="plain" title="Show this task type’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>}
