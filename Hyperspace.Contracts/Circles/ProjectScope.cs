@@ -92,8 +92,11 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The owner of the request's sessions, tasks and text, or null without a token. It names no token, so a replacement keeps them.</summary>
     public string? Tenant => TaskTypes is null ? null : string.Join(',', TaskTypes.Order(StringComparer.Ordinal));
 
-    /// <summary>A hash of <see cref="Tenant"/> that marks the request's lessons and notes, or an empty string without a token.</summary>
-    public string TenantId => Tenant is { } tenant ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(tenant)), 0, TenantIdBytes) : "";
+    /// <summary>The hashes of the task types, joined, which mark the request's lessons and notes. Empty without a token.</summary>
+    public string TenantId => string.Concat((TaskTypes ?? []).Order(StringComparer.Ordinal).Select(Hash));
+
+    /// <summary>A hash of <see cref="Tenant"/> that separates the keys which tenants choose, or an empty string without a token.</summary>
+    public string TenantKey => Tenant is { } tenant ? Hash(tenant) : "";
 
     /// <summary>Whether a tenant also reads the team's lessons without a task type. A remote token does not, because it serves customers.</summary>
     public bool ReadsGeneralLessons { get; init; }
@@ -134,10 +137,17 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     public bool Allows(string taskType) => TaskTypes?.Contains(taskType) ?? true;
 
     /// <summary>Returns whether the scope may use a session, a task or a thread, by the <see cref="Tenant"/> that created it.</summary>
-    public bool Owns(string? tenant) => TaskTypes is null || tenant == Tenant;
+    public bool Owns(string? tenant) => TaskTypes is null || tenant?.Split(',').All(Allows) == true;
 
     /// <summary>Returns whether the scope may change a lesson or a note, by the <see cref="TenantId"/> that wrote it.</summary>
-    public bool OwnsText(string tenantId) => TaskTypes is null || tenantId == TenantId;
+    public bool OwnsText(string tenantId) => TaskTypes is null || IsTenantOf(tenantId);
+
+    /// <summary>Returns whether the scope has a token with all task types of a <see cref="TenantId"/>. Older text has a <see cref="TenantKey"/>.</summary>
+    public bool IsTenantOf(string tenantId)
+    {
+        var hashes = tenantId.Chunk(2 * TenantIdBytes).Select(digits => new string(digits));
+        return TaskTypes is not null && tenantId.Length > 0 && (tenantId == TenantKey || !hashes.Except(TaskTypes.Select(Hash)).Any());
+    }
 
     /// <summary>Returns this scope for a stored <see cref="Tenant"/>.</summary>
     public ProjectScope ForTenant(string? tenant) => this with { TaskTypes = tenant?.Split(',') };
@@ -253,6 +263,8 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
         new(code, $"{subject} belongs to another circle or project. Nothing was done. The user can work in that project, or name its circle with --circle.");
 
     private static bool IsProject(string owner) => owner.StartsWith(ProjectPrefix, StringComparison.Ordinal);
+
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, TenantIdBytes);
 }
 
 /// <summary>A command whose effect depends on the caller's scope. The local API sets the scope of every such command.</summary>

@@ -87,7 +87,7 @@ internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxVa
     /// <summary>Returns whether a reader may receive a lesson that is in its scope.</summary>
     public bool Admits(LessonInfo lesson, LessonReader reader) =>
         (!lesson.IsGenerated || lesson.TaskType == Moment?.DerivedFrom)
-        && (lesson.TenantId.Length == 0 || lesson.TaskType == Moment?.DerivedFrom || Moment is Occasion.Recall || lesson.TenantId == reader.Scope.TenantId)
+        && (lesson.TenantId.Length == 0 || lesson.TaskType == Moment?.DerivedFrom || Moment is Occasion.Recall || reader.Scope.IsTenantOf(lesson.TenantId))
         && (!lesson.IsSubscribed || lesson.TaskType == Moment?.DerivedFrom || Moment is Occasion.Recall)
         && (GetCaveats(lesson, reader.Scope) & ~Accepted) == None
         && (Moment is Occasion.Reflection ? MayReflectOn(lesson, reader.AnswersTo) : MayReceive(lesson, reader));

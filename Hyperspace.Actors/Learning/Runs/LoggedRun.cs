@@ -54,7 +54,9 @@ internal readonly record struct Verdict(bool IsAccepted, bool IsReviewed)
     // A token chooses its raters' names, so it replaces only its tenant's feedback and the reward that came with the run.
     private static bool Replaces(Feedback later, Feedback earlier) =>
         (later.IsReviewer, later.Rater, later.Link) == (earlier.IsReviewer, earlier.Rater, earlier.Link)
-        && (later.TaskTypes.Count == 0 || later.Link.Length > 0 || earlier.TimeMs == 0 || later.TaskTypes.ToHashSet().SetEquals(earlier.TaskTypes));
+        && (later.TaskTypes.Count == 0 || later.Link.Length > 0 || earlier.TimeMs == 0 || IsOwnedBy(earlier, later));
+
+    private static bool IsOwnedBy(Feedback earlier, Feedback later) => earlier.TaskTypes.Count > 0 && earlier.TaskTypes.All(later.TaskTypes.Contains);
 }
 
 /// <summary>The queue in which a rated run awaits a reflection. The values are stored.</summary>

@@ -427,7 +427,7 @@ internal sealed record NoteFilter(ulong Session, IReadOnlyList<ulong> Tags, ulon
 
     /// <summary>Returns whether a tenant's notes may match. Searches find them, but they enter only that tenant's runs unasked.</summary>
     public bool AdmitsWriter(string tenantId) =>
-        ForTaskType is null || tenantId.Length == 0 || tenantId == Scope.TenantId || tenantId == Scope.ForTenant(ForTaskType).TenantId;
+        ForTaskType is null || tenantId.Length == 0 || Scope.IsTenantOf(tenantId) || tenantId == Scope.ForTenant(ForTaskType).TenantId;
 
     private static ulong ToUnixMilliseconds(DateTimeOffset? time) => time is { } at ? (ulong)Math.Max(0, at.ToUnixTimeMilliseconds()) : 0;
 }

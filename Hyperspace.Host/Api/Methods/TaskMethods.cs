@@ -74,7 +74,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     }
 
     /// <summary>Derives a task ID from an idempotency key, which is unique only within its tenant.</summary>
-    public static string DeriveTaskId(string key, ProjectScope scope) => DeriveTaskId(scope.TenantId + key);
+    public static string DeriveTaskId(string key, ProjectScope scope) => DeriveTaskId(scope.TenantKey + key);
 
     /// <summary>Derives a task ID from an idempotency key.</summary>
     public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, TaskIdBytes));

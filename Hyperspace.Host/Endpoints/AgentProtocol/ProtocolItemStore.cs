@@ -131,7 +131,7 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
 
     // The owner reads every tenant's notes, so a tenant's item must not take the name of the owner's.
     private string ComputeHash(string[] names) =>
-        actors.Scope.TenantId + Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, HashBytes));
+        actors.Scope.TenantKey + Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(names)).AsSpan(0, HashBytes));
 
     private static AgentProtocolException CreateScanError(int maxNotes) =>
         AgentProtocolException.Invalid($"The result would be incomplete: a search reads at most {maxNotes} items. Use a longer prefix or a narrower query.");

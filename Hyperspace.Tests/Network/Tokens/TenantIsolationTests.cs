@@ -132,6 +132,25 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         await CallAsync(_acme, new LessonsDelete(own.Id));
     }
 
+    [Theory]
+    [InlineData("shop")]
+    [InlineData("shop,desk")]
+    public async Task Token_with_another_task_type_added_keeps_the_data_but_one_that_lacks_a_task_type_does_not(string taskTypes)
+    {
+        var old = await ConnectAsync(new("old", TaskTypes: taskTypes.Split(',')));
+        var wider = await ConnectAsync(new("wider", TaskTypes: ["billing", .. taskTypes.Split(',')]));
+        var other = await ConnectAsync(new("other", TaskTypes: ["billing", "desk"]));
+        var session = await CallAsync(old, new StateBegin(1m));
+        var lesson = await CallAsync(old, new LessonsAdd(Order));
+        await CallAsync(old, new MemoryStore(ToJson(Secret)));
+
+        await CallAsync(wider, new StateGet(session.Id));
+        await CallAsync(wider, new LessonsDelete(lesson.Id));
+        await AssertOnlyFirstReadsAsync(wider, other, new LearningRecall(Topic));
+        Assert.NotNull(await CallAsync(other, new StateGet(session.Id)).ErrorCodeAsync());
+        Assert.NotNull(await CallAsync(old, new StateGet((await CallAsync(wider, new StateBegin(1m))).Id)).ErrorCodeAsync());
+    }
+
     [Fact]
     public async Task Token_with_the_task_type_reads_no_held_text_or_conversation_of_the_owner_and_replaces_no_rating()
     {
