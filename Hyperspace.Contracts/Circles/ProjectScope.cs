@@ -24,6 +24,17 @@ public enum ScopeKind
 }
 
 /// <summary>The part of a peer's data that a request may read, write, call and export.</summary>
+/// <remarks>
+/// The API resolves one scope per request, from the caller's token, folder and named circle, and sets it on every <see cref="ScopedCommand"/>.
+/// Each store then applies it in three steps:
+/// <list type="number">
+/// <item><see cref="Includes"/> admits a record by its audience, which separates circles and private projects.</item>
+/// <item><see cref="Allows"/>, <see cref="Owns"/> and <see cref="OwnsText"/> separate tenants. A token owns data if it has all of its writer's task
+/// types.</item>
+/// <item><see cref="Limit"/> narrows the audience of new text, by the caller's place and by the outside text that the caller has read.</item>
+/// </list>
+/// A token's request cannot widen its scope. A record outside the scope is treated as missing, and text never gets a wider audience than was requested.
+/// </remarks>
 /// <param name="Audience">The audience of the request's text: a circle, or private. Never public.</param>
 /// <param name="Kind">The reason for the audience.</param>
 public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.Bound)

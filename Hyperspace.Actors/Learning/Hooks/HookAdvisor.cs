@@ -128,7 +128,7 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
                 return session.Advise(triggered.ExceptBy(stoppingIds, advice => advice.Entry.Id), action);
             }
 
-            var reasons = fired.Take(MaxReasons).Select(reason => (reason, DeliveryOccasions.Action));
+            var reasons = fired.Take(MaxReasons).Select(reason => (reason, IsMatch: false));
             var informed = text.Write(session, HookText.DenialHeading, reasons, int.MaxValue);
             return informed.Deny(fired, call.Attempt, action);
         });
@@ -157,7 +157,7 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         }
 
         var project = context.Scope.Project ?? "";
-        var matches = answers.SelectMany(answer => answer.Lessons, (answer, lesson) => (Lesson: lesson, answer.Query.Kind)).ToList();
+        var matches = answers.SelectMany(answer => answer.Lessons, (_, lesson) => (Lesson: lesson, IsMatch: true)).ToList();
         var informed = reader with
         {
             Has = lesson => reader.Has(lesson) || before.HasSeen(lesson.Id) || matches.Exists(match => match.Lesson.Entry.Id == lesson.Id),
@@ -172,9 +172,7 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
         cancellationToken.ThrowIfCancellationRequested();
         Update(context, session =>
         {
-            var advice = session
-                .Advice.Select(lesson => (lesson, DeliveryOccasions.Action))
-                .Concat(matches.Where(match => !session.HasSeen(match.Lesson.Entry.Id)));
+            var advice = session.Advice.Select(lesson => (lesson, IsMatch: false)).Concat(matches.Where(match => !session.HasSeen(match.Lesson.Entry.Id)));
             var next = text.Write(session with { Advice = [] }, HookText.LessonsHeading, advice, DeliveryLimits.MatchTokens);
             if (!next.Opened.Contains(project))
             {
@@ -182,7 +180,7 @@ public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes
                 next = text.Write(
                     next.Open(project),
                     HookText.OpeningHeading,
-                    opening.Select(lesson => (lesson, DeliveryOccasions.Opening)),
+                    opening.Select(lesson => (lesson, IsMatch: false)),
                     DeliveryLimits.OpeningTokens
                 );
             }

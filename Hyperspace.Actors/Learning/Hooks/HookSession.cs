@@ -13,9 +13,6 @@ namespace Hyperspace.Actors.Learning.Hooks;
 /// <param name="Failure">The failed call, or null for a prompt.</param>
 internal sealed record HookQuery(string Text, ToolAttempt? Failure = null)
 {
-    /// <summary>The occasion's name among the <see cref="DeliveryOccasions"/>.</summary>
-    public string Kind => Failure is null ? DeliveryOccasions.Prompt : DeliveryOccasions.Failure;
-
     /// <summary>Returns the occasion of the search.</summary>
     public Occasion ToOccasion() => Failure is null ? new Occasion.Prompt(Text) : new Occasion.Failure(Text, Failure.Name);
 }

@@ -3,8 +3,8 @@ using Hyperspace.Actors.Learning.Lessons;
 
 namespace Hyperspace.Actors.Learning.Hooks;
 
-/// <summary>Formats a lesson as one line for a model, on one of the <see cref="DeliveryOccasions"/>.</summary>
-public delegate string LessonFormat(SelectedLesson lesson, string occasion);
+/// <summary>Formats a lesson as one line for a model. A match is a lesson that a search found for a prompt or a failure.</summary>
+public delegate string LessonFormat(SelectedLesson lesson, bool isMatch);
 
 /// <summary>Builds the text of one hook's response.</summary>
 public sealed class HookText(LessonFormat format)
@@ -28,12 +28,12 @@ public sealed class HookText(LessonFormat format)
     internal void Write(string? paragraph) => _paragraphs.Add(paragraph);
 
     /// <summary>Adds a heading and the lessons that fit a token budget. Returns the session after their delivery.</summary>
-    internal HookSession Write(HookSession session, string heading, IEnumerable<(SelectedLesson Lesson, string Occasion)> lessons, int budget)
+    internal HookSession Write(HookSession session, string heading, IEnumerable<(SelectedLesson Lesson, bool IsMatch)> lessons, int budget)
     {
         var text = heading;
-        foreach (var (lesson, occasion) in lessons.DistinctBy(item => item.Lesson.Entry.Id))
+        foreach (var (lesson, isMatch) in lessons.DistinctBy(item => item.Lesson.Entry.Id))
         {
-            var line = format(lesson, occasion);
+            var line = format(lesson, isMatch);
             if (TokenCounter.Count($"{text}\n{line}") <= budget)
             {
                 session = session.Show(lesson.Entry.Id, TokenCounter.Count(line));

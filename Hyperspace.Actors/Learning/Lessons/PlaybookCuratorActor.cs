@@ -21,6 +21,13 @@ namespace Hyperspace.Actors.Learning.Lessons;
 /// The entity that owns the playbook of one task type. It selects the lessons from feedback, and publishes a <see cref="Playbook"/> after each change.
 /// It signs this peer's edits, controls and holdout counts one at a time. All of them go to the record store, so it can stop when it is idle.
 /// </summary>
+/// <remarks>
+/// An edit waits for all stored records. <see cref="LessonEditor"/> or <see cref="PlaybookEditor"/> then decides which records to sign, and one transaction
+/// stores them. The curator selects the lessons again, publishes the snapshot, and only then replies.
+/// <para>
+/// An acknowledged edit therefore shows in every later read. Agents read the snapshot without a message, and members with equal records select equal lessons.
+/// </para>
+/// </remarks>
 internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
 {
     // Each publication reaches every member, so feedback is counted in batches.

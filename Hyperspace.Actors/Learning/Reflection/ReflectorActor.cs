@@ -24,6 +24,13 @@ internal sealed record ReflectionDue(string TaskType) : ITaskTypeMessage;
 /// Serves one task type's playbook. It sends its proposers' requests to a model, within the daily tokens that all reflectors share. That is the configured
 /// model if there is one, or else the model of the adapter that recorded the runs. New lessons go to the <see cref="PlaybookCuratorActor"/>.
 /// </summary>
+/// <remarks>
+/// A model asks for work, and the first <see cref="ILessonProposer"/> with due runs returns a prompt. The reflector reserves its tokens on disk, and hands it
+/// out. The proposer then verifies the answer, asks for an audit if one is needed, saves the lessons and marks the runs as read.
+/// <para>
+/// Runs stay unread until that last step, so a restart loses only tokens. One request per subject is in flight, and erasing one of its runs cancels it.
+/// </para>
+/// </remarks>
 internal sealed class ReflectorActor : HandlerActor, IWithTimers
 {
     private const string UnreadableNotice =

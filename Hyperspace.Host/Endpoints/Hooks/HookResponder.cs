@@ -47,7 +47,7 @@ internal sealed class HookResponder(
         };
         return await advisor.RespondAsync(context, observed, Deliver, cancellationToken);
 
-        string Deliver(SelectedLesson selected, string occasion)
+        string Deliver(SelectedLesson selected, bool isMatch)
         {
             // A publisher's lesson is outside text, like a web page.
             if (selected.Lesson.IsSubscribed)
@@ -55,7 +55,7 @@ internal sealed class HookResponder(
                 exposures.OnSession(LocalReader.ForSession(input.Session, input.Folder), PeerCallChange.None, hasReadWeb: true, [null]);
             }
 
-            return Format(selected, occasion);
+            return Format(selected, isMatch);
         }
     }
 
@@ -75,8 +75,8 @@ internal sealed class HookResponder(
         }
     }
 
-    private string Format(SelectedLesson selected, string occasion) =>
-        occasion is DeliveryOccasions.Prompt or DeliveryOccasions.Failure
+    private string Format(SelectedLesson selected, bool isMatch) =>
+        isMatch
             ? LessonText.Format(
                 LessonText.ToItem(lessons.ToApi(selected.Entry), directory.GetRequestScope()) with
                 {

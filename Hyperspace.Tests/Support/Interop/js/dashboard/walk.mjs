@@ -219,7 +219,8 @@ try {
   for (const name of ['PreToolUse', 'PostToolUse']) await hook(name, 'helm upgrade shop . --atomic')
   await page.getByRole('link', { name: 'Lessons', exact: true }).click()
   await page.locator(`a[href="#/lessons/show/${rule.id}"]`).first().click()
-  await page.getByRole('row', { name: /Delivered for an action.*action changed/ }).waitFor()
+  await page.getByText('Trigger', { exact: true }).waitFor()
+  await page.getByText('action changed 1×').waitFor()
   await inspect('Lesson')
   const attempts = [{ name: 'shell', input: 'make', ok: false, error: 'zstd.h: No such file' }, { name: 'shell', input: 'make deps all', durationMs: 5200 }]
   await sell('selfImproving.recordTrajectory', { taskType: 'ci-fix', input: 'Fix the release build', steps: attempts, reward: 1, audience: 'private' })
