@@ -168,7 +168,7 @@ public static class LearningExtensions
     /// <summary>Registers the run store and its users. Some constructors are internal, so the container needs factories.</summary>
     private static void AddRuns(IServiceCollection services)
     {
-        services.AddSingleton(CreateRunFile);
+        services.AddSingleton(s => new RunFile(s.GetRequiredService<PeerOptions>().DataDirectory));
         services.AddSingleton<IRunDatabase>(s =>
             s.GetRequiredService<PeerOptions>().Database is { } database ? new PostgresRunDatabase(database.Url) : s.GetRequiredService<RunFile>()
         );
@@ -230,15 +230,6 @@ public static class LearningExtensions
         static IRunStore Log(IServiceProvider provider) => provider.GetRequiredService<IRunStore>();
         static LessonProjection View(IServiceProvider provider) => provider.GetRequiredService<LessonProjection>();
         static TrajectoryServices Runs(IServiceProvider provider) => provider.GetRequiredService<TrajectoryServices>();
-    }
-
-    private static RunFile CreateRunFile(IServiceProvider services)
-    {
-        var options = services.GetRequiredService<PeerOptions>();
-
-        // This cache of commit 06e0617d holds other peers' runs, which no retraction would reach any more.
-        Array.ForEach(Directory.GetFiles(options.DataDirectory, "learning.db*"), File.Delete);
-        return new RunFile(options.DataDirectory);
     }
 
     /// <summary>Registers the catalog and its readers. Their constructors are internal, like the catalog, so the container needs factories.</summary>

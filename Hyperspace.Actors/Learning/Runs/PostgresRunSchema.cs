@@ -12,7 +12,6 @@ namespace Hyperspace.Actors.Learning.Runs;
 internal static class PostgresRunSchema
 {
     private const int RowsPerBatch = 200;
-    private const string IsMirrored = $"store = '{RunFile.FileName}'";
 
     private const string Routines = """
         CREATE FUNCTION instr(bytea, bytea) RETURNS integer LANGUAGE sql IMMUTABLE AS 'SELECT position($2 IN $1)';
@@ -35,17 +34,19 @@ internal static class PostgresRunSchema
     /// <inheritdoc cref="DataFile.PrepareDatabase"/>
     public static void Prepare(DatabaseUrl url, string path, bool isLeader, Action<string> warn)
     {
-        if (isLeader)
+        if (!isLeader)
         {
-            CreateTables(url, path, warn);
+            return;
         }
 
-        // Commit 06e0617d mirrored the runs on every process. The file's other tables are caches.
-        if (IsMirror(path) || (FindLastRun(path) is { } last && isLeader && HasRun(url, last)))
+        CreateTables(url, path, warn);
+
+        // The file's other tables are caches.
+        if (FindLastRun(path) is { } last && HasRun(url, last))
         {
             Array.ForEach([$"{path}-shm", $"{path}-wal", path], File.Delete);
         }
-        else if (isLeader && FindLastRun(path) is not null)
+        else if (FindLastRun(path) is not null)
         {
             warn($"{RunFile.FileName} has runs that the database lacks, and was moved to {SqliteFile.MoveAside(path)}. No erasure reaches them there.");
         }
@@ -59,16 +60,14 @@ internal static class PostgresRunSchema
         if (Run("SELECT to_regclass('runs') IS NULL") is true)
         {
             Run(Types.Aggregate(RunFile.Tables, (sql, type) => sql.Replace(type.Sqlite, type.Postgres, StringComparison.Ordinal)) + Routines);
-            Insert(connection, ReadMirroredRows(url));
         }
 
-        if (!IsMirror(path) && FindLastRun(path) is not null && Run("SELECT NOT EXISTS (SELECT FROM runs UNION ALL SELECT FROM erasures)") is true)
+        if (FindLastRun(path) is not null && Run("SELECT NOT EXISTS (SELECT FROM runs UNION ALL SELECT FROM erasures)") is true)
         {
             warn($"Moving {RunFile.FileName} to the database. This takes about a minute per gigabyte.");
             Insert(connection, ReadLocalRows(path));
         }
 
-        Run($"DELETE FROM store_rows WHERE {IsMirrored}; DELETE FROM store_writers WHERE {IsMirrored}");
         transaction.Commit();
 
         object? Run(string sql)
@@ -103,17 +102,6 @@ internal static class PostgresRunSchema
         return command;
     }
 
-    private static IEnumerable<StoredRow> ReadMirroredRows(DatabaseUrl url)
-    {
-        using var connection = PostgresConnection.Open(url);
-        using var command = connection.Command($"SELECT content FROM hyperspace.store_rows WHERE {IsMirrored} AND deleted IS NULL");
-        using var row = command.ExecuteReader();
-        while (row.Read())
-        {
-            yield return StoredRow.Parser.ParseFrom((byte[])row[0]);
-        }
-    }
-
     private static IEnumerable<StoredRow> ReadLocalRows(string path)
     {
         using var empty = new SqliteStatements(SqliteFile.Open(SqliteFile.InMemory, RunFile.Tables));
@@ -135,14 +123,10 @@ internal static class PostgresRunSchema
         return connection.Query("SELECT FROM hyperspace.runs WHERE locator = $1", _ => true, locator).Count > 0;
     }
 
-    private static bool IsMirror(string path) => FindLast(path, "replica", "writer") is not null;
-
-    private static object? FindLastRun(string path) => FindLast(path, "runs", "locator");
-
-    private static object? FindLast(string path, string table, string column)
+    private static object? FindLastRun(string path)
     {
         using var file = File.Exists(path) ? new SqliteStatements(SqliteFile.OpenExisting(path)) : null;
-        var hasTable = file?.Scalar("SELECT 1 FROM sqlite_schema WHERE name = $0", table) is not null;
-        return hasTable ? file!.Scalar($"SELECT {column} FROM {table} ORDER BY rowid DESC LIMIT 1") : null;
+        var hasTable = file?.Scalar("SELECT 1 FROM sqlite_schema WHERE name = 'runs'") is not null;
+        return hasTable ? file!.Scalar("SELECT locator FROM runs ORDER BY rowid DESC LIMIT 1") : null;
     }
 }

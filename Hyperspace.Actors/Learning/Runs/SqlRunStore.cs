@@ -49,19 +49,13 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
                     number = Insert(file, added);
                 }
 
-                if (number is null && Find(file, added.Run.Locator) is { IsConversation: false } known && TryInsertExample(file, known.Number, added))
-                {
-                    // Commit 06e0617d stored such a run here and as a signed record, and their verdicts may differ.
-                    return [Judge(file, known, added.Run.Verdict)];
-                }
-
                 if (number is null)
                 {
                     return [];
                 }
 
                 var run = added.Run with { Number = number.Value, Feedback = [] };
-                TryInsertExample(file, run.Number, added);
+                InsertExample(file, run.Number, added);
                 if (feedback.Count > 0 || added.HasCrashed)
                 {
                     file.Lock(run.Locator);
@@ -439,17 +433,17 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         return run;
     }
 
-    private static bool TryInsertExample(ISqlSession file, long number, NewRun added)
+    private static void InsertExample(ISqlSession file, long number, NewRun added)
     {
         if (added.Run.IsConversation)
         {
-            return false;
+            return;
         }
 
         var run = added.Content.Run;
         object[] rank = [Wording.GetKey(run.Input), TrajectoryShape.Compute(run), run.Reward, (int)StoredTrajectory.GetPool(run), run.CalculateSize()];
         object[] row = [number, added.Content.Id, run.TaskType, .. rank, added.HasCopy ? 1 : 0, added.Teaches ? 1 : 0, added.IsCredited ? 1 : 0];
-        return file.Scalar("INSERT INTO examples VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING RETURNING 1", row) is not null;
+        file.Execute("INSERT INTO examples VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING", row);
     }
 
     /// <summary>Ranks a run by its new feedback. A signed copy cannot change, so it is retracted if its verdict no longer holds.</summary>

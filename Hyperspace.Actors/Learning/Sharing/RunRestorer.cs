@@ -8,7 +8,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Sharing;
 
 /// <summary>
-/// Stores a run of this peer that exists only as a signed record: after a restore, after damage to <c>runs.db</c>, or in data of commit 06e0617d. The run can
+/// Stores a run of this peer that exists only as a signed record: after a restore, or after damage to <c>runs.db</c>. The run can
 /// then be listed, rated and erased like any other.
 /// </summary>
 internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeProvider time)
@@ -24,17 +24,15 @@ internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeP
     /// <summary>Stores the run in one of this peer's records, unless it is stored, expired or being retracted.</summary>
     public async Task RestoreAsync(SignedEnvelope record, StoredTrajectory signed)
     {
-        // A record without an expiry predates the lifetime of runs, which starts now, so that an upgrade deletes nothing.
-        var recordedAt = record.ExpiresMs == 0 ? time.GetUtcNow() : DateTimeOffset.FromUnixTimeMilliseconds((long)record.Time.WallMs);
+        var recordedAt = DateTimeOffset.FromUnixTimeMilliseconds((long)record.Time.WallMs);
         var locator = RunKeys.GetLocator(record.Id);
         var isExpired = time.GetUtcNow() - recordedAt >= RunLogLimits.RunLifetime;
-        if (signed.Pool >= RunPool.Outlines || isExpired || (record.ExpiresMs != 0 && store.Find(locator) is not null))
+        if (signed.Pool >= RunPool.Outlines || isExpired || store.Find(locator) is not null)
         {
             return;
         }
 
-        var body = records.FindOwn($"body/{record.Id}", Audience.Private);
-        var whole = new Trajectory(body?.TryParse(Trajectory.Parser) ?? signed.Parse()) { Tries = signed.Tries, Successes = signed.Successes };
+        var whole = new Trajectory(signed.Parse()) { Tries = signed.Tries, Successes = signed.Successes };
         var run = new LoggedRun(locator, new(signed.TaskType, record.Audience.IsPublic ? Audience.Private : record.Audience), recordedAt)
         {
             Feedback = [new Feedback { IsReviewer = true, Reward = signed.Reward }],
@@ -51,10 +49,10 @@ internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeP
         var restored = new NewRun(run, content, User: null, Conversation: 0, ResumedMs: 0)
         {
             HasCopy = hasCopy,
-            Teaches = store.Find(locator) is not null,
+            Teaches = false,
             IsCredited = true,
         };
         await store.AddAsync(restored).ConfigureAwait(false);
-        await records.DiscardAsync([.. new[] { body?.Id, hasCopy ? null : record.Id }.OfType<string>()]).ConfigureAwait(false);
+        await records.DiscardAsync(hasCopy ? [] : [record.Id]).ConfigureAwait(false);
     }
 }
