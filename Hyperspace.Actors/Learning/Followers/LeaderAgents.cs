@@ -4,7 +4,6 @@ using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
@@ -50,27 +49,18 @@ internal sealed class LeaderAgents(
     private async Task<AgentMessages.Batch> ServeAsync(AgentMessages.Batch batch)
     {
         await view.WaitAsync().ConfigureAwait(false);
-        var replies = await Task.WhenAll(batch.Items.Select(ServeItemAsync)).ConfigureAwait(false);
+        var replies = await Task.WhenAll(batch.Items.Select(item => RunFile.GuardAsync(() => ServeItemAsync(item)))).ConfigureAwait(false);
         return new([.. replies.Select(reply => reply.ToMessage())]);
     }
 
-    private async Task<Reply<IInternalMessage>> ServeItemAsync(object request)
-    {
-        try
+    private async Task<Reply<IInternalMessage>> ServeItemAsync(object request) =>
+        request switch
         {
-            return request switch
-            {
-                AgentMessages.Admit when !tokens.HasRecovered => LeaderLink.Unavailable,
-                AgentMessages.Admit admit => Admit(admit.SecretHash) is { } pass ? pass : InvalidToken,
-                AgentMessages.RunClaims claims => await leader.CheckClaimsAsync(claims).ConfigureAwait(false),
-                _ => await ApplyAsync(request).ConfigureAwait(false) is { } refusal ? refusal : new AgentMessages.Noted(),
-            };
-        }
-        catch (Exception e) when (RecordStore.IsFailure(e))
-        {
-            return RunFile.ToRefusal(e);
-        }
-    }
+            AgentMessages.Admit when !tokens.HasRecovered => LeaderLink.Unavailable,
+            AgentMessages.Admit admit => Admit(admit.SecretHash) is { } pass ? pass : InvalidToken,
+            AgentMessages.RunClaims claims => await leader.CheckClaimsAsync(claims).ConfigureAwait(false),
+            _ => await ApplyAsync(request).ConfigureAwait(false) is { } refusal ? refusal : new AgentMessages.Noted(),
+        };
 
     private AgentPass? Admit(string secretHash)
     {

@@ -70,12 +70,11 @@ public sealed class RunEraser
     }
 
     /// <summary>Deletes an end user's runs and feedback in the scope's task types, and asks the members of the scope's circles to do the same.</summary>
-    public async Task<Reply<RunsErased>> EraseAsync(string user, ProjectScope scope)
-    {
-        var hash = RunKeys.HashUser(user);
-        var circles = _directory.In(scope).Circles.Select(circle => circle.Audience).ToList();
-        try
+    public Task<Reply<RunsErased>> EraseAsync(string user, ProjectScope scope) =>
+        RunFile.GuardAsync<RunsErased>(async () =>
         {
+            var hash = RunKeys.HashUser(user);
+            var circles = _directory.In(scope).Circles.Select(circle => circle.Audience).ToList();
             if (ValidateErasure(hash, scope) is { } invalid)
             {
                 return invalid;
@@ -100,17 +99,11 @@ public sealed class RunEraser
 
             var confirmations = await Task.WhenAll(published.Take(circles.Count).Select(reply => reply.Value!.Confirmations)).ConfigureAwait(false);
             return erased.IsRefused ? erased : erased.Value with { Circles = circles, IsWaiting = confirmations.Contains(0) };
-        }
-        catch (Exception e) when (RecordStore.IsFailure(e))
-        {
-            return RunFile.ToRefusal(e);
-        }
-    }
+        });
 
     /// <summary>Deletes one of this peer's runs and its feedback, and retracts its copy.</summary>
-    public async Task<Reply<RunsErased>> EraseRunAsync(string runId, ProjectScope scope)
-    {
-        try
+    public Task<Reply<RunsErased>> EraseRunAsync(string runId, ProjectScope scope) =>
+        RunFile.GuardAsync<RunsErased>(async () =>
         {
             await PrepareAsync(ErasureTarget.In(scope, userHash: null, runId)).ConfigureAwait(false);
             if (await _runs.FindOwnAsync(runId, scope).ConfigureAwait(false) is not { } run)
@@ -121,12 +114,7 @@ public sealed class RunEraser
             Audience[] shared = _copies.Find(runId) is { Audience.IsPrivate: false } copy ? [copy.Audience] : [];
             var erased = await CompleteErasureAsync(await _store.EraseAsync(run.Locator).ConfigureAwait(false)).ConfigureAwait(false);
             return erased.IsRefused ? erased : erased.Value with { Circles = shared };
-        }
-        catch (Exception e) when (RecordStore.IsFailure(e))
-        {
-            return RunFile.ToRefusal(e);
-        }
-    }
+        });
 
     /// <summary>Completes the erasures that a crash or a failure interrupted. A failure is thrown.</summary>
     internal Task ResumeErasuresAsync() => _store.ListPendingErasures() is { Count: > 0 } pending ? CompleteErasureAsync(pending) : Task.CompletedTask;

@@ -4,7 +4,6 @@ using Akka.Event;
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Lessons;
 using Hyperspace.Actors.Learning.Runs;
-using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
@@ -111,32 +110,19 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
 
     private bool IsEnabled => _options.MaxReflectionTokens > 0;
 
-    private static async Task<Reply<T>> GuardAsync<T>(Func<Task<Reply<T>>> work)
-        where T : class
-    {
-        try
-        {
-            return await work().ConfigureAwait(false);
-        }
-        catch (Exception e) when (RecordStore.IsFailure(e))
-        {
-            return e is DatabaseException
-                ? RunFile.ToRefusal(e)
-                : new Refusal(ErrorCodes.JournalFailed, $"Failed to access the runs or their checks: {e.Message} Check the disk, then retry.");
-        }
-    }
-
     private void Respond<T>(Func<Task<Reply<T>>> handle)
         where T : class
     {
         var sender = Sender;
-        RunTask(async () => sender.Tell((await GuardAsync(handle).ConfigureAwait(false)).ToMessage()));
+        RunTask(async () => sender.Tell((await RunFile.GuardAsync(handle).ConfigureAwait(false)).ToMessage()));
     }
 
     private async Task OnCallFailedAsync(CallFailed failed)
     {
         ScheduleModel(BatchDelay);
-        var saved = await GuardAsync<List<Refusal>>(async () => await _failures.ObserveAsync(failed.RunNumber).ConfigureAwait(false)).ConfigureAwait(false);
+        var saved = await RunFile
+            .GuardAsync<List<Refusal>>(async () => await _failures.ObserveAsync(failed.RunNumber).ConfigureAwait(false))
+            .ConfigureAwait(false);
         foreach (var refusal in saved.IsRefused ? [saved.Refusal] : saved.Value)
         {
             _log.Warning("Failed to save a fact about a tool. The tool's next failure retries this. {0}", refusal.Message);
@@ -174,7 +160,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
             RunTask(async () =>
             {
                 await CancelAsync(IsOutdated, fault: null).ConfigureAwait(false);
-                if ((await GuardAsync(() => _feedback.WithdrawAsync(rated)).ConfigureAwait(false)).Refusal is { } refusal)
+                if ((await RunFile.GuardAsync(() => _feedback.WithdrawAsync(rated)).ConfigureAwait(false)).Refusal is { } refusal)
                 {
                     _log.Warning("Failed to update the counts after a run's verdict changed. {0}", refusal.Message);
                 }
@@ -321,7 +307,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     {
         var self = Self;
         ScheduleModel(ReflectionLimits.AnswerTimeout);
-        var begun = await GuardAsync(() => BeginAsync(new(_options.ReflectionModel), lentTo: null)).ConfigureAwait(false);
+        var begun = await RunFile.GuardAsync(() => BeginAsync(new(_options.ReflectionModel), lentTo: null)).ConfigureAwait(false);
         if (begun.IsRefused)
         {
             _log.Warning("Failed to start a reflection. {0}", begun.Refusal.Message);
@@ -362,7 +348,7 @@ internal sealed class ReflectorActor : HandlerActor, IWithTimers
     private async Task OnAnswerAsync(ReflectionCommands.End end)
     {
         ScheduleModel(BatchDelay);
-        var ended = await GuardAsync(() => EndAsync(end)).ConfigureAwait(false);
+        var ended = await RunFile.GuardAsync(() => EndAsync(end)).ConfigureAwait(false);
         if (ended.IsRefused)
         {
             _log.Warning("Failed to end a reflection. {0}", ended.Refusal.Message);

@@ -1,6 +1,8 @@
 using System.Data.Common;
 using Google.Protobuf;
 using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts;
@@ -90,6 +92,20 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
                 ? "Failed to access the runs. Check the database, then retry."
                 : $"Failed to access {FileName}: {e.Message} Check the disk, then retry."
         );
+
+    /// <summary>Runs work, and returns a failure of a store as its refusal.</summary>
+    public static async Task<Reply<T>> GuardAsync<T>(Func<Task<Reply<T>>> work)
+        where T : class
+    {
+        try
+        {
+            return await work().ConfigureAwait(false);
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return ToRefusal(e);
+        }
+    }
 
     /// <summary>Copies the complete runs of a damaged file to a new file, and returns their number.</summary>
     public static int Salvage(string damaged, string path)
