@@ -17,6 +17,7 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
     public static readonly IReadOnlyList<string> PartNames = ["conversation", "upkeep", "cluster", "tenants"];
 
     private const int AgentsPerProcess = 16;
+    private const int SaturatingAgents = 48;
     private const int Tenants = 5000;
 
     // Three processes, PostgreSQL and the agents share two cores.
@@ -125,18 +126,24 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
         try
         {
             var database = await postgres.TryBeginAsync() ? await postgres.CreateDatabaseAsync() : throw new InvalidOperationException(LocalPostgres.Missing);
+            var sqlite = await MeasureSqliteAsync(postgres);
             await using var peer = new AgentPeer(GetOptions("cluster", settings.Program) with { Environment = ClusterProcesses.CreateEnvironment(database) });
             await peer.StartAsync();
             var one = await MeasureLoadAsync(peer, [peer.Leader.ProcessId], postgres);
             peer.AddFollower();
             peer.AddFollower();
             var all = await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(database), known => known.Count(process => process.IsMember) == 2, 600);
-            var three = await MeasureLoadAsync(peer, [.. all.Select(process => process.ProcessId)], postgres);
+            int[] processes = [.. all.OrderByDescending(process => process.IsLeader).Select(process => process.ProcessId)];
+            var three = await MeasureLoadAsync(peer, processes, postgres);
+            var even = await MeasureEvenLoadAsync(peer, processes);
             return
             [
-                new("the leader's CPU time per run, with evenly spread requests", three.LeaderMs, "ms", three.TotalMs, "3 processes", RatioAtMost: 0.45),
-                new($"rated runs, 3 processes of {CoresPerProcess} cores", three.PerSecond, "/s", one.PerSecond, "1 process", RatioAtLeast: 2.2),
-                new("PostgreSQL's CPU time per run", three.DatabaseMs, "ms", three.TotalMs, "3 processes"),
+                new($"rated runs, 3 processes of {CoresPerProcess} cores", three.PerSecond, "/s", sqlite.PerSecond, "SQLite peer", RatioAtLeast: 1.7),
+                new("rated runs, 1 process on PostgreSQL", one.PerSecond, "/s", sqlite.PerSecond, "SQLite peer"),
+                new("CPU time per run, 3 processes", three.CpuMs, "ms", sqlite.CpuMs, "SQLite peer"),
+                new("used share of the CPU quota, least busy process", three.MinUsedPercent, "%", sqlite.MinUsedPercent, "SQLite peer"),
+                new("PostgreSQL's CPU time per run", three.DatabaseMs, "ms", three.CpuMs, "3 processes"),
+                new("the leader's CPU time per run, with evenly spread requests", even[0], "ms", even.Sum(), "3 processes", RatioAtMost: 0.45),
             ];
         }
         finally
@@ -145,24 +152,52 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
         }
     }
 
-    // Shares are measured without quotas, which would make them equal. Runs go to the processes in turn, as from a plain load balancer.
+    private async Task<Load> MeasureSqliteAsync(LocalPostgres postgres)
+    {
+        await using var peer = new AgentPeer(GetOptions("sqlite", settings.Program));
+        await peer.StartAsync();
+        return await MeasureLoadAsync(peer, [peer.Leader.ProcessId], postgres);
+    }
+
+    // Each process has its own agents, as behind a balancer that counts connections. Requests in turn would saturate only the leader.
     private async Task<Load> MeasureLoadAsync(AgentPeer peer, int[] processes, LocalPostgres postgres)
     {
         var apis = await peer.ConnectAsync();
-        var meters = Array.ConvertAll(processes, process => new ServerMeter(process, home));
-        var turn = 0;
-        Task RunOneAsync() => peer.Agent.RunAsync(apis[Interlocked.Increment(ref turn) % apis.Count]);
-        double[] ReadCpuMs() => [.. meters.Select(meter => meter.CpuMs), postgres.GetCpuMs()];
-        await RepeatAsync(settings.Runs * Math.Max(2, processes.Length), _ => RunOneAsync());
-        var before = ReadCpuMs();
-        await RepeatAsync(settings.Runs, _ => RunOneAsync());
-        double[] used = [.. ReadCpuMs().Zip(before, (end, start) => (end - start) / settings.Runs)];
-
+        await Task.WhenAll(apis.Select(api => RepeatAsync(settings.Runs, _ => peer.Agent.RunAsync(api))));
         using var quotas = CpuQuotas.TryApply(processes, CoresPerProcess) ?? throw new InvalidOperationException("CPU quotas need root and cgroup v1.");
-        var limited = await meters[0].MeasureAsync(RunOneAsync, AgentsPerProcess * processes.Length, settings.Duration, cancellationToken);
-        var load = new Load(used[0], used[..^1].Sum(), used[^1], limited.PerSecond);
-        report($"{processes.Length} processes: {load}");
-        return load;
+        var runs = new int[apis.Count];
+        var databaseBefore = postgres.GetCpuMs();
+        var clock = Stopwatch.StartNew();
+        var used = await MeasureCpuMsAsync(processes, () => Task.WhenAll(Enumerable.Range(0, SaturatingAgents * apis.Count).Select(RunAgentAsync)));
+        var quotaMs = CoresPerProcess * clock.Elapsed.TotalMilliseconds;
+        var total = runs.Sum();
+        report($"runs by process: {string.Join(", ", runs)}; used quotas: {string.Join(", ", used.Select(ms => $"{ms / quotaMs:P0}"))}");
+        return new(total / clock.Elapsed.TotalSeconds, used.Sum() / total, (postgres.GetCpuMs() - databaseBefore) / total, 100 * used.Min() / quotaMs);
+
+        async Task RunAgentAsync(int agent)
+        {
+            while (clock.Elapsed < settings.Duration && !cancellationToken.IsCancellationRequested)
+            {
+                await peer.Agent.RunAsync(apis[agent % apis.Count]);
+                Interlocked.Increment(ref runs[agent % apis.Count]);
+            }
+        }
+    }
+
+    // Shares are measured without quotas, which would make them equal.
+    private async Task<double[]> MeasureEvenLoadAsync(AgentPeer peer, int[] processes)
+    {
+        var apis = await peer.ConnectAsync();
+        var used = await MeasureCpuMsAsync(processes, () => RepeatAsync(settings.Runs, i => peer.Agent.RunAsync(apis[i % apis.Count])));
+        return Array.ConvertAll(used, ms => ms / settings.Runs);
+    }
+
+    private async Task<double[]> MeasureCpuMsAsync(int[] processes, Func<Task> work)
+    {
+        var meters = Array.ConvertAll(processes, process => new ServerMeter(process, home));
+        var before = Array.ConvertAll(meters, meter => meter.CpuMs);
+        await work();
+        return [.. meters.Zip(before, (meter, start) => meter.CpuMs - start)];
     }
 
     private async Task<List<Figure>> MeasureTenantsAsync()
@@ -196,5 +231,5 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
 
     private sealed record RunCost(double CpuMs, double StoredKilobytes);
 
-    private sealed record Load(double LeaderMs, double TotalMs, double DatabaseMs, double PerSecond);
+    private sealed record Load(double PerSecond, double CpuMs, double DatabaseMs, double MinUsedPercent);
 }
