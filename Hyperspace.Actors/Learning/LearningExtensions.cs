@@ -1,3 +1,4 @@
+using System.Reflection;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
@@ -165,7 +166,7 @@ public static class LearningExtensions
             counter.Add(system, () => playbooks.ListLoaded(ProjectScope.Unrestricted).Select(playbook => (playbook.TaskType, measure(playbook.Holdout))));
     }
 
-    /// <summary>Registers the run store and its users. Some constructors are internal, so the container needs factories.</summary>
+    /// <summary>Registers the run store and its users.</summary>
     private static void AddRuns(IServiceCollection services)
     {
         services.AddSingleton(s => new RunFile(s.GetRequiredService<PeerOptions>().DataDirectory));
@@ -186,92 +187,58 @@ public static class LearningExtensions
         services.AddSingleton<RunEffects>();
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<LeaderAgents>(s));
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<RunCopies>(s, Runs(s).Self, s.GetRequiredService<PeerOptions>().Learning.Experience));
-        services.AddSingleton(s => new RunInventory(
-            Runs(s).Self,
-            Log(s),
-            s.GetRequiredService<RunCopies>(),
-            s.GetRequiredService<RecordStore>(),
-            Runs(s).Access.Directory
-        ));
-        services.AddSingleton(s => new ReviewDesk(Log(s), s.GetRequiredService<RunInventory>()));
-        services.AddSingleton(s => new RunEraser(
-            Log(s),
-            s.GetRequiredService<RunInventory>(),
-            s.GetRequiredService<RunCopies>(),
-            s.GetRequiredService<RunEffects>(),
-            s.GetRequiredService<IRunTraces>(),
-            s.GetRequiredService<FeedbackRecords>(),
-            s.GetServices<IErasureParticipant>(),
-            Runs(s)
-        ));
+        services.AddSingleton(s => Create<RunInventory>(s, Runs(s).Self));
+        services.AddSingleton(s => Create<ReviewDesk>(s));
+        services.AddSingleton(s => Create<RunEraser>(s));
         services.AddSingleton(s => new PlaybookInventory(View(s), s.GetRequiredService<ContextBuilder>(), Log(s), Runs(s).Records, Runs(s).Access)
         {
             Reflects = s.GetRequiredService<PeerOptions>().Learning.MaxReflectionTokens > 0,
         });
-        services.AddSingleton(s => new ContextBuilder(
-            s.GetRequiredService<LessonSelector>(),
-            View(s).Catalog,
-            s.GetRequiredService<ContextLog>(),
-            Runs(s).Access.Directory,
-            s.GetRequiredService<LessonOutcomes>(),
-            new HoldoutGroups(Log(s)),
-            s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0,
-            Runs(s).Time
-        ));
+        services.AddSingleton(s => Create<ContextBuilder>(s, new HoldoutGroups(Log(s)), s.GetRequiredService<PeerOptions>().Learning.HoldoutPercent / 100.0));
         services.AddSingleton<RunRater>().AddSingleton<FeedbackRecords>().AddSingleton<FeedbackExchange>();
         services.AddSingleton<LocalLeader>().AddSingleton<ILeaderState>(s => s.GetRequiredService<LocalLeader>());
-        services.AddSingleton(s => new AgentService(
-            s.GetRequiredService<RunRecorder>(),
-            s.GetRequiredService<RunRater>(),
-            s.GetRequiredService<LocalLeader>(),
-            s.GetRequiredService<ILogger<AgentService>>()
-        ));
+        services.AddSingleton(s => Create<AgentService>(s, s.GetRequiredService<LocalLeader>()));
 
         static IRunStore Log(IServiceProvider provider) => provider.GetRequiredService<IRunStore>();
         static LessonProjection View(IServiceProvider provider) => provider.GetRequiredService<LessonProjection>();
         static TrajectoryServices Runs(IServiceProvider provider) => provider.GetRequiredService<TrajectoryServices>();
     }
 
-    /// <summary>Registers the catalog and its readers. Their constructors are internal, like the catalog, so the container needs factories.</summary>
+    /// <summary>Registers the catalog and its readers.</summary>
     internal static IServiceCollection AddLessons(this IServiceCollection services)
     {
         services.AddSingleton(CreateRunServices);
         AddRuns(services);
-        services.AddSingleton(s => new ContextLog(
-            s.GetRequiredService<RunFile>().Database,
-            s.GetRequiredService<OutcomeLog>(),
-            s.GetRequiredService<TimeProvider>()
-        ));
-        services.AddSingleton(s => new LessonProjection(
-            s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
-            s.GetRequiredService<RecordStore>(),
-            s.GetRequiredService<RecordExchange>(),
-            Peers(s),
-            Catalog(s),
-            s.GetRequiredService<OutcomeLog>(),
-            s.GetRequiredService<ILogger<LessonProjection>>()
-        ));
+        services.AddSingleton(s => Create<ContextLog>(s, s.GetRequiredService<RunFile>().Database));
+        services.AddSingleton(s =>
+            Create<LessonProjection>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<ILogger<LessonProjection>>())
+        );
         services.AddSingleton<RunEntries>();
-        services.AddSingleton(s => new LessonSubscriptions(s.GetRequiredService<PublicExchange>(), s.GetRequiredService<LessonProjection>()));
+        services.AddSingleton(s => Create<LessonSubscriptions>(s));
         services.AddSingleton<LessonCatalog>();
         services.AddSingleton<ErrorLog>();
         services.AddSingleton<HookAdvisor>();
-        services.AddSingleton(s => new LessonInventory(Catalog(s), Peers(s)));
+        services.AddSingleton(s => Create<LessonInventory>(s));
         services.AddSingleton(s => new RecallSearch(
-            Catalog(s),
-            Peers(s),
+            s.GetRequiredService<LessonCatalog>(),
+            s.GetRequiredService<IPeerDirectory>(),
             s.GetRequiredService<TimeProvider>(),
             s.GetService<VectorStore>(),
             s.GetService<ILogger<RecallSearch>>()
         ));
-        services.AddSingleton(s => new LessonSelector(Catalog(s), Search(s), Peers(s)));
-        services.AddSingleton(s => new LessonConflicts(Search(s), Catalog(s), Peers(s)));
-        services.AddSingleton(s => new LessonOutcomes(s.GetRequiredService<OutcomeLog>(), Catalog(s), Peers(s), Search(s), s.GetRequiredService<ErrorLog>()));
+        services.AddSingleton(s => Create<LessonSelector>(s));
+        services.AddSingleton(s => Create<LessonConflicts>(s));
+        services.AddSingleton(s => Create<LessonOutcomes>(s));
         return services;
+    }
 
-        static LessonCatalog Catalog(IServiceProvider provider) => provider.GetRequiredService<LessonCatalog>();
-        static IPeerDirectory Peers(IServiceProvider provider) => provider.GetRequiredService<IPeerDirectory>();
-        static RecallSearch Search(IServiceProvider provider) => provider.GetRequiredService<RecallSearch>();
+    /// <summary>Calls a type's constructor with the given arguments, and services for the others. The container calls only public constructors.</summary>
+    private static T Create<T>(IServiceProvider services, params object[] given)
+    {
+        var constructor = typeof(T).GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).Single();
+        var types = constructor.GetParameters().Select(parameter => parameter.ParameterType);
+        var arguments = types.Select(type => Array.Find(given, type.IsInstanceOfType) ?? services.GetRequiredService(type));
+        return (T)constructor.Invoke(BindingFlags.DoNotWrapExceptions, binder: null, [.. arguments], culture: null);
     }
 
     private static TrajectoryServices CreateRunServices(IServiceProvider services)

@@ -27,7 +27,7 @@ public sealed class AgentService
     private readonly ILeader _leader;
     private readonly ILogger _log;
 
-    internal AgentService(RunRecorder recorder, RunRater rater, ILeader leader, ILogger log)
+    internal AgentService(RunRecorder recorder, RunRater rater, ILeader leader, ILogger<AgentService> log)
     {
         _recorder = recorder;
         _rater = rater;

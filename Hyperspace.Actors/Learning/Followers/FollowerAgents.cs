@@ -34,7 +34,7 @@ public sealed class FollowerAgents : IDisposable
     private readonly PostgresRunDatabase _database;
     private readonly SqlRunStore _store;
     private readonly RunRecorder _recorder;
-    private readonly ILogger _log;
+    private readonly ILogger<AgentService> _log;
     private readonly LessonSnapshots _snapshots;
     private readonly HoldoutGroups _groups;
     private readonly LearningAccess _access;
