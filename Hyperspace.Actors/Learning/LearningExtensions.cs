@@ -209,7 +209,7 @@ public static class LearningExtensions
     {
         services.AddSingleton(CreateRunServices);
         AddRuns(services);
-        services.AddSingleton(s => Create<ContextLog>(s, s.GetRequiredService<RunFile>().Database));
+        services.AddSingleton(s => ActivatorUtilities.CreateInstance<ContextLog>(s, s.GetRequiredService<RunFile>().Database));
         services.AddSingleton(s =>
             Create<LessonProjection>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<ILogger<LessonProjection>>())
         );
