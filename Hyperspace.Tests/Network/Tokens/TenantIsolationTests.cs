@@ -233,7 +233,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             await CallAsync(_acme, new SelfImprovingRecordTrajectory(Acme, [new(tool, Ok: false)], 0, ToJson(Topic)));
         }
 
-        Assert.Equal(made + 1, (await _peer.CallAsync(new MatrixFeedback(1, tool, Topic))).Outcomes);
+        Assert.Equal(made + 1, (int)(await _peer.CallAsync(new MatrixFeedback(1, tool, Topic))).Outcomes);
     }
 
     [Fact]

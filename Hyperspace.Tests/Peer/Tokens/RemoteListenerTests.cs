@@ -160,8 +160,8 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
 
     [Theory]
     [InlineData(0)]
-    [InlineData(975)]
-    [InlineData(990)]
+    [InlineData(6975)]
+    [InlineData(6990)]
     public async Task Long_result_is_cut_without_a_warning_and_without_a_part_of_a_credential(int offset)
     {
         var tenant = await CreateTenantAsync($"reader-{offset}");
@@ -171,7 +171,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
 
         var stored = $"{(await Owner.CallAsync(new RunsList(Id: recorded.RunId)))[0].Steps[0].Output}";
         Assert.Empty(recorded.Warnings);
-        Assert.InRange(stored.Length, 950, 1020);
+        Assert.InRange(stored.Length, 6950, 7020);
         Assert.DoesNotContain("4539", stored);
     }
 
