@@ -932,28 +932,11 @@ class ErasedRuns(Record):
     """The data that the erasure did not reach, each with its reason."""
 
 
-class ErrorTrend(Record):
-    """How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it."""
-
-    errors_before: int
-    """The number of sessions with the error before the lesson was written."""
-    sessions_before: int
-    """The number of all sessions before the lesson."""
-    errors_after: int
-    """The number of later sessions with the error."""
-    sessions_after: int
-    """The number of all later sessions."""
-    verdict: str
-    """"rarer" (significantly), "persists" (in sessions that had the lesson) or "inconclusive"."""
-
-
 class EvidenceCounts(Record):
     """The events that hooks and MCP observed."""
 
     shown: int
     """The number of deliveries to agents."""
-    recurred: int
-    """The number of sessions that met a lesson's error after receiving the lesson."""
     stopped: int
     """The number of actions that a hook stopped."""
     changed: int
@@ -1340,8 +1323,6 @@ class Lesson(Record):
     """The lesson's search phrases. Absent if it has none."""
     evidence: Optional[EvidenceCounts]
     """The observations of about the last 90 days, on this peer and in the lesson's circle."""
-    trend: Optional[ErrorTrend]
-    """The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session."""
     sources: Optional[List[str]]
     """The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get."""
     reason: Optional[str]
@@ -1370,6 +1351,8 @@ class Lesson(Record):
     buyers: Optional[int]
     """In a lesson for a tool's buyers, the number of buyers whose repaired calls taught it, or 0 if you wrote it. Absent otherwise. Such
     a lesson has the audience "buyers", and the Unix epoch as its time."""
+    reviewer: Optional[str]
+    """The name of the review link through which the lesson was written. Otherwise absent."""
 
 
 class LessonCheck(Record):
@@ -1392,25 +1375,6 @@ class LessonConflict(Record):
     """The earlier lesson's text."""
 
 
-class LessonEvent(Record):
-    """The delivery of a lesson, or the first occurrence of an error in a session."""
-
-    at: str
-    """The time."""
-    occasion: str
-    """"error", or the moment of a delivery: "opening", "prompt", "action", "failure" or "request"."""
-    text: str
-    """The lesson's text, or the redacted error line."""
-    session: str
-    """The agent's session ID, or an empty string if it is unknown."""
-    project: str
-    """The session's repository, or an empty string if it is unknown."""
-    lesson_id: Optional[str]
-    """The delivered lesson. Absent for an error."""
-    result: Optional[str]
-    """"recurred" if the lesson's error followed. For a stopped action, "changed", "repeated" or just "stopped". Otherwise absent."""
-
-
 class LessonPage(Record):
     """A page of lessons."""
 
@@ -1430,14 +1394,10 @@ class LessonStatistics(Record):
     """The sums, including those of lessons that were deleted since."""
     days: List[DailyEvidence]
     """The sums of each day, oldest first."""
-    most_useful: List[Lesson]
-    """The lessons whose errors became significantly rarer."""
     failures: List[RecurringFailure]
     """This peer's most frequent errors that no lesson quotes."""
     held: int
     """The number of lessons that await a person."""
-    ineffective: int
-    """The number of lessons that were retired because agents kept meeting their errors."""
     conflicting: int
     """The number of lessons that have unresolved conflicts."""
     reflection_tokens: int
@@ -2774,6 +2734,8 @@ class TokenInfo(Record):
     """The tools that were named for the token, or null."""
     warnings: Optional[List[str]]
     """After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null."""
+    lessons: Optional[List[str]]
+    """After revoking a review link, the IDs of the remaining lessons that it wrote or taught. Otherwise null."""
 
 
 class Tool(Record):
@@ -3124,9 +3086,9 @@ Fetched._records = {"receipt": FetchReceipt}
 FollowedTaskType._records = {"subscriptions": LessonSubscription}
 Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
-Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "trend": ErrorTrend, "before": LessonTrigger, "check": LessonCheck}
+Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "before": LessonTrigger, "check": LessonCheck}
 LessonPage._records = {"lessons": Lesson, "publicLessons": PublicBullet}
-LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
+LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}
@@ -3201,7 +3163,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "ledger.statement",
         "ledger.today",
         "lessons.add",
-        "lessons.events",
         "lessons.get",
         "lessons.list",
         "lessons.pending",

@@ -104,7 +104,6 @@ export const methods = {
   "ledger.today": true,
   "lessons.add": true,
   "lessons.delete": false,
-  "lessons.events": true,
   "lessons.get": true,
   "lessons.list": true,
   "lessons.pending": true,
@@ -335,8 +334,6 @@ export interface Api {
     add(params: LessonsAddParams, options?: CallOptions): Promise<Lesson>
     /** Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only. */
     delete(params: LessonsDeleteParams, options?: CallOptions): Promise<Retraction>
-    /** Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an error. */
-    events(params?: LessonsEventsParams, options?: CallOptions): Promise<LessonEvent[]>
     /** Returns a lesson. */
     get(params: LessonsGetParams, options?: CallOptions): Promise<Lesson>
     /** Lists the lessons of this peer, its circles and its trusted peers. */
@@ -1114,20 +1111,6 @@ export interface LessonsDeleteParams {
   id: string
 }
 
-/** The parameters of lessons.events. */
-export interface LessonsEventsParams {
-  /** Only this lesson's deliveries and errors. An ID or a unique prefix. */
-  id?: string | null | undefined
-  /** Only the occurrences of this error, as playbook.status lists it. */
-  error?: string | null | undefined
-  /** Only the deliveries with this result. "stopped" includes "changed" and "repeated". */
-  result?: "recurred" | "stopped" | "changed" | "repeated" | null
-  /** Only the events of this UTC day, as YYYY-MM-DD. */
-  day?: string | null | undefined
-  /** The maximum number of events. Default: 200. */
-  limit?: number | null | undefined
-}
-
 /** The parameters of lessons.get. */
 export interface LessonsGetParams {
   /** The lesson's ID, or a unique prefix of at least 6 characters. */
@@ -1155,7 +1138,7 @@ export interface LessonsListParams {
   /** The order: best or worst evidence first, most deliveries first, or by name. The default is newest first. */
   sort?: "useful" | "failing" | "shown" | "author" | "audience" | null | undefined
   /** Selects the lessons whose stage has this reason. */
-  reason?: "awaits-check" | "awaits-person" | "awaits-review" | "disputed" | "failed-check" | "frozen" | "ineffective" | "missing-file" | "outvoted" | "rejected" | "replaced" | "suspended" | null | undefined
+  reason?: "awaits-check" | "awaits-person" | "awaits-review" | "disputed" | "failed-check" | "frozen" | "missing-file" | "outvoted" | "rejected" | "replaced" | "suspended" | null | undefined
   /** Selects the lessons about the tool with this ID. For your buyers' lessons, its name suffices. */
   tool?: string | null | undefined
   /** Whether to also return strangers' lessons of the task type, or of "general". A dashboard session may not. Default: false. */
@@ -2962,26 +2945,10 @@ export interface ErasedRuns {
   left: string[]
 }
 
-/** How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it. */
-export interface ErrorTrend {
-  /** The number of sessions with the error before the lesson was written. */
-  errorsBefore: number
-  /** The number of all sessions before the lesson. */
-  sessionsBefore: number
-  /** The number of later sessions with the error. */
-  errorsAfter: number
-  /** The number of all later sessions. */
-  sessionsAfter: number
-  /** "rarer" (significantly), "persists" (in sessions that had the lesson) or "inconclusive". */
-  verdict: string
-}
-
 /** The events that hooks and MCP observed. */
 export interface EvidenceCounts {
   /** The number of deliveries to agents. */
   shown: number
-  /** The number of sessions that met a lesson's error after receiving the lesson. */
-  recurred: number
   /** The number of actions that a hook stopped. */
   stopped: number
   /** The number of stopped actions that the agent changed. */
@@ -3340,8 +3307,6 @@ export interface Lesson {
   appliesWhen?: string[]
   /** The observations of about the last 90 days, on this peer and in the lesson's circle. */
   evidence?: EvidenceCounts | null
-  /** The frequency of the error that the lesson quotes. Absent if the error has not occurred in any session. */
-  trend?: ErrorTrend | null
   /** The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get. */
   sources?: string[] | null
   /** The stage's reason, as in lessons.list, or null if nothing restricts the lesson. An active lesson that "awaits-review" reaches only its author's agents. */
@@ -3368,6 +3333,8 @@ export interface Lesson {
   subscribed?: boolean
   /** In a lesson for a tool's buyers, the number of buyers whose repaired calls taught it, or 0 if you wrote it. Absent otherwise. Such a lesson has the audience "buyers", and the Unix epoch as its time. */
   buyers?: number
+  /** The name of the review link through which the lesson was written. Otherwise absent. */
+  reviewer?: string | null
 }
 
 /** The circle's latest runs to which a lesson from feedback applies. They decide whether it is active. */
@@ -3388,24 +3355,6 @@ export interface LessonConflict {
   text: string
 }
 
-/** The delivery of a lesson, or the first occurrence of an error in a session. */
-export interface LessonEvent {
-  /** The time. */
-  at: string
-  /** "error", or the moment of a delivery: "opening", "prompt", "action", "failure" or "request". */
-  occasion: string
-  /** The lesson's text, or the redacted error line. */
-  text: string
-  /** The agent's session ID, or an empty string if it is unknown. */
-  session: string
-  /** The session's repository, or an empty string if it is unknown. */
-  project: string
-  /** The delivered lesson. Absent for an error. */
-  lessonId?: string | null
-  /** "recurred" if the lesson's error followed. For a stopped action, "changed", "repeated" or just "stopped". Otherwise absent. */
-  result?: string | null
-}
-
 /** A page of lessons. */
 export interface LessonPage {
   /** The lessons. */
@@ -3422,14 +3371,10 @@ export interface LessonStatistics {
   total: EvidenceCounts
   /** The sums of each day, oldest first. */
   days: DailyEvidence[]
-  /** The lessons whose errors became significantly rarer. */
-  mostUseful: Lesson[]
   /** This peer's most frequent errors that no lesson quotes. */
   failures: RecurringFailure[]
   /** The number of lessons that await a person. */
   held: number
-  /** The number of lessons that were retired because agents kept meeting their errors. */
-  ineffective: number
   /** The number of lessons that have unresolved conflicts. */
   conflicting: number
   /** The tokens with which models drew and audited lessons. */
@@ -4670,6 +4615,8 @@ export interface TokenInfo {
   tools?: string[] | null
   /** After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null. */
   warnings?: string[] | null
+  /** After revoking a review link, the IDs of the remaining lessons that it wrote or taught. Otherwise null. */
+  lessons?: string[] | null
 }
 
 /** A tool offered by this peer or another peer. */

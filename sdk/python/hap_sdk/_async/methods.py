@@ -918,27 +918,6 @@ class LessonsMethods(Methods):
         params = {"id": id}
         return await self._caller.call("lessons.delete", params, api.Retraction)
 
-    async def events(
-        self,
-        *,
-        id: Optional[str] = None,
-        error: Optional[str] = None,
-        result: Optional[Literal["recurred", "stopped", "changed", "repeated", None]] = None,
-        day: Optional[str] = None,
-        limit: Optional[int] = None,
-    ) -> List[api.LessonEvent]:
-        """Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an
-        error.
-
-        id: Only this lesson's deliveries and errors. An ID or a unique prefix.
-        error: Only the occurrences of this error, as playbook.status lists it.
-        result: Only the deliveries with this result. "stopped" includes "changed" and "repeated".
-        day: Only the events of this UTC day, as YYYY-MM-DD.
-        limit: The maximum number of events. Default: 200.
-        """
-        params = {"id": id, "error": error, "result": result, "day": day, "limit": limit}
-        return await self._caller.call("lessons.events", params, api.LessonEvent)
-
     async def get(self, id: str) -> api.Lesson:
         """Returns a lesson.
 
@@ -959,7 +938,7 @@ class LessonsMethods(Methods):
         author: Optional[str] = None,
         evidence: Optional[Literal["helpful", "failing", "unused", "conflicting"]] = None,
         sort: Optional[Literal["useful", "failing", "shown", "author", "audience"]] = None,
-        reason: Optional[Literal["awaits-check", "awaits-person", "awaits-review", "disputed", "failed-check", "frozen", "ineffective", "missing-file", "outvoted", "rejected", "replaced", "suspended"]] = None,
+        reason: Optional[Literal["awaits-check", "awaits-person", "awaits-review", "disputed", "failed-check", "frozen", "missing-file", "outvoted", "rejected", "replaced", "suspended"]] = None,
         tool: Optional[str] = None,
         include_public: Optional[bool] = None,
         for_buyers: Optional[bool] = None,
