@@ -200,8 +200,8 @@ public static class ToolsExtensions
             peers: resolver.GetService<IPeerDirectory>()
         );
         system.CloseAfterTermination(prices.Dispose);
-        resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices);
         var seller = Seller.Create(system, resolver, peer, catalog);
+        resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices, seller.Slots);
         var slots = new SlotRpc(seller);
         var queue = new CallQueue(system.StartChild(Component.Tools, ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync)), "queue"));
         store.Changed += queue.OnProvidersChanged;

@@ -20,12 +20,14 @@ public sealed record LedgerBalances([MaxLength(240)] string? Prefix = null, [Max
 /// <param name="Currency">Returns only lines in this currency.</param>
 /// <param name="After">The cursor after which to continue. Pass the next field of the previous page.</param>
 /// <param name="Limit">The maximum number of lines to return.</param>
-[Method("ledger.statement", Allow.Owner, ResultText.Trusted), Repeatable]
+/// <param name="Latest">Whether to return the last page instead of the first.</param>
+[Method("ledger.statement", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record LedgerStatement(
     [MaxLength(240)] string Account,
     [MaxLength(32)] string? Currency = null,
     [MaxLength(32)] string? After = null,
-    [Range(1, 1000)] int Limit = 100
+    [Range(1, 1000)] int Limit = 100,
+    bool Latest = false
 ) : IRequest<AccountStatement>;
 
 /// <summary>Lists the lines of all ledger accounts, oldest first. Fails with CONFLICT if the line at the cursor has been compacted in the meantime.</summary>

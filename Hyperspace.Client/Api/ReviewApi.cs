@@ -77,12 +77,14 @@ public sealed record ReviewDecide([MaxLength(64)] string Id, [MaxLength(2048)] s
 /// <param name="Run">The run to rate, without its lessons and its feedback. Null if none is waiting.</param>
 /// <param name="Earlier">The calls of the conversation's earlier runs, if this peer can identify them.</param>
 /// <param name="Corrections">The latest 20 runs that the caller corrected or failed, newest first.</param>
+/// <param name="Waiting">The number of runs that await a rating and were not skipped, up to 1,000.</param>
 /// <param name="Notice">The remedy if runs are waiting outside the link's audience, or null.</param>
 public sealed record ReviewQueue(
     string? Reviewer,
     Run? Run,
     IReadOnlyList<TurnCalls> Earlier,
     IReadOnlyList<ReviewedCorrection> Corrections,
+    int Waiting,
     string? Notice = null
 );
 

@@ -217,7 +217,7 @@ public sealed record IncomingCall(
 /// <param name="Explain">
 /// Whether to return a Discovery object instead of an array. The object adds the number of tools found in each tier, and the reason for an empty result.
 /// </param>
-[Method("tool.discover", Allow.Agent, ResultText.HasOrigin), Repeatable]
+[Method("tool.discover", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record ToolDiscover(
     [MaxLength(2048)] string? Query = null,
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null,
@@ -439,6 +439,7 @@ public sealed record ToolName(string ToolId);
 /// <param name="Annotations">The annotations that the tool's MCP server declares. Absent if there are none.</param>
 /// <param name="NoRefunds">True if the provider charges for failed calls. Absent otherwise.</param>
 /// <param name="Unavailable">True if the tool's backend is down, so that a search finds it only by its exact name. Absent otherwise.</param>
+/// <param name="Load">The use of the tool's slots. Present only in tool.list, for this peer's programs and servers.</param>
 public sealed record Tool(
     string Id,
     string Name,
@@ -457,8 +458,15 @@ public sealed record Tool(
     string Audience,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DeclaredAnnotations? Annotations = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? NoRefunds = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Unavailable = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? Unavailable = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ToolLoad? Load = null
 );
+
+/// <summary>The use of a backend's slots in this process. The tools of one MCP or HTTP server share them.</summary>
+/// <param name="Busy">The number of slots that calls hold.</param>
+/// <param name="Slots">The number of slots, which is 0 if no program is connected.</param>
+/// <param name="Waiting">The number of requests for a slot. Callers queue their further calls themselves.</param>
+public sealed record ToolLoad(int Busy, int Slots, int Waiting);
 
 /// <summary>The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none.</summary>
 /// <param name="Title">The tool's display name.</param>

@@ -30,7 +30,8 @@ public static class LedgerCommands
     /// <param name="Currency">The currency to filter by, or null for all currencies.</param>
     /// <param name="After">The cursor after which to continue, or 0 to start at the first line.</param>
     /// <param name="Limit">The maximum number of lines to return, from 1 to 1000.</param>
-    public sealed record GetStatement(string Account, string? Currency, long After, int Limit);
+    /// <param name="Latest">Whether to return the last page instead of the first.</param>
+    public sealed record GetStatement(string Account, string? Currency, long After, int Limit, bool Latest = false);
 
     /// <summary>
     /// Gets the lines of all accounts, oldest first. Replies with <see cref="LedgerLines"/>, or with a CONFLICT <see cref="Refusal"/> if the line at the cursor

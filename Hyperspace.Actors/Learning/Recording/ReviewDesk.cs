@@ -29,6 +29,7 @@ public sealed class ReviewDesk
     private const int MaxSearchedRuns = 20_000;
     private const int MaxPrecedingRuns = 5_000;
     private const int MaxCandidates = 50;
+    private const int MaxCountedRuns = 1000;
     private const int MaxCorrections = 20;
 
     private readonly IRunStore _store;
@@ -41,15 +42,18 @@ public sealed class ReviewDesk
     }
 
     /// <summary>Returns the locator of one of the latest runs that no reviewer has rated, or null.</summary>
-    public string? FindNext(Reviewer reviewer, IEnumerable<string> skippedIds)
+    /// <returns>The run, and the number of waiting runs up to 1,000.</returns>
+    public (string? Id, int Waiting) FindNext(Reviewer reviewer, IEnumerable<string> skippedIds)
     {
         var skipped = skippedIds.Select(RunKeys.GetLocator).ToHashSet();
         IEnumerable<string?> taskTypes = reviewer.Scope.TaskTypes ?? Enumerable.Repeat<string?>(null, 1);
-        var candidates = taskTypes.SelectMany(type => _runs.ListOwn(type).Take(MaxSearchedRuns).Where(IsWaiting).Take(MaxCandidates)).ToList();
+        var queues = taskTypes.Select(type => _runs.ListOwn(type).Take(MaxSearchedRuns).Where(IsWaiting).Take(MaxCountedRuns).ToList()).ToList();
+        var candidates = queues.SelectMany(queue => queue.Take(MaxCandidates)).ToList();
 
         // In one order, colleagues who work at the same time would all rate the same runs.
         var draw = RunKeys.HashToNumber(reviewer.Link, $"{reviewer.Rater}", $"{candidates.Sum(run => run.Number)}");
-        return candidates.Count == 0 ? null : candidates[(int)(draw % candidates.Count)].Locator;
+        var next = candidates.Count == 0 ? null : candidates[(int)(draw % candidates.Count)].Locator;
+        return (next, Math.Min(MaxCountedRuns, queues.Sum(queue => queue.Count)));
 
         bool IsWaiting(LoggedRun run) =>
             run is { AwaitsReview: true, Playbook.TaskType: not TaskTypes.Default } && run.IsIn(reviewer.Scope) && !skipped.Contains(run.Locator);

@@ -39,17 +39,19 @@ internal sealed class LedgerQueries(LedgerFile file)
     public IReadOnlyList<LedgerBalance> GetAccountBalances(string account) =>
         file.Prepared.Query("SELECT account, currency, debits, credits FROM balances WHERE account = $0 ORDER BY currency", ReadBalance, account);
 
-    /// <summary>Returns an account's lines after the specified cursor.</summary>
-    public LedgerStatement GetStatement(string account, string? currency, long after, int limit)
+    /// <summary>Returns an account's first or latest lines after the specified cursor.</summary>
+    public LedgerStatement GetStatement(string account, string? currency, long after, int limit, bool latest = false)
     {
-        var lines = ReadLines(
-            "l.account = $account AND ($currency = '' OR l.currency = $currency)",
-            after,
-            limit,
-            ("$account", account),
-            ("$currency", currency ?? "")
-        );
-        return new LedgerStatement(account, lines, lines.Count < limit ? 0 : lines[^1].Cursor);
+        const string Condition = "l.account = $account AND ($currency = '' OR l.currency = $currency)";
+        (string, object)[] parameters = [("$account", account), ("$currency", currency ?? "")];
+        if (latest)
+        {
+            const string Preceding = $"SELECT COALESCE((SELECT l.id FROM lines l WHERE {Condition} ORDER BY l.id DESC LIMIT 1 OFFSET $limit), 0)";
+            after = Math.Max(after, file.QueryInt64(Preceding, [("$limit", limit), .. parameters]));
+        }
+
+        var lines = ReadLines(Condition, after, limit, parameters);
+        return new LedgerStatement(account, lines, latest || lines.Count < limit ? 0 : lines[^1].Cursor);
     }
 
     /// <summary>Returns the lines of all accounts after a cursor, or null if compaction may have removed some of them since the cursor was issued.</summary>

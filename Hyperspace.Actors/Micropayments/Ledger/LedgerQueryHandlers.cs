@@ -17,7 +17,7 @@ internal static class LedgerQueryHandlers
         ValidateLimit(m.Limit)
         ?? ValidateName("account", m.Account)
         ?? ValidateCurrency(m.Currency)
-        ?? (object)queries.GetStatement(m.Account, m.Currency, m.After, m.Limit);
+        ?? (object)queries.GetStatement(m.Account, m.Currency, m.After, m.Limit, m.Latest);
 
     public static object Handle(LedgerQueries queries, LedgerCommands.GetLines m) =>
         ValidateLimit(m.Limit)

@@ -29,7 +29,13 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int? maxQueued = 
     private long _turn;
 
     /// <summary>Whether no slot is in use.</summary>
-    public bool IsIdle => Volatile.Read(ref _total) == 0;
+    public bool IsIdle => Running == 0;
+
+    /// <summary>The number of slots that are held.</summary>
+    public int Running => Volatile.Read(ref _total);
+
+    /// <summary>The number of requests that wait for a slot.</summary>
+    public int Queued => Volatile.Read(ref _queued);
 
     private IEnumerable<Caller> WaitingCallers => _callers.Values.Where(caller => caller.Waiting.Count > 0);
 

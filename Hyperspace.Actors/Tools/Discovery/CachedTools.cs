@@ -2,6 +2,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Prices;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
@@ -36,10 +37,17 @@ public sealed class CachedTools
     /// <summary>Returns the price of a tool that was last shown or paid, even if the tool has been withdrawn. Returns null if there is none.</summary>
     public ToolPrice? FindQuote(ToolId tool) => _source?.Prices.Find(tool);
 
-    /// <summary>Sets the source of the tools. Until it is set, no tool is known.</summary>
-    internal void SetSource(PeerServices peer, ToolCatalog catalog, CapabilityStore store, IPriceQuotes prices) => _source = new(peer, catalog, store, prices);
+    /// <summary>Returns the use of a tool's slots, or null if it has none on this peer.</summary>
+    public (int Busy, int Slots, int Waiting)? GetLoad(DiscoveredTool tool) =>
+        _source is { } source && tool.PeerId == source.Catalog.Self.ToString() && source.Catalog.FindRegistered(tool.Definition.Name) is { } own
+            ? source.Slots.GetLoad(tool.Definition.Name, own.Provider)
+            : null;
 
-    private sealed record Source(PeerServices Peer, ToolCatalog Catalog, CapabilityStore Store, IPriceQuotes Prices)
+    /// <summary>Sets the source of the tools. Until it is set, no tool is known.</summary>
+    internal void SetSource(PeerServices peer, ToolCatalog catalog, CapabilityStore store, IPriceQuotes prices, ToolSlots slots) =>
+        _source = new(peer, catalog, store, prices, slots);
+
+    private sealed record Source(PeerServices Peer, ToolCatalog Catalog, CapabilityStore Store, IPriceQuotes Prices, ToolSlots Slots)
     {
         public IEnumerable<DiscoveredTool> List(ProjectScope scope, Func<PeerId, bool> includes)
         {

@@ -38,15 +38,24 @@ internal sealed class ToolSlots
     /// <summary>Returns the slots of a tool, or null if its calls are not limited.</summary>
     public SlotPool? Find(string name, ToolProvider provider)
     {
-        if (provider.Type is not (McpRunner.TypeName or HttpRunner.TypeName))
+        if (FindServer(provider) is not { } server)
         {
             return IsProgram(provider) ? GetProgram(name).Pool : null;
         }
 
-        var isHttp = provider.Type == HttpRunner.TypeName;
-        var server = isHttp ? HttpRunner.GetOrigin(provider.Configuration) : McpToolConfiguration.Parse(provider.Configuration).Server;
         _cluster?.OnCallStarted();
-        return _servers.GetOrAdd((server, isHttp), static (key, self) => self.CreatePool(key.Name), this);
+        return _servers.GetOrAdd(server, static (key, self) => self.CreatePool(key.Name), this);
+    }
+
+    /// <summary>Returns the use of a tool's slots in this process, or null if it has none yet.</summary>
+    public (int Busy, int Slots, int Waiting)? GetLoad(string name, ToolProvider provider)
+    {
+        if (FindServer(provider) is { } server)
+        {
+            return _servers.TryGetValue(server, out var pool) ? (pool.Queue.Running, ToolLimits.SharedRunsPerServer, pool.Queue.Queued) : null;
+        }
+
+        return _programs.TryGetValue(name, out var program) ? (program.Pool.Queue.Running, program.Capacity, program.Pool.Queue.Queued) : null;
     }
 
     /// <summary>Returns the slots and the audience of a tool whose last program has just left and may be restarting, or null.</summary>
@@ -70,6 +79,14 @@ internal sealed class ToolSlots
             program.Pool.Queue.RejectAll();
         }
     }
+
+    private static (string Name, bool IsHttp)? FindServer(ToolProvider provider) =>
+        provider.Type switch
+        {
+            HttpRunner.TypeName => (HttpRunner.GetOrigin(provider.Configuration), true),
+            McpRunner.TypeName => (McpToolConfiguration.Parse(provider.Configuration).Server, false),
+            _ => null,
+        };
 
     private ProgramSlots GetProgram(string name) => _programs.GetOrAdd(name, static (_, time) => new ProgramSlots(time), _time);
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.State;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Dto = Hyperspace.Client.Api;
@@ -64,6 +65,12 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
 
     private void OnStepDone(SessionStepDone done)
     {
+        // A task's cost is the sum of its calls, which have their own events.
+        if (done.Step.Kind == StepKinds.Task)
+        {
+            return;
+        }
+
         var call = CreateNextEvent("call", done.Step.Name, GetRemoteProvider(done.Step.Name)) with
         {
             SessionId = done.SessionId.Value,

@@ -50,7 +50,7 @@ internal static class LedgerMethods
 
     private static async Task<Dto.AccountStatement> GetStatementAsync(PeerActors actors, Dto.LedgerStatement request, CancellationToken ct)
     {
-        var query = new LedgerCommands.GetStatement(request.Account, request.Currency, ParseCursor(request.After), request.Limit);
+        var query = new LedgerCommands.GetStatement(request.Account, request.Currency, ParseCursor(request.After), request.Limit, request.Latest);
         var statement = await actors.AskAsync<ActorKeys.Ledger, LedgerStatement>(query, cancellationToken: ct);
         return new Dto.AccountStatement(statement.Account, ApiResults.MapAll(statement.Lines, ToApi), FormatCursor(statement.Next));
     }

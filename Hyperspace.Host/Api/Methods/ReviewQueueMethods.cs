@@ -45,7 +45,8 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
             );
         }
 
-        var id = request.RunId ?? desk.FindNext(reviewer, request.Skipped ?? []);
+        var (next, waiting) = desk.FindNext(reviewer, request.Skipped ?? []);
+        var id = request.RunId ?? next;
         var run = id is null ? null : await FindRunAsync(id, scope);
         List<Dto.TurnCalls> earlier = [];
         foreach (var (turn, earlierId) in run is null ? [] : desk.FindEarlier(run.RunId!))
@@ -53,7 +54,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
             earlier.Add(new(turn, (await FindRunAsync(earlierId, scope))?.Steps ?? []));
         }
 
-        return new(link, run, earlier, corrections, Notice: run is null && link is not null ? ExplainOtherAudience(reviewer) : null);
+        return new(link, run, earlier, corrections, waiting, Notice: run is null && link is not null ? ExplainOtherAudience(reviewer) : null);
     }
 
     // A link keeps its audience when the peer enters a circle, but the agents' new runs go to that circle.
@@ -61,7 +62,7 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
     {
         var isLeftBehind = directory.FindCircle(reviewer.Scope.Audience) is null && !reviewer.Scope.IsPrivateProject;
         var circles = directory.Circles.Select(circle => reviewer with { Scope = new(circle.Audience) { TaskTypes = reviewer.Scope.TaskTypes } });
-        return isLeftBehind && circles.Any(moved => desk.FindNext(moved, []) is not null)
+        return isLeftBehind && circles.Any(moved => desk.FindNext(moved, []).Waiting > 0)
             ? $"Runs are waiting in a circle that this link does not open. Ask its sender to run: hyperspace token update {reviewer.Link} --circle CIRCLE"
             : null;
     }

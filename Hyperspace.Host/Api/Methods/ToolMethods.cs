@@ -57,7 +57,12 @@ internal static class ToolMethods
                     var tools = request.IncludeCircles
                         ? cached.ListTrusted(actors.Scope).Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member)
                         : (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct)).Tools;
-                    return ApiResults.MapAll(tools.Where(tool => actors.Scope.CanCall(tool.Definition.Audience)), tool => ApiResults.From(tool, directory));
+                    return ApiResults.MapAll(tools.Where(tool => actors.Scope.CanCall(tool.Definition.Audience)), tool =>
+                        ApiResults.From(tool, directory) with
+                        {
+                            Load = cached.GetLoad(tool) is var (busy, slots, waiting) ? new(busy, slots, waiting) : null,
+                        }
+                    );
                 }
             ),
             ApiMethod.Create(
@@ -132,6 +137,9 @@ internal static class ToolMethods
         )
         {
             MinScore = request.MinScore,
+
+            // Browsing must not raise the price that an agent's call may pay.
+            QuotesPrices = !RequestScope.Caller.IsDashboard,
         };
         var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, timeout + TimeoutMargin, ct);
         var tools = ApiResults.MapAll(found.Tools, tool => ApiResults.From(tool, directory));

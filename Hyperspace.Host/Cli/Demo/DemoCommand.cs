@@ -56,8 +56,16 @@ internal static class DemoCommand
 
     private static async Task StayOpenAsync(ApiClient buyer, string directory, CancellationToken cancellationToken)
     {
-        var link = await buyer.CallAsync(new DashboardLink(), cancellationToken);
-        Terminal.Error.WriteLine(Browser.TryOpen(link.Url) ? $"Opened Alice's dashboard: {link.Url}" : $"Open Alice's dashboard: {link.Url}");
+        var url = (await buyer.CallAsync(new DashboardLink(), cancellationToken)).Url;
+
+        // Strangers publish no names, so the link gives the browser their nicknames.
+        foreach (var name in (string[])["bob", "carol"])
+        {
+            using var worker = ApiClient.ForDataDirectory(Path.Combine(directory, name));
+            url += $"&{(await worker.CallAsync(new NodeNames(), cancellationToken)).Single(peer => peer.IsSelf).PeerId}={name}";
+        }
+
+        Terminal.Error.WriteLine(Browser.TryOpen(url) ? $"Opened Alice's dashboard: {url}" : $"Open Alice's dashboard: {url}");
         Terminal.Error.WriteLine(
             $"The link works once. For any peer's dashboard, name its folder: hyperspace dashboard --data {Path.Combine(directory, "bob")}"
         );

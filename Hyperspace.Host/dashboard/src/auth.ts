@@ -1,4 +1,5 @@
 // `hyperspace dashboard` puts a one-time code in the URL fragment. The browser sends the code only in the request that exchanges it for a session.
+import { saveNickname } from './nicknames'
 
 const keyName = 'hyperspace-key'
 const raterName = 'hyperspace-rater'
@@ -20,12 +21,14 @@ export async function provenToken(): Promise<string | null> {
 
 /** Exchanges the code in the URL for a session. Returns false if the code is used or expired, or null if the URL has no code. */
 export async function signIn(): Promise<boolean | null> {
-  const code = /^#code=([\w-]+)$/.exec(location.hash)?.[1]
+  const [, code, nicknames] = /^#code=([\w-]+)(&.+)?$/.exec(location.hash) ?? []
   if (!code) return null
   history.replaceState(null, '', location.pathname)
   const response = await fetch('/dashboard/session', { method: 'POST', body: code })
   if (!response.ok) return false
   localStorage.setItem(keyName, await response.text())
+  // The demo's link names its peers, which are strangers.
+  new URLSearchParams(nicknames).forEach((name, peerId) => saveNickname(peerId, name))
   return true
 }
 

@@ -1,8 +1,8 @@
 import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
-import { type Query, names } from './data'
-import { amount, date, shortDate, shortPeer } from './format'
+import { type Query, nameOf, names } from './data'
+import { amount, date, number, shortDate, shortPeer } from './format'
 
 /** A titled section of a view. */
 export function Card(props: { title: string; note?: ComponentChildren; class?: string; children: ComponentChildren }) {
@@ -32,17 +32,24 @@ export function QueryResult<T>(props: { of: Query<T>; children(data: T): Compone
   return props.of.error ? <p class="error">{props.of.error}</p> : <div class="waiting" aria-label="Loading" />
 }
 
-/** A tile with one figure from a query. */
-export function Figure<T>({ title, of: { data, error }, detail, children }: { title: string; of: Query<T>; detail(data: T): string; children(data: T): ComponentChildren }) {
+/** A row of large figures by their titles. A figure that is zero or missing is left out. */
+export function Stats({ of }: { of: Record<string, ComponentChildren> }) {
   return (
-    <div>
-      <dt>{title}</dt>
-      <dd>
-        {data !== undefined ? children(data) : error ? '–' : '…'}
-        <small class="detail">{data !== undefined ? detail(data) : (error ?? '\u00a0')}</small>
-      </dd>
-    </div>
+    <dl class="stats">
+      {Object.entries(of).filter(([, value]) => value).map(([title, value]) => (
+        <div key={title}>
+          <dt>{title}</dt>
+          <dd>{typeof value === 'number' ? number(value) : value}</dd>
+        </div>
+      ))}
+    </dl>
   )
+}
+
+/** A peer's initial, in a color that its ID selects. */
+export function Avatar({ id }: { id: string }) {
+  const hue = [...id].reduce((hash, letter) => (hash * 37 + letter.charCodeAt(0)) % 359, 0)
+  return <span class="avatar" aria-hidden="true" style={{ '--hue': String(hue) }} data-initial={/[\p{L}\d]/u.exec(nameOf(id))?.[0]} />
 }
 
 /** A lesson's text, with the parts between backticks as code. */

@@ -26,14 +26,14 @@ export function shortDate(at: string, now: number): string {
   return oldDates.format(new Date(at))
 }
 
-/** Returns the start of today in UTC. The ledger also groups by UTC day. */
-export const today = (): string => new Date().toISOString().slice(0, 10) + 'T00:00:00Z'
+/** Returns today's date in UTC. The ledger also groups by UTC day. */
+export const today = (): string => new Date().toISOString().slice(0, 10)
 
 /** Shortens a peer ID to its last characters, because all peer IDs share a prefix. */
 export const shortPeer = (id: string): string => (id.length > 12 ? '…' + id.slice(-6) : id)
 
-/** Returns the name part of a tool ID (PEER/NAME). */
-export const toolName = (id: string): string => id.slice(id.indexOf('/') + 1)
+/** Returns the name part of a tool ID (PEER/NAME), or a worker's task type. */
+export const toolName = (id: string): string => id.slice(id.indexOf('/') + 1).replace(/^task\./, '')
 
 /** Formats a size with decimal units, as the command line does. */
 export function bytes(count: number): string {

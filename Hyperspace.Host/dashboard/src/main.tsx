@@ -8,6 +8,7 @@ import { Circles } from './views/circles'
 import { Health } from './views/health'
 import { LessonPages } from './views/lesson'
 import { Memory } from './views/memory'
+import { Network } from './views/network'
 import { Overview } from './views/overview'
 import { Review } from './views/review'
 import { Runs } from './views/runs'
@@ -18,21 +19,33 @@ import { Tasks } from './views/tasks'
 import { Tools } from './views/tools'
 import { Wallet } from './views/wallet'
 
-const views = [
-  { name: '', title: 'Overview', icon: 'M3 10a7 7 0 1 0 14 0 7 7 0 0 0-14 0M10 10 5.5 6M10 10l5-2M10 10l2 5.5', View: Overview },
-  { name: 'lessons', title: 'Lessons', icon: 'M4 4.5h5a1 1 0 0 1 1 1v10a1 1 0 0 0-1-1H4zM16 4.5h-5a1 1 0 0 0-1 1v10a1 1 0 0 1 1-1h5z', View: LessonPages },
-  { name: 'runs', title: 'Runs', icon: 'M6 4.5v11l9-5.5z', View: Runs },
-  { name: 'review', title: 'Review', icon: 'M4 10.5l4 4 8-9', View: Review },
-  { name: 'skills', title: 'Skills', icon: 'M3 5.5h5l1.5 2H17v8H3zM7.5 11.5l2 2 3-3.5', View: Skills },
-  { name: 'memory', title: 'Memory', icon: 'M9 4a5 5 0 1 0 0 10A5 5 0 0 0 9 4M12.7 12.7 16.5 16.5', View: Memory },
-  { name: 'circles', title: 'Circles', icon: 'M2.5 10a5 5 0 1 0 10 0 5 5 0 0 0-10 0M7.5 10a5 5 0 1 0 10 0 5 5 0 0 0-10 0', View: Circles },
-  { name: 'tools', title: 'Tools', icon: 'M4 6.5h12M4 10h12M4 13.5h7', View: Tools },
-  { name: 'sessions', title: 'Sessions', icon: 'M3.5 5.5h13v9h-13zM3.5 8.5h13M6.5 12h3', View: Sessions },
-  { name: 'tasks', title: 'Tasks', icon: 'M5 4v12M5 7h5M5 13h5M12 5h4v4h-4zM12 11h4v4h-4z', View: Tasks },
-  { name: 'wallet', title: 'Wallet', icon: 'M3.5 6.5h13v9h-13zM3.5 6.5l10-3v3M13 11h1', View: Wallet },
-  { name: 'shared', title: 'Shared', icon: 'M10 12.5v-9M6.5 7 10 3.5 13.5 7M4 11v5h12v-5', View: Shared },
-  { name: 'health', title: 'Health', icon: 'M2.5 10.5h4l2-5 3 9 2-4h4', View: Health },
-]
+const groups = {
+  '': [
+    { name: '', title: 'Overview', icon: 'M3.5 3.5h5v5h-5zM11.5 3.5h5v5h-5zM3.5 11.5h5v5h-5zM11.5 11.5h5v5h-5z', View: Overview },
+    { name: 'health', title: 'Health', icon: 'M2.5 10.5h4l2-5 3 9 2-4h4', View: Health },
+  ],
+  Peers: [
+    { name: 'network', title: 'Network', icon: 'M3 10a7 7 0 1 0 14 0 7 7 0 0 0-14 0M10 10 5.5 6M10 10l5-2M10 10l2 5.5', View: Network },
+    { name: 'tools', title: 'Tools', icon: 'M4 6.5h12M4 10h12M4 13.5h7', View: Tools },
+    { name: 'circles', title: 'Circles', icon: 'M2.5 10a5 5 0 1 0 10 0 5 5 0 0 0-10 0M7.5 10a5 5 0 1 0 10 0 5 5 0 0 0-10 0', View: Circles },
+    { name: 'shared', title: 'Shared', icon: 'M10 12.5v-9M6.5 7 10 3.5 13.5 7M4 11v5h12v-5', View: Shared },
+  ],
+  Work: [
+    { name: 'tasks', title: 'Tasks', icon: 'M5 4v12M5 7h5M5 13h5M12 5h4v4h-4zM12 11h4v4h-4z', View: Tasks },
+    { name: 'sessions', title: 'Sessions', icon: 'M3.5 5.5h13v9h-13zM3.5 8.5h13M6.5 12h3', View: Sessions },
+  ],
+  Money: [
+    { name: 'wallet', title: 'Wallet', icon: 'M3.5 6.5h13v9h-13zM3.5 6.5l10-3v3M13 11h1', View: Wallet },
+  ],
+  Learning: [
+    { name: 'lessons', title: 'Lessons', icon: 'M4 4.5h5a1 1 0 0 1 1 1v10a1 1 0 0 0-1-1H4zM16 4.5h-5a1 1 0 0 0-1 1v10a1 1 0 0 1 1-1h5z', View: LessonPages },
+    { name: 'runs', title: 'Runs', icon: 'M6 4.5v11l9-5.5z', View: Runs },
+    { name: 'review', title: 'Review', icon: 'M4 10.5l4 4 8-9', View: Review },
+    { name: 'skills', title: 'Skills', icon: 'M3 5.5h5l1.5 2H17v8H3zM7.5 11.5l2 2 3-3.5', View: Skills },
+    { name: 'memory', title: 'Memory', icon: 'M9 4a5 5 0 1 0 0 10A5 5 0 0 0 9 4M12.7 12.7 16.5 16.5', View: Memory },
+  ],
+}
+const views = Object.values(groups).flat()
 
 const route = signal(location.hash)
 const isLinkInvalid = signal(false)
@@ -107,13 +120,18 @@ function App() {
           </div>
         </div>
         <nav aria-label="Views">
-          {views.map(v => (
-            <a key={v.name} href={`#/${v.name}`} aria-current={v === view ? 'page' : undefined}>
-              <svg viewBox="0 0 20 20" width="20" height="20" aria-hidden="true">
-                <path d={v.icon} />
-              </svg>
-              {v.title}
-            </a>
+          {Object.entries(groups).map(([group, members]) => (
+            <div key={group} role="group" aria-label={group || undefined}>
+              {group && <small aria-hidden="true">{group}</small>}
+              {members.map(v => (
+                <a key={v.name} href={`#/${v.name}`} aria-current={v === view ? 'page' : undefined}>
+                  <svg viewBox="0 0 20 20" width="20" height="20" aria-hidden="true">
+                    <path d={v.icon} />
+                  </svg>
+                  {v.title}
+                </a>
+              ))}
+            </div>
           ))}
         </nav>
       </aside>

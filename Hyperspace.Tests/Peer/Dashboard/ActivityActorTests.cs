@@ -59,6 +59,18 @@ public class ActivityActorTests : LongTimeoutTestKit
         Assert.Equal(DashboardLimits.MaxEvents, news.Events.Count);
     }
 
+    [Fact]
+    public void Call_in_a_nested_task_is_counted_once()
+    {
+        foreach (var kind in (string[])["tool", "task", "task"])
+        {
+            _activity.Tell(new SessionStepDone(new("ses_1"), new(0, kind, "audit", default, TimeSpan.Zero, Amount.MicroUsdc(1000), true, null, null, null)));
+        }
+
+        _activity.Tell(new ActivityActor.Watch(null), TestActor);
+        Assert.Equal(0.001m, Assert.Single(ExpectMsg<PeerEvents>().Events).Amount);
+    }
+
     private sealed class Client(IActorRef reader) : INotificationSink
     {
         public volatile bool IsSlow;

@@ -2139,6 +2139,8 @@ class ReviewQueue(Record):
     """The calls of the conversation's earlier runs, if this peer can identify them."""
     corrections: List[ReviewedCorrection]
     """The latest 20 runs that the caller corrected or failed, newest first."""
+    waiting: int
+    """The number of runs that await a rating and were not skipped, up to 1,000."""
     notice: Optional[str]
     """The remedy if runs are waiting outside the link's audience, or null."""
 
@@ -2778,6 +2780,8 @@ class Tool(Record):
     """True if the provider charges for failed calls. Absent otherwise."""
     unavailable: Optional[bool]
     """True if the tool's backend is down, so that a search finds it only by its exact name. Absent otherwise."""
+    load: Optional[ToolLoad]
+    """The use of the tool's slots. Present only in tool.list, for this peer's programs and servers."""
 
 
 class ToolCancellation(Record):
@@ -2785,6 +2789,17 @@ class ToolCancellation(Record):
 
     found: bool
     """Whether the call was running or waiting for a retry."""
+
+
+class ToolLoad(Record):
+    """The use of a backend's slots in this process. The tools of one MCP or HTTP server share them."""
+
+    busy: int
+    """The number of slots that calls hold."""
+    slots: int
+    """The number of slots, which is 0 if no program is connected."""
+    waiting: int
+    """The number of requests for a slot. Callers queue their further calls themselves."""
 
 
 class ToolName(Record):
@@ -3120,7 +3135,7 @@ StreamResult._records = {"receipt": Receipt}
 TaskProgress._records = {"task": TaskResult}
 TaskResult._records = {"steps": TaskStepResult, "questions": OpenQuestion, "failures": FailedStep, "progress": StepCounts}
 TaskStepResult._records = {"history": TaskAttempt}
-Tool._records = {"annotations": DeclaredAnnotations}
+Tool._records = {"annotations": DeclaredAnnotations, "load": ToolLoad}
 ToolResult._records = {"receipt": Receipt, "step": TraceStep, "budget": Budget}
 TrafficStatus._records = {"protocols": ProtocolTraffic}
 TurnCalls._records = {"steps": KnownStep}

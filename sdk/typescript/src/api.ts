@@ -1075,6 +1075,8 @@ export interface LedgerStatementParams {
   after?: string | null | undefined
   /** The maximum number of lines to return. Default: 100. */
   limit?: number | null | undefined
+  /** Whether to return the last page instead of the first. Default: false. */
+  latest?: boolean | null | undefined
 }
 
 /** The parameters of lessons.add. */
@@ -4061,6 +4063,8 @@ export interface ReviewQueue {
   earlier: TurnCalls[]
   /** The latest 20 runs that the caller corrected or failed, newest first. */
   corrections: ReviewedCorrection[]
+  /** The number of runs that await a rating and were not skipped, up to 1,000. */
+  waiting: number
   /** The remedy if runs are waiting outside the link's audience, or null. */
   notice?: string | null
 }
@@ -4657,12 +4661,24 @@ export interface Tool {
   noRefunds?: boolean
   /** True if the tool's backend is down, so that a search finds it only by its exact name. Absent otherwise. */
   unavailable?: boolean
+  /** The use of the tool's slots. Present only in tool.list, for this peer's programs and servers. */
+  load?: ToolLoad
 }
 
 /** Confirms a cancellation. The session's trace shows the call's final cost. */
 export interface ToolCancellation {
   /** Whether the call was running or waiting for a retry. */
   found: boolean
+}
+
+/** The use of a backend's slots in this process. The tools of one MCP or HTTP server share them. */
+export interface ToolLoad {
+  /** The number of slots that calls hold. */
+  busy: number
+  /** The number of slots, which is 0 if no program is connected. */
+  slots: number
+  /** The number of requests for a slot. Callers queue their further calls themselves. */
+  waiting: number
 }
 
 /** Identifies a tool that was unregistered. */

@@ -1,48 +1,40 @@
 import { useState } from 'preact/hooks'
-import type { EvidenceCounts, LessonStatistics, PlaybookStatus } from '../../../../sdk/typescript/src/api'
-import { Card, Empty, Figure } from '../components'
-import type { Query } from '../data'
+import type { EvidenceCounts, LessonStatistics } from '../../../../sdk/typescript/src/api'
+import { Card, Stats } from '../components'
 import { compact, count, day, number } from '../format'
 
-/** The overview's answer to whether lessons help. */
-export function Evidence({ stats }: { stats: Query<LessonStatistics & { playbooks: PlaybookStatus[] }> }) {
-  const { data } = stats
-  if (data?.total.shown === 0 && data.failures.length + data.playbooks.length + data.reflectionTokens === 0) {
-    return (
-      <Card title="Do lessons help?">
-        <Empty title={`No lesson reached an agent in the last ${data.days.length} days`}>
-          Run <code>hyperspace mcp install</code> to connect an agent. This page then shows the actions that lessons stop, and the errors that recur.
-        </Empty>
-      </Card>
-    )
+/** The deliveries of lessons, and the errors that have none. A part without data is left out. */
+export function Evidence({ of: { total, days, failures, reflectionTokens } }: { of: LessonStatistics }) {
+  const figures = {
+    Delivered: total.shown,
+    'Actions stopped': total.stopped,
+    'Tokens of lessons': total.tokens > 0 && compact(total.tokens),
+    'Tokens of reflection': reflectionTokens > 0 && compact(reflectionTokens),
   }
   return (
     <>
-      <dl class="figures">
-        <Figure title="Lessons delivered" of={stats} detail={s => `in the last ${s.days.length} days`}>{s => number(s.total.shown)}</Figure>
-        <Figure title="Actions stopped" of={stats} detail={s => `${number(s.total.changed)} changed, ${number(s.total.repeated)} repeated`}>{s => number(s.total.stopped)}</Figure>
-        <Figure title="Tokens spent" of={stats} detail={s => `${compact(s.total.tokens)} on lessons, ${compact(s.reflectionTokens)} on reflection`}>{s => compact(s.total.tokens + s.reflectionTokens)}</Figure>
-      </dl>
-      {data && (
-        <>
-          <Chart days={data.days} />
-          <Card title="Your recurring errors without a lesson">
-            {data.failures.length === 0 && <Empty title="None observed" />}
-            <ol class="lessons">
-              {data.failures.map(failure => (
-                <li key={failure.error}>
-                  <div>
-                    <p><samp>{failure.error}</samp></p>
-                    <small>
-                      <span>{count(failure.count, 'session')}, last on {day(failure.lastDay)}</span>
-                      <a href={`#/lessons/add/${encodeURIComponent(failure.error)}`}>Write a lesson</a>
-                    </small>
-                  </div>
-                </li>
-              ))}
-            </ol>
-          </Card>
-        </>
+      {total.shown + reflectionTokens > 0 && (
+        <Card title={`Lessons in the last ${days.length} days`}>
+          <Stats of={figures} />
+          {days.filter(d => d.counts.shown > 0).length > 1 && <Chart days={days} />}
+        </Card>
+      )}
+      {failures.length > 0 && (
+        <Card title="Your recurring errors without a lesson">
+          <ol class="lessons">
+            {failures.map(failure => (
+              <li key={failure.error}>
+                <div>
+                  <p><samp>{failure.error}</samp></p>
+                  <small>
+                    <span>{count(failure.count, 'session')}, last on {day(failure.lastDay)}</span>
+                    <a href={`#/lessons/add/${encodeURIComponent(failure.error)}`}>Write a lesson</a>
+                  </small>
+                </div>
+              </li>
+            ))}
+          </ol>
+        </Card>
       )}
     </>
   )
@@ -72,22 +64,21 @@ function Chart({ days }: Pick<LessonStatistics, 'days'>) {
   const step = 2 * 10 ** Math.max(0, Math.floor(Math.log10(highest / 4)))
   const max = Math.ceil(highest / step) * step
   return (
-    <Card title="Deliveries per day" note={<ul class="legend" aria-label="Legend">{series.map(s => <li key={s.tone} class={s.tone}>{s.label}</li>)}</ul>}>
-      <figure class="chart">
-        <div class="axis" aria-hidden="true">{[max, max / 2, 0].map(tick => <small key={tick}>{compact(tick)}</small>)}</div>
-        <ol class="days" onPointerLeave={() => setHovered(undefined)}>
-          {days.map((d, i) => (
-            <li key={d.day} onPointerEnter={() => setHovered(d)}>
-              {getHeight(d.counts) > 0 && <span class="sr-only">{day(d.day)}: <Counts of={d.counts} /></span>}
-              {series.map(s => <i key={s.tone} class={s.tone} style={{ height: `${(100 * s.of(d.counts)) / max}%` }} />)}
-              {(days.length - i) % 7 === 3 && <small aria-hidden="true">{day(d.day)}</small>}
-            </li>
-          ))}
-        </ol>
-        <figcaption>
-          {hovered ? <><b>{day(hovered.day)}</b> <Counts of={hovered.counts} /></> : 'Observed on your peer and in your circles.'}
-        </figcaption>
-      </figure>
-    </Card>
+    <figure class="chart">
+      <div class="axis" aria-hidden="true">{[max, max / 2, 0].map(tick => <small key={tick}>{compact(tick)}</small>)}</div>
+      <ol class="days" onPointerLeave={() => setHovered(undefined)}>
+        {days.map((d, i) => (
+          <li key={d.day} onPointerEnter={() => setHovered(d)}>
+            {getHeight(d.counts) > 0 && <span class="sr-only">{day(d.day)}: <Counts of={d.counts} /></span>}
+            {series.map(s => <i key={s.tone} class={s.tone} style={{ height: `${(100 * s.of(d.counts)) / max}%` }} />)}
+            {(days.length - i) % 7 === 3 && <small aria-hidden="true">{day(d.day)}</small>}
+          </li>
+        ))}
+      </ol>
+      <figcaption>
+        <ul class="legend" aria-label="Legend">{series.map(s => <li key={s.tone} class={s.tone}>{s.label}</li>)}</ul>
+        {hovered ? <><b>{day(hovered.day)}</b> <Counts of={hovered.counts} /></> : 'Deliveries per day, on your peer and in your circles.'}
+      </figcaption>
+    </figure>
   )
 }

@@ -66,7 +66,7 @@ function Source({ of: lesson }: { of: Lesson }) {
 
 const Check = ({ of, taskType }: { of: LessonCheck; taskType: string }) => (
   <Card title="Recent runs" note={<a href={`#/runs/${encodeURIComponent(taskType)}`}>Its playbook</a>}>
-    <dl class="figures small">
+    <dl class="figures">
       <div><dt>For</dt><dd>{number(of.for)}</dd></div>
       <div><dt>Against</dt><dd>{number(of.against)}</dd></div>
       <div><dt>Members</dt><dd>{number(of.peers)}</dd></div>

@@ -1,188 +1,57 @@
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { Neighbour, PeerEvent } from '../../../../sdk/typescript/src/api'
-import { callsPerMinute, events, names, useQuery } from '../data'
-import { count, duration, number, time, toolName } from '../format'
-import { Mesh, getRating } from '../mesh'
-import { Card, Empty, Money, Peer } from '../components'
-import { listen, peer } from '../peer'
-import { Summary } from './summary'
+import { Card, Status } from '../components'
+import { useQuery } from '../data'
+import { count } from '../format'
+import { peer } from '../peer'
+import { Evidence } from './evidence'
+import { Findings } from './health'
+import { MoneyPanel } from './money'
+import { PeersPanel } from './peers'
+import { LearningPanel } from './rewards'
+import { WorkPanel, useTasks } from './work'
 
-const maxVisiblePeers = 25
-const maxVisibleEvents = 12
-
-const getPath = (peer: Neighbour) => (peer.path === 'lan' ? 'LAN' : peer.limited ? `${peer.path} (limited)` : peer.path)
-
+/** The problems that need attention, and one panel each for peers, work, money and learning. */
 export function Overview() {
-  const neighbours = useQuery(() => peer.node.neighbours(), 0, 5000)
-  const [selected, select] = useState<string>()
-  const peers = neighbours.data ?? []
+  const stats = useQuery(() => peer.playbook.status({ days: 30 }).then(({ playbooks, statistics }) => ({ playbooks, ...statistics! })), 0, 30_000)
+  const { held = 0, conflicting = 0 } = stats.data ?? {}
+  const diagnosis = useQuery(() => peer.node.diagnose(), 0, 60_000)
+  const tasks = useTasks()
+  const waiting = tasks.data?.filter(task => task.status === 'input-required') ?? []
+  const playbooks = stats.data?.playbooks ?? []
+  const paused = playbooks.filter(playbook => playbook.verdict === 'harm' || playbook.frozenAt)
+  const findings = diagnosis.data?.findings ?? []
   return (
     <>
-      <Summary />
-      <div class="columns wide-left">
-        <Card title="Network" class="network" note={peers.length > 0 && <Legend />}>
-          {neighbours.data?.length === 0 ? (
-            <Empty title="No connected peers">
-              Run <code>hyperspace status</code> to check the network mode, and <code>hyperspace doctor</code> to find the cause. To connect two machines, create a circle and paste its ticket.
-            </Empty>
-          ) : (
-            <NetworkGraph peers={peers} selected={selected} select={select} />
-          )}
-        </Card>
-        <Activity />
-      </div>
-      {peers.length > 0 && <Peers peers={peers} selected={selected} select={select} />}
-    </>
-  )
-}
-
-const Legend = () => (
-  <ul class="legend" aria-label="Legend">
-    <li class="good">good</li>
-    <li class="quiet">new</li>
-    <li class="warn">poor</li>
-    <li class="bad">untrusted</li>
-  </ul>
-)
-
-interface PeerSelectionProps {
-  peers: Neighbour[]
-  selected: string | undefined
-  select(peerId: string | undefined): void
-}
-
-function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
-  const canvas = useRef<HTMLCanvasElement>(null)
-  const mesh = useRef<Mesh | undefined>(undefined)
-  const [hovered, setHovered] = useState<Neighbour>()
-  useEffect(() => {
-    const graph = (mesh.current = new Mesh(canvas.current!))
-    const unsubscribe = listen(update => graph.play(update.events))
-    return () => {
-      unsubscribe()
-      graph.stop()
-    }
-  }, [])
-  useEffect(() => mesh.current!.show(peers), [peers, names.value])
-  useEffect(() => mesh.current!.select(selected), [selected])
-  const peerAt = (event: MouseEvent) => mesh.current!.at(event.offsetX, event.offsetY)
-  return (
-    <figure>
-      <canvas
-        ref={canvas}
-        role="img"
-        aria-label={`Network graph of this peer and ${peers.length} connected peers. Closer peers have lower latency. The table below lists the same data.`}
-        onPointerMove={event => setHovered(peerAt(event))}
-        onPointerLeave={() => setHovered(undefined)}
-        onClick={event => select(peerAt(event)?.peerId)}
-      />
-      <figcaption>
-        {hovered ? (
-          <>
-            <Peer id={hovered.peerId} /> {getPath(hovered)} · {hovered.latencyMs === null ? 'latency unknown' : `latency ${duration(hovered.latencyMs)}`} · {getRating(hovered)}
-          </>
-        ) : (
-          'Peers closer to the center have lower latency. Moving dots are paid calls.'
-        )}
-      </figcaption>
-    </figure>
-  )
-}
-
-function Activity() {
-  return (
-    <Card title="Activity" note={<small class="muted">{count(callsPerMinute.value, 'call')} per minute</small>}>
-      {events.value.length === 0 ? (
-        <Empty title="No activity yet">Tool calls appear here as they happen.</Empty>
-      ) : (
-        <ol class="activity">
-          {events.value.slice(0, maxVisibleEvents).map((event, row) => (
-            <Event key={row} of={event} />
-          ))}
-        </ol>
-      )}
-    </Card>
-  )
-}
-
-function Event({ of: event }: { of: PeerEvent }) {
-  const isTrade = event.kind === 'sale' || event.kind === 'call'
-  return (
-    <li class={event.ok ? '' : 'failed'}>
-      <time dateTime={event.at}>{time(event.at)}</time>
-      <span class="description">
-        {isTrade && <b>{toolName(event.name)}</b>}
-        {event.peerId && (
-          <>
-            {isTrade && (event.kind === 'sale' ? ' called by ' : ' on ')}
-            <Peer id={event.peerId} />
-          </>
-        )}
-        {!isTrade && ` ${event.kind}`}
-        {!event.ok && <em> failed</em>}
-      </span>
-      {isTrade && event.amount > 0 && (
-        <Money of={event.amount} currency={event.currency ?? ''} sign={event.kind === 'sale' ? '+' : '−'} class={event.kind === 'sale' ? 'in' : ''} />
-      )}
-    </li>
-  )
-}
-
-function Peers({ peers, selected, select }: PeerSelectionProps) {
-  const [all, showAll] = useState(false)
-  const [query, setQuery] = useState('')
-  const found = useMemo(
-    () =>
-      peers
-        .filter(p => query === '' || `${p.peerId} ${names.value[p.peerId] ?? ''}`.toLowerCase().includes(query.toLowerCase()) || p.agentVersion?.toLowerCase().includes(query.toLowerCase()))
-        .sort((a, b) => Number(b.peerId === selected) - Number(a.peerId === selected) || (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || (a.peerId < b.peerId ? -1 : 1)),
-    [peers, query, selected],
-  )
-  return (
-    <Card
-      title="Peers"
-      note={peers.length > maxVisiblePeers && <input type="search" placeholder="Find a peer" aria-label="Find a peer" value={query} onInput={e => setQuery(e.currentTarget.value)} />}
-    >
-      <div class="scroll" tabIndex={0} role="region" aria-label="Peers">
-        <table class="stack">
-          <thead>
-            <tr>
-              <th>Peer</th>
-              <th>Path</th>
-              <th class="number">Round trip</th>
-              <th>Rating</th>
-              <th class="number">Reputation</th>
-              <th>Client</th>
-            </tr>
-          </thead>
-          <tbody>
-            {found.slice(0, all ? found.length : maxVisiblePeers).map(p => (
-              <tr key={p.peerId} class={p.peerId === selected ? 'selected' : ''}>
-                <td>
-                  <button class="plain" aria-pressed={p.peerId === selected} onClick={() => select(p.peerId === selected ? undefined : p.peerId)}>
-                    <Peer id={p.peerId} />
-                  </button>
-                </td>
-                <td data-name="Path">
-                  <span>
-                    {getPath(p)}
-                    {p.relay && <span class="muted"> via <Peer id={p.relay} /></span>}
-                  </span>
-                </td>
-                <td class="number" data-name="Round trip">{p.latencyMs === null ? '–' : duration(p.latencyMs)}</td>
-                <td data-name="Rating">{getRating(p)}</td>
-                <td class="number" data-name="Reputation">{Math.round(p.reputation * 100)} %</td>
-                <td class="muted" data-name="Client">{p.agentVersion ?? '–'}</td>
-              </tr>
+      {findings.length + waiting.length + paused.length + held + conflicting > 0 && (
+        <Card title="Needs attention">
+          <ul class="problems">
+            <Findings of={findings} />
+            {paused.map(({ taskType, verdict }) => (
+              <li key={taskType}>
+                <span class="status warn">{verdict === 'harm' ? 'suspended' : 'frozen'}</span> <a href={`#/runs/${encodeURIComponent(taskType)}`}>The playbook of {taskType}</a>
+              </li>
             ))}
-          </tbody>
-        </table>
-      </div>
-      {found.length > maxVisiblePeers && !all && (
-        <button class="more" onClick={() => showAll(true)}>
-          Show all {number(found.length)}
-        </button>
+            {waiting[0] && (
+              <li>
+                <Status of="input-required" /> <a href={`#/tasks/${waiting[0].taskId}`}>{count(waiting.length, 'task')} waiting for your answer</a>
+              </li>
+            )}
+            {held + conflicting > 0 && (
+              <li class="links">
+                <span class="status warn">lessons</span>
+                {held > 0 && <a href="#/lessons/held">{count(held, 'held lesson')} to review</a>}
+                {conflicting > 0 && <a href="#/lessons/conflicting">{count(conflicting, 'lesson')} may contradict an earlier one</a>}
+              </li>
+            )}
+          </ul>
+        </Card>
       )}
-    </Card>
+      <div class="panels">
+        <PeersPanel />
+        <WorkPanel tasks={tasks} />
+        <MoneyPanel />
+        <LearningPanel playbooks={playbooks} />
+      </div>
+      {stats.data && <Evidence of={stats.data} />}
+    </>
   )
 }

@@ -2,12 +2,13 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ReviewQueue, ReviewedCorrection, ReviewedLesson, Run, TurnCalls } from '../../../../sdk/typescript/src/api'
 import { getRater, isReviewPage } from '../auth'
 import { Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, LessonText, Status, When } from '../components'
-import { count, pretty } from '../format'
+import { count, number, pretty } from '../format'
 import { generation, peer } from '../peer'
 import { Transcript } from './runs'
 
 const pollInterval = 5000
 const maxSkipped = 1000
+const maxCounted = 1000
 const pauseLength = 700
 
 /** Whether the shortcuts pause: after a run appears, and while somebody types a word outside the editor. */
@@ -58,7 +59,7 @@ export function Review({ rest: [taskType, firstId] }: { rest: string[] }) {
     if (work.isBusy || document.hidden) return
     const { moves } = work
     const latest = await load().catch((failure: Error) => setError(failure.message))
-    if (latest && moves === work.moves) setQueue(shown => (shown?.run ? { ...shown, corrections: latest.corrections } : latest))
+    if (latest && moves === work.moves) setQueue(shown => (shown?.run ? { ...shown, corrections: latest.corrections, waiting: latest.waiting } : latest))
   }
 
   const hasConnected = isReviewPage || generation.value > 0
@@ -85,13 +86,14 @@ export function Review({ rest: [taskType, firstId] }: { rest: string[] }) {
   const empty = skipped > 0
     ? <Empty title={`You skipped ${count(skipped, 'run')}`}>Nothing else is waiting. Reload the page to see skipped runs again.</Empty>
     : <Empty title={queue?.notice ? 'This link needs an update' : 'No run is waiting'}>{queue?.notice ?? 'New runs appear here by themselves.'}</Empty>
+  const length = !!queue?.waiting && <span class="status busy">{number(queue.waiting)}{queue.waiting >= maxCounted && '+'} waiting</span>
   const back = <Shortcut letter="b" disabled={isPaused || work.seen.length === 0} onClick={() => move(() => load(work.seen.pop()))}>Back</Shortcut>
   return (
     <div class="review">
       {error && <p class="banner" role="alert">{error}</p>}
       {queue && (
         <div class="columns wide-left">
-          <Card title={run?.taskType ?? 'Queue'} note={<span class="muted"><span role="status">{progress}</span> {back}</span>}>
+          <Card title={run?.taskType ?? 'Queue'} note={<span class="muted"><span role="status">{progress}</span> {length} {back}</span>}>
             {run ? <Rate key={run.runId} run={run} earlier={queue.earlier} isPaused={isPaused} onDone={rating => finish(run.runId!, rating)} /> : empty}
           </Card>
           <Card title="Your corrections">

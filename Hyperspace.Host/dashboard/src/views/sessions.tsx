@@ -1,6 +1,6 @@
 import type { ListedSession, Session } from '../../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
-import { duration, number, pretty, time, toolName } from '../format'
+import { count, duration, number, pretty, time, toolName } from '../format'
 import { QueryResult, Bar, Card, Empty, Money, Status, When } from '../components'
 import { peer } from '../peer'
 
@@ -12,16 +12,21 @@ function statusOf({ status, budget }: Session | ListedSession, lastUsedAt: strin
   return isIdle ? 'idle' : status
 }
 
+/** A worker gets a session for every step that it serves, and rarely spends from it. */
+const isUnusedWork = ({ id, steps, budget }: ListedSession) => id.startsWith('ses_work_') && steps + budget.reserved === 0
+
 export function Sessions({ rest: [selected] }: { rest: string[] }) {
-  const sessions = useQuery(() => peer.state.list({ limit: 50 }), 0, 5000)
+  const query = useQuery(() => peer.state.list({ limit: 100 }), 0, 5000)
+  const sessions = { ...query, data: query.data?.filter(session => !isUnusedWork(session)) }
+  const hidden = query.data?.filter(isUnusedWork).length ?? 0
   return (
     <>
       {selected && <Trace id={selected} />}
-      <Card title={selected ? 'All sessions' : 'Sessions'}>
+      <Card title={selected ? 'All sessions' : 'Sessions'} note={hidden > 0 && <small class="muted">{count(hidden, 'unused session')} of workers hidden</small>}>
         <QueryResult of={sessions}>
           {list =>
             list.length === 0 ? (
-              <Empty title="No sessions yet">When an agent starts a session with a budget, its calls and payments appear here.</Empty>
+              <Empty title="No recent sessions">When an agent starts a session with a budget, its calls and payments appear here.</Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Sessions">
                 <table class="sessions stack">
@@ -79,7 +84,7 @@ function Trace({ id }: { id: string }) {
 function Steps({ session: { id, budget, trace } }: { session: Session }) {
   return (
     <>
-      <dl class="figures small spending" data-used={budget.spent + budget.reserved > 0}>
+      <dl class="figures spending" data-used={budget.spent + budget.reserved > 0}>
         <div>
           <dt>Spent</dt>
           <dd>

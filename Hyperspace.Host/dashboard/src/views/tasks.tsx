@@ -1,15 +1,14 @@
 import { useState } from 'preact/hooks'
 import type { ListedTask, OpenQuestion, TaskAttempt, TaskResult, TaskStepResult } from '../../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
-import { amount, duration, pretty, toolName } from '../format'
+import { amount, count, duration, number, pretty, toolName } from '../format'
 import { QueryResult, Card, Confirm, Dialog, Empty, Field, Form, Peer, Status, When } from '../components'
 import { peer } from '../peer'
+import { Progress, Slots, describe, sessionOf, useLoads, useProgress, useTasks } from './work'
 
 const pageSize = 20
-
-// Each task pays for its subtasks from a dedicated session, whose ID is derived from the task ID.
-const sessionOf = (taskId: string): string => `ses_${taskId}`
-const isSubtask = (task: ListedTask): boolean => task.sessionId?.startsWith(sessionOf('task_')) === true
+const firstSteps = 8
+const urgency = ['failed', 'input-required', 'working', 'completed', 'waiting', 'canceled']
 
 const useTask = (id: string) => useQuery(() => peer.recursive.get({ taskId: id, withInput: true }), id, 2000, task => Boolean(task.endedAt))
 
@@ -22,18 +21,18 @@ interface Span {
 const spanOf = (startedAt: string, endedAt: string | null): Span => ({ start: Date.parse(startedAt), end: endedAt ? Date.parse(endedAt) : Date.now() })
 const lengthOf = (span: Span): string => duration(span.end - span.start)
 
-/** Returns a request as one line. Structured input is shown by its text fields, which usually hold the question. */
-function describe(input: unknown): string {
-  const texts = (value: unknown): string[] => (typeof value === 'string' ? [value] : typeof value === 'object' ? Object.values(value ?? {}).flatMap(texts) : [])
-  return (texts(input).join(' · ') || JSON.stringify(input ?? null)).slice(0, 300)
-}
-
 export function Tasks({ rest: [selected] }: { rest: string[] }) {
-  const tasks = useQuery(async () => (await peer.recursive.list({ limit: 200 })).filter(t => !isSubtask(t)), 0, 3000)
+  const tasks = useTasks()
+  const loads = useLoads()
   const [shown, setShown] = useState(pageSize)
   return (
     <>
       {selected && <Task key={selected} id={selected} />}
+      {!selected && loads.length > 0 && (
+        <Card title="Your slots">
+          <ul class="rows">{loads.slice(0, pageSize).map(tool => <Slots key={tool.id} name={tool.name} load={tool.load} />)}</ul>
+        </Card>
+      )}
       <Card title={selected ? 'All tasks' : 'Tasks'}>
         <QueryResult of={tasks}>
           {list =>
@@ -81,6 +80,7 @@ function Row({ listed, isSelected }: { listed: ListedTask; isSelected: boolean }
       <td class="request">
         <a href={`#/tasks/${listed.taskId}`} onClick={() => scrollTo(0, 0)}>{task ? describe(task.input) : error ? listed.taskId : '…'}</a>
         {listed.taskType && <small class="muted">{listed.taskType}</small>}
+        {!listed.endedAt && <TaskProgress id={listed.taskId} />}
       </td>
       <td class="worker" data-name="Worker">
         <span>
@@ -103,9 +103,14 @@ function Row({ listed, isSelected }: { listed: ListedTask; isSelected: boolean }
   )
 }
 
+function TaskProgress({ id }: { id: string }) {
+  const task = useProgress(id)
+  return task?.progress && task.progress.total > 1 && <Progress of={task.progress} isRunning={!task.endedAt} />
+}
+
 const Worker = ({ id }: { id: string }) => (
   <>
-    {toolName(id).replace(/^task\./, '')} on <Peer id={id.split('/')[0]!} />
+    {toolName(id)} on <Peer id={id.split('/')[0]!} />
   </>
 )
 
@@ -122,7 +127,7 @@ function Task({ id }: { id: string }) {
             {t.questions.map(question => (
               <Question key={question.stepId} taskId={id} question={question} onDone={task.refresh} />
             ))}
-            <dl class="figures small outcome">
+            <dl class="figures outcome">
               <div class="spending" data-used={t.spent > 0}>
                 <dt>Spent</dt>
                 <dd>{amount(t.spent)}</dd>
@@ -140,6 +145,7 @@ function Task({ id }: { id: string }) {
                 <dd>{lengthOf(spanOf(t.startedAt, t.endedAt))}</dd>
               </div>
             </dl>
+            <TaskProgress id={id} />
             <h3>Timeline</h3>
             <Steps task={t} timeline={spanOf(t.startedAt, t.endedAt)} />
             <Output task={t} />
@@ -208,9 +214,14 @@ function Question({ taskId, question, onDone }: { taskId: string; question: Open
 function Steps({ task, timeline }: { task: TaskResult; timeline: Span }) {
   const children = useQuery(() => peer.recursive.list({ sessionId: sessionOf(task.taskId) }), task.taskId, task.endedAt ? 0 : 2000)
   const subtasks = [...(children.data ?? [])].reverse().filter(subtask => !task.steps.some(step => step.taskId === subtask.taskId))
+  const isLarge = task.steps.length > pageSize
+  const [shown, setShown] = useState(isLarge ? firstSteps : pageSize)
+  const steps = isLarge ? [...task.steps].sort((a, b) => urgency.indexOf(a.status) - urgency.indexOf(b.status)) : task.steps
+  const hidden = steps.slice(shown).length + subtasks.slice(shown).length
   return (
     <ol class="tree">
-      {task.steps.map(step => (
+      {isLarge && <StepMap steps={task.steps} />}
+      {steps.slice(0, shown).map(step => (
         <li key={step.id}>
           <div>
             <Status of={step.status} /> <b>{step.id}</b> <span class="muted">{toolName(step.work)}</span>
@@ -218,12 +229,12 @@ function Steps({ task, timeline }: { task: TaskResult; timeline: Span }) {
           {step.history.map((attempt, index) => (
             <Attempt key={index} attempt={attempt} step={step} timeline={timeline} />
           ))}
-          {step.error && step.error !== step.history.at(-1)?.error && <p class="error">{step.error}</p>}
+          {step.error && step.history.every(attempt => attempt.error !== step.error) && <p class="error">{step.error}</p>}
           {step.progress && step.status === 'working' && <p class="muted">{step.progress}</p>}
           {step.taskId && <Subtask id={step.taskId} timeline={timeline} />}
         </li>
       ))}
-      {subtasks.map(subtask => (
+      {subtasks.slice(0, shown).map(subtask => (
         <li key={subtask.taskId}>
           <div>
             <Status of={subtask.status} /> <a href={`#/tasks/${subtask.taskId}`}>{subtask.taskType ?? 'subtask'}</a>
@@ -231,7 +242,24 @@ function Steps({ task, timeline }: { task: TaskResult; timeline: Span }) {
           <Subtask id={subtask.taskId} timeline={timeline} />
         </li>
       ))}
+      {hidden > 0 && <li><button onClick={() => setShown(2 * shown + pageSize)}>Show more of the other {number(hidden)}</button></li>}
     </ol>
+  )
+}
+
+/** A large plan at a glance: one cell for each step, and each worker's share. */
+function StepMap({ steps }: { steps: TaskStepResult[] }) {
+  const completed = steps.filter(step => step.status === 'completed')
+  const workers = [...new Set(completed.flatMap(step => step.worker ?? []))].sort()
+  return (
+    <li>
+      <span class="cells" aria-hidden="true">{steps.map(step => <i key={step.id} data-status={step.status} title={`${step.id}: ${step.status}`} />)}</span>
+      {workers.map(worker => {
+        const own = completed.filter(step => step.worker === worker)
+        const cost = own.reduce((sum, step) => sum + step.cost, 0)
+        return <p key={worker}><Worker id={worker} /> <span class="muted">completed {count(own.length, 'step')}{cost > 0 && ` for ${amount(cost)}`}</span></p>
+      })}
+    </li>
   )
 }
 

@@ -1,17 +1,15 @@
 import { useState } from 'preact/hooks'
 import type { Income, IncomingCall, Tool } from '../../../../sdk/typescript/src/api'
 import { type Query, useQuery } from '../data'
-import { amount, count, day, number } from '../format'
+import { count, number } from '../format'
 import { Audience, QueryResult, Card, Commands, Dialog, Empty, Field, Form, Money, Peer, When } from '../components'
 import { peer } from '../peer'
 import { Models } from './models'
 
 type Change = { kind: 'offer' } | { kind: 'price' | 'remove'; tool: Tool }
 
-const days = 14
 const maxCalls = 200
-const maxTeamTools = 20
-const msPerDay = 86_400_000
+const maxFoundTools = 20
 
 export function Tools() {
   const tools = useQuery(() => peer.tool.list(), 0, 5000)
@@ -26,6 +24,7 @@ export function Tools() {
   }
   return (
     <>
+      <NetworkTools />
       <Card title="Your tools" note={<button class="primary" onClick={() => setChange({ kind: 'offer' })}>Offer a tool</button>}>
         <QueryResult of={tools}>
           {list =>
@@ -58,15 +57,8 @@ export function Tools() {
           }
         </QueryResult>
       </Card>
-      <TeamTools />
       <Callers calls={calls} />
       <Models income={income.data} />
-      {hasEarned && (
-        <div class="columns">
-          <DailyEarnings />
-          <Buyers />
-        </div>
-      )}
       {change?.kind === 'offer' && <Commands title="Offer a tool" commands={['tools import -- COMMAND', 'tools --help']} onClose={close} />}
       {change?.kind === 'price' && <Price tool={change.tool} onClose={close} onDone={done} />}
       {change?.kind === 'remove' && <Remove tool={change.tool} onClose={close} onDone={done} />}
@@ -105,43 +97,49 @@ const PriceCell = ({ tool }: { tool: Tool }) => (
   </td>
 )
 
-/** The tools of circle members. They are filtered here, because tool.discover would query the network and approve their prices. */
-function TeamTools() {
-  const tools = useQuery(async () => (await peer.tool.list({ includeCircles: true })).filter(tool => tool.trust === 'circle'), 0, 5000)
+/** The tools of circle members, or the results of a search of the network. */
+function NetworkTools() {
+  const [text, setText] = useState('')
   const [query, setQuery] = useState('')
-  const words = query.toLowerCase().split(/\s+/)
-  const matches = tools.data?.filter(tool => {
-    const text = [tool.name, tool.description, tool.providerName, ...tool.capabilities].join(' ').toLowerCase()
-    return words.every(word => text.includes(word))
-  }) ?? []
+  const search = async () => (await peer.tool.discover({ query, limit: maxFoundTools })) as Tool[]
+  const listMembers = async () => (await peer.tool.list({ includeCircles: true })).filter(tool => tool.trust === 'circle')
+  const tools = useQuery(query ? search : listMembers, query, query ? 0 : 5000)
+  function submit(event: Event) {
+    event.preventDefault()
+    setQuery(text.trim())
+    tools.refresh()
+  }
+  const total = tools.data?.length ?? 0
+  const isSearching = query !== '' && !tools.data && !tools.error
   return (
-    <Card title="Teammates’ tools" note={matches.length > maxTeamTools && <small class="muted">first {maxTeamTools} of {number(matches.length)}</small>}>
-      {!!tools.data?.length && (
-        <div class="search" role="search">
-          <input type="search" aria-label="Search tools" placeholder="Search by name, description or teammate" value={query} onInput={e => setQuery(e.currentTarget.value)} />
-        </div>
-      )}
+    <Card title="Find tools" note={total > maxFoundTools && <small class="muted">first {maxFoundTools} of {number(total)}</small>}>
+      <form class="search" role="search" onSubmit={submit}>
+        <input type="search" aria-label="Search tools" placeholder="Describe what you need" value={text} onInput={e => setText(e.currentTarget.value)} />
+        <button class="primary" disabled={isSearching}>{isSearching ? 'Searching…' : 'Search the network'}</button>
+      </form>
       <QueryResult of={tools}>
-        {all =>
+        {matches =>
           matches.length === 0 ? (
-            <Empty title={all.length === 0 ? 'No teammate offers a tool' : 'No matching tools'}>To search the whole network, run <code>hyperspace discover</code>.</Empty>
+            query && <Empty title="No matching tools">Try other words, or check that peers are connected.</Empty>
           ) : (
             <table class="tools stack">
               <thead>
                 <tr>
                   <th>Tool</th>
                   <th>From</th>
+                  <th class="number">Reputation</th>
                   <th class="number">Price</th>
                 </tr>
               </thead>
               <tbody>
-                {matches.slice(0, maxTeamTools).map(tool => (
+                {matches.slice(0, maxFoundTools).map(tool => (
                   <tr key={tool.id}>
                     <td>
                       <b>{tool.name}</b> <Audience of={tool.audience} />
                       <p>{tool.description}</p>
                     </td>
-                    <td data-name="From"><Peer id={tool.provider} /></td>
+                    <td data-name="From"><Peer id={tool.provider} /> {tool.trust === 'stranger' && <span class="status">stranger</span>}</td>
+                    <td class="number" data-name="Reputation">{Math.round(tool.reputation * 100)} %</td>
                     <PriceCell tool={tool} />
                   </tr>
                 ))}
@@ -207,77 +205,6 @@ function Callers({ calls }: { calls: Query<IncomingCall[]> }) {
                 )
               })}
             </ul>
-          )
-        }
-      </QueryResult>
-    </Card>
-  )
-}
-
-function DailyEarnings() {
-  const since = new Date(Date.now() - (days - 1) * msPerDay).toISOString().slice(0, 10)
-  const income = useQuery(() => peer.ledger.income({ by: 'day', since: `${since}T00:00:00Z` }), 0, 10_000)
-  return (
-    <Card title="Daily earnings" note={<small class="muted">last {days} days</small>}>
-      <QueryResult of={income}>
-        {sums => {
-          const currency = sums[0]?.currency
-          const byDay = new Map(sums.filter(s => s.currency === currency).map(s => [s.name, Number(s.amount)]))
-          const bars = Array.from({ length: days }, (_, i) => new Date(Date.parse(since) + i * msPerDay).toISOString().slice(0, 10))
-          const max = Math.max(...byDay.values(), 0)
-          return max === 0 ? (
-            <Empty title="No earnings yet">Daily earnings appear here after your first sale.</Empty>
-          ) : (
-            <ol class="days">
-              {bars.map((name, i) => {
-                const earned = byDay.get(name) ?? 0
-                return (
-                  <li key={name} title={`${day(name)}: ${amount(earned)} ${currency}`}>
-                    <span class="sr-only">{`${day(name)}: ${amount(earned)} ${currency}`}</span>
-                    <i style={{ height: `${(100 * earned) / max}%` }} />
-                    {(i % 4 === 1 || i === days - 1) && <small aria-hidden="true">{day(name)}</small>}
-                  </li>
-                )
-              })}
-            </ol>
-          )
-        }}
-      </QueryResult>
-    </Card>
-  )
-}
-
-function Buyers() {
-  const income = useQuery(() => peer.ledger.income({ by: 'buyer', limit: 8 }), 0, 10_000)
-  return (
-    <Card title="Top customers">
-      <QueryResult of={income}>
-        {buyers =>
-          buyers.length === 0 ? (
-            <Empty title="No customers yet">The peers that spend the most on your tools appear here.</Empty>
-          ) : (
-            <table>
-              <thead>
-                <tr>
-                  <th>Peer</th>
-                  <th class="number">Calls</th>
-                  <th class="number">Earned</th>
-                </tr>
-              </thead>
-              <tbody>
-                {buyers.map(buyer => (
-                  <tr key={`${buyer.name} ${buyer.currency}`}>
-                    <td>
-                      <Peer id={buyer.name ?? '–'} />
-                    </td>
-                    <td class="number">{number(buyer.calls)}</td>
-                    <td class="number">
-                      <Money of={buyer.amount} currency={buyer.currency} />
-                    </td>
-                  </tr>
-                ))}
-              </tbody>
-            </table>
           )
         }
       </QueryResult>

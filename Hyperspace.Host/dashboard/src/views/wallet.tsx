@@ -1,12 +1,17 @@
 import type { WalletChain } from '../../../../sdk/typescript/src/api'
-import { Card, Empty, Money, QueryResult } from '../components'
+import { Card, Empty, Money, Peer, QueryResult } from '../components'
 import { useQuery } from '../data'
+import { amount, day, number } from '../format'
 import { peer } from '../peer'
+import { Ledger } from './money'
 
 // Each query sends requests to every chain's node, and public nodes limit the request rate.
 const refreshInterval = 120_000
+const days = 14
+const msPerDay = 86_400_000
 
-export function Wallet() {
+export function Wallet({ rest: [account] }: { rest: string[] }) {
+  const hasEarned = !!useQuery(() => peer.ledger.income({ limit: 1 }), 0, 5000).data?.length
   const wallet = useQuery(() => peer.wallet.get(), 0, refreshInterval)
   const problems = wallet.data ? [...wallet.data.chains.flatMap(chain => chain.problems), ...wallet.data.problems] : []
   return (
@@ -21,6 +26,13 @@ export function Wallet() {
             ))}
           </ul>
         </Card>
+      )}
+      <Ledger account={account} />
+      {hasEarned && (
+        <div class="columns">
+          <DailyEarnings />
+          <Buyers />
+        </div>
       )}
       <Card title="This peer's wallet" note={<button onClick={wallet.refresh}>Refresh</button>}>
         <QueryResult of={wallet}>
@@ -58,7 +70,7 @@ function ChainFunds({ chain }: { chain: WalletChain }) {
   ] as const
   return (
     <Card title={`Funds on ${chain.chain}`} note={chain.testnet ? <span class="status warn">testnet: no value</span> : <small class="muted">chain {chain.chainId}</small>}>
-      <dl class="figures small funds">
+      <dl class="figures funds">
         {figures.map(([title, value, detail, currency]) => (
           <div key={title}>
             <dt>{title}</dt>
@@ -73,6 +85,77 @@ function ChainFunds({ chain }: { chain: WalletChain }) {
         <dt>Payout address</dt>
         <dd>{chain.payout ? <code>{chain.payout}</code> : 'This wallet'}</dd>
       </dl>
+    </Card>
+  )
+}
+
+function DailyEarnings() {
+  const since = new Date(Date.now() - (days - 1) * msPerDay).toISOString().slice(0, 10)
+  const income = useQuery(() => peer.ledger.income({ by: 'day', since: `${since}T00:00:00Z` }), 0, 10_000)
+  return (
+    <Card title="Daily earnings" note={<small class="muted">last {days} days</small>}>
+      <QueryResult of={income}>
+        {sums => {
+          const currency = sums[0]?.currency
+          const byDay = new Map(sums.filter(s => s.currency === currency).map(s => [s.name, Number(s.amount)]))
+          const bars = Array.from({ length: days }, (_, i) => new Date(Date.parse(since) + i * msPerDay).toISOString().slice(0, 10))
+          const max = Math.max(...byDay.values(), 0)
+          return max === 0 ? (
+            <Empty title="No earnings yet">Daily earnings appear here after your first sale.</Empty>
+          ) : (
+            <ol class="days">
+              {bars.map((name, i) => {
+                const earned = byDay.get(name) ?? 0
+                return (
+                  <li key={name} title={`${day(name)}: ${amount(earned)} ${currency}`}>
+                    <span class="sr-only">{`${day(name)}: ${amount(earned)} ${currency}`}</span>
+                    <i style={{ height: `${(100 * earned) / max}%` }} />
+                    {(i % 4 === 1 || i === days - 1) && <small aria-hidden="true">{day(name)}</small>}
+                  </li>
+                )
+              })}
+            </ol>
+          )
+        }}
+      </QueryResult>
+    </Card>
+  )
+}
+
+function Buyers() {
+  const income = useQuery(() => peer.ledger.income({ by: 'buyer', limit: 8 }), 0, 10_000)
+  return (
+    <Card title="Top customers">
+      <QueryResult of={income}>
+        {buyers =>
+          buyers.length === 0 ? (
+            <Empty title="No customers yet">The peers that spend the most on your tools appear here.</Empty>
+          ) : (
+            <table>
+              <thead>
+                <tr>
+                  <th>Peer</th>
+                  <th class="number">Calls</th>
+                  <th class="number">Earned</th>
+                </tr>
+              </thead>
+              <tbody>
+                {buyers.map(buyer => (
+                  <tr key={`${buyer.name} ${buyer.currency}`}>
+                    <td>
+                      <Peer id={buyer.name ?? '–'} />
+                    </td>
+                    <td class="number">{number(buyer.calls)}</td>
+                    <td class="number">
+                      <Money of={buyer.amount} currency={buyer.currency} />
+                    </td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          )
+        }
+      </QueryResult>
     </Card>
   )
 }

@@ -113,6 +113,7 @@ public class LedgerProjectionTests
         var rest = ledger.Queries.GetStatement(account, "USDC", first.Next, 10);
         Assert.Equal(["10", "20"], first.Lines.Select(l => l.Balance.Units));
         Assert.Equal(["30", "40", "50"], rest.Lines.Select(l => l.Balance.Units));
+        Assert.Equal(["40", "50"], ledger.Queries.GetStatement(account, null, 0, 2, latest: true).Lines.Select(l => l.Balance.Units));
         Assert.Equal(0, rest.Next);
         Assert.All(rest.Lines, line => Assert.Equal(("10", "USDC", "earned"), (line.Amount.Units, line.Amount.Currency, line.Kind)));
         Assert.Equal("payee-channel-" + ChannelPair.ChannelId + "#2", first.Lines[0].EntryId);

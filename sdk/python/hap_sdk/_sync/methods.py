@@ -834,6 +834,7 @@ class LedgerMethods(Methods):
         currency: Optional[str] = None,
         after: Optional[str] = None,
         limit: Optional[int] = None,
+        latest: Optional[bool] = None,
     ) -> api.AccountStatement:
         """Returns the statement of a ledger account, oldest line first, with a running balance.
 
@@ -841,8 +842,9 @@ class LedgerMethods(Methods):
         currency: Returns only lines in this currency.
         after: The cursor after which to continue. Pass the next field of the previous page.
         limit: The maximum number of lines to return. Default: 100.
+        latest: Whether to return the last page instead of the first. Default: False.
         """
-        params = {"account": account, "currency": currency, "after": after, "limit": limit}
+        params = {"account": account, "currency": currency, "after": after, "limit": limit, "latest": latest}
         return self._caller.call("ledger.statement", params, api.AccountStatement)
 
     def today(self) -> api.DailyUsage:

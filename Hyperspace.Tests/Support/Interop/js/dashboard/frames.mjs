@@ -93,7 +93,7 @@ try {
   }
 
   await page.addInitScript(key => localStorage.setItem('hyperspace-key', key), await page.evaluate(() => localStorage.getItem('hyperspace-key')))
-  await page.goto(`http://127.0.0.1:${server.address().port}/`)
+  await page.goto(`http://127.0.0.1:${server.address().port}/#/network`)
   await page.getByText(`Show all ${Number(peers).toLocaleString('en-US')}`).waitFor()
   await browser.startTracing(page, { categories: ['toplevel', 'devtools.timeline', 'disabled-by-default-devtools.timeline'] })
   await new Promise(done => setTimeout(done, Number(seconds) * 1000))

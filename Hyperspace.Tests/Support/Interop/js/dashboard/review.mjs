@@ -39,10 +39,12 @@ try {
     }
   })
 
+  await page.getByText(`${runs} waiting`).waitFor()
   await press('e')
   await page.keyboard.type('Always say that a refund takes five days.')
   await page.keyboard.press('Control+Enter')
   await page.getByText('Not read yet').waitFor()
+  await page.getByText(`${runs - 1} waiting`).waitFor()
   for (const entry of [{ when: 'confirming a cancellation', do: 'Say that it takes five days.', for: [1] }, { lesson: 1, finding: 'none' }]) {
     const { id } = await own('learning.beginReflection', { taskType })
     await own('learning.endReflection', { id, answer: JSON.stringify({ lessons: [entry] }) })

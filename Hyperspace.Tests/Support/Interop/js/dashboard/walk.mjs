@@ -1,5 +1,6 @@
 // Usage: node walk.mjs LINK BUYER BUYER_TOKEN SELLER_TOKEN SELLER_SOCKET. Set SCREENSHOTS to a folder to save each page.
 // Runs a seller's workflow in the dashboard while the peer at BUYER buys a call and shares lessons. Prints the values that the page displayed.
+import assert from 'node:assert/strict'
 import { createServer, request } from 'node:http'
 import { join } from 'node:path'
 import { call, findings, launch } from './browser.mjs'
@@ -72,6 +73,11 @@ try {
   await page.getByRole('region', { name: 'Callers' }).getByText('made 1 call to shout').waitFor()
   seen.row = (await row.getByRole('cell').allInnerTexts()).slice(1, 4)
   await page.getByRole('link', { name: 'Overview' }).click()
+  await page.getByRole('region', { name: 'Peers' }).getByText('calls your “shout”').waitFor()
+  await page.getByRole('region', { name: 'Work' }).getByText(/^0 of \d+ slots busy/).waitFor()
+  await page.getByRole('link', { name: 'owes you' }).click()
+  await page.getByRole('row', { name: /^1 sale .*\+0\.02 USDC \+0\.02 USDC/ }).waitFor()
+  await page.getByRole('link', { name: 'Network' }).click()
   seen.activity = (await page.getByRole('listitem').filter({ hasText: 'shout called by' }).locator('.money').innerText()).replace(/\s+/g, ' ')
 
   await page.getByRole('region', { name: 'Peers' }).getByRole('cell', { name: 'LAN', exact: true }).waitFor()
@@ -81,6 +87,25 @@ try {
     const canvas = document.querySelector('canvas')
     return canvas?.getContext('2d').getImageData(canvas.width / 2, canvas.height / 2, 1, 1).data[3] === 255
   })
+
+  // Give the stranger a nickname, and remove it.
+  for (const nickname of ['Bo', '']) {
+    await page.getByRole('button', { name: nickname ? 'Rename …' : 'Rename Bo' }).click()
+    await page.getByLabel('Nickname').fill(nickname)
+    await page.getByRole('button', { name: 'Save' }).click()
+  }
+
+  // Find the stranger's tool. That search approves no price.
+  const whisper = await buy('tool.register', { name: 'whisper', description: 'Whispers quietly', inputSchema: {}, provider: shout, price: 0.01, audience: 'public' })
+  await page.getByRole('link', { name: 'Tools' }).click()
+  await page.getByLabel('Search tools').fill('whisper')
+  await until('the search to find the tool', async () => {
+    await page.getByRole('button', { name: 'Search the network' }).click()
+    return page.getByRole('row', { name: /Whispers quietly.*stranger/ }).isVisible()
+  })
+  const unquoted = { toolId: whisper.toolId, sessionId: (await sell('state.begin', { budget: { max: 1 } })).id, params: {} }
+  await assert.rejects(sell('tool.invoke', unquoted), /maxPrice/)
+  await buy('tool.unregister', { name: 'whisper' })
 
   // Create a circle, admit the buyer, and check that the sale is listed under the buyer's display name.
   await page.getByRole('link', { name: 'Circles' }).click()
@@ -159,13 +184,13 @@ try {
   await page.getByRole('row', { name: /Answer ticket 4711 draft on buyer .*1 failed attempt .* 0\.03/ }).waitFor()
   await page.locator('.attempt', { hasText: 'broken on buyer' }).locator('.error').waitFor()
   await page.getByRole('link', { name: 'Overview' }).click()
-  const figure = hasText => page.locator('.figures > div', { hasText })
+  const figure = hasText => page.locator('.stats > div', { hasText })
   await figure(/You owe\s*0\.01/).waitFor()
   // A day's figures begin again at midnight UTC, which can fall between a payment and this page.
   for (const [title, amount] of [['Earned today', '0\\.02'], ['Spent today', '0\\.03']]) {
     await until(title, () => figure(new RegExp(`${title}\\s*${getUtcDay() === firstDay ? amount : '\\d'}`)).isVisible())
   }
-  await page.getByText('No lesson reached an agent').waitFor()
+  assert.equal(await figure(/Owed to you|Actions stopped/).count(), 0)
 
   // Delete one of two notes.
   await sell('memory.store', { content: 'Staging is reset on Sundays.', audience: 'team' })
@@ -233,7 +258,7 @@ try {
   // Correct a run that had lessons, accept a held-out run, and see both in the comparison. An end user's markup stays text.
   const messages = ['I was charged <b>twice</b>.', 'When do you open?']
   for (const [i, task] of messages.entries()) {
-    await sell('agent.step', { taskType: 'triage', task, run: { calls: [], answer: 'general', exposure: { lessons: [], heldOut: i === 1, share: 0.1 } } })
+    await sell('agent.step', { taskType: 'triage', task, run: { calls: [], answer: 'general', exposure: { lessons: i === 1 ? [] : [rule.id], heldOut: i === 1, share: 0.1 } } })
   }
   await page.getByLabel('Task type').selectOption('')
   await page.getByRole('link', { name: '#triage' }).first().click()
@@ -255,15 +280,17 @@ try {
   await page.getByRole('dialog').getByRole('button', { name: 'Freeze' }).click()
   await page.getByRole('button', { name: 'Resume' }).waitFor()
   await page.getByRole('link', { name: 'Overview' }).click()
-  await page.getByRole('region', { name: 'Does feedback help?' }).getByText('frozen at').waitFor()
+  await page.getByRole('region', { name: 'Needs attention' }).getByText('frozen').waitFor()
+  await page.getByRole('region', { name: 'Learning' }).getByRole('img', { name: /with lessons/ }).waitFor()
 
   // Search the teammate's tools.
   await page.getByRole('link', { name: 'Tools', exact: true }).click()
-  await page.getByLabel('Search tools').fill('buyer draft')
+  await page.getByLabel('Search tools').fill('draft')
+  await page.keyboard.press('Enter')
   await page.getByText('The broken step').waitFor({ state: 'detached' })
   await page.getByText('The draft step').waitFor()
 
-  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
+  for (const view of ['Overview', 'Network', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('navigation').getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await inspect(view)

@@ -1,0 +1,155 @@
+import { useState } from 'preact/hooks'
+import type { PlaybookStatus, RatedRuns, Run } from '../../../../sdk/typescript/src/api'
+import { Card, Empty, QueryResult, Stats } from '../components'
+import { useQuery } from '../data'
+import { count, date, day, number, time } from '../format'
+import { peer } from '../peer'
+
+const dayMs = 86_400_000
+const minDays = 3
+const maxLabels = 4
+const maxPoints = 10
+const minRunsPerPoint = 5
+const pollInterval = 15_000
+
+const groups = [
+  { key: 'with', label: 'with lessons', tone: 'busy' },
+  { key: 'without', label: 'without lessons', tone: 'quiet' },
+  { key: 'unknown', label: 'rated runs', tone: 'good' },
+] as const
+
+type Group = (typeof groups)[number]['key']
+
+/** The ratings at one position of the time axis, which runs from 0 to 1. */
+type Period = { x: number; label: string } & { [key in Group]?: RatedRuns }
+
+const getRate = (runs: RatedRuns) => (100 * runs.accepted) / runs.rated
+const formatRate = (runs: RatedRuns | undefined) => runs?.rated && `${Math.round(getRate(runs))} %`
+const isRated = (run: Run) => run.verdict !== 'unrated'
+
+// A task's run has no list of lessons, and a run in the holdout hides it until a person has rated that run.
+function getGroup({ exposure }: Run): Group {
+  if (!exposure) return 'unknown'
+  return exposure.heldOut || exposure.lessons.length === 0 ? 'without' : 'with'
+}
+
+function tally(runs: Run[]): Record<Group, RatedRuns> {
+  const sum = (group: Group) => {
+    const own = runs.filter(run => getGroup(run) === group)
+    return { rated: own.length, accepted: own.reduce((total, run) => total + run.reward, 0) }
+  }
+  return { with: sum('with'), without: sum('without'), unknown: sum('unknown') }
+}
+
+/** Divides runs, oldest first, into periods of equal size. */
+function divide(runs: Run[]): Period[] {
+  const length = Math.min(maxPoints, Math.ceil(runs.length / minRunsPerPoint))
+  const format = runs.every(run => Date.now() - Date.parse(run.recordedAt) < dayMs) ? time : day
+  return Array.from({ length }, (_, i) => {
+    const part = runs.slice(Math.floor((i * runs.length) / length), Math.floor(((i + 1) * runs.length) / length))
+    return { x: (i + 0.5) / length, label: format(part.at(-1)!.recordedAt), ...tally(part) }
+  })
+}
+
+export function LearningPanel({ playbooks }: { playbooks: PlaybookStatus[] }) {
+  const latest = useQuery(() => peer.runs.list({ limit: 20 }), 0, pollInterval)
+  const [chosen, choose] = useState<string>()
+  const busiest = [...playbooks].sort((a, b) => b.progress.rated - a.progress.rated)
+  const taskTypes = [...new Set([...busiest, ...(latest.data?.filter(isRated) ?? [])].map(item => item.taskType))]
+  const taskType = chosen ?? taskTypes[0]
+  const choice = taskType && (
+    <select aria-label="Task type" value={taskType} onChange={e => choose(e.currentTarget.value)}>
+      {taskTypes.map(name => <option key={name}>{name}</option>)}
+    </select>
+  )
+  return (
+    <Card title="Learning" note={<>{choice}<a href={`#/runs/${encodeURIComponent(taskType ?? '')}`}>Details</a></>}>
+      {taskType ? (
+        <Rewards taskType={taskType} playbook={playbooks.find(playbook => playbook.taskType === taskType)} />
+      ) : (
+        <QueryResult of={latest}>
+          {() => <Empty title="No rated runs yet"><a href="#/review">Rate an agent’s answers</a> to see its reward over time, with and without lessons.</Empty>}
+        </QueryResult>
+      )}
+    </Card>
+  )
+}
+
+/** A task type's reward over time: by day, or by its latest runs until the holdout has enough days for a line. */
+export function Rewards({ taskType, playbook }: { taskType: string; playbook: PlaybookStatus | undefined }) {
+  const hasDays = (playbook?.days.length ?? 0) >= minDays
+  const query = useQuery(async () => (hasDays ? [] : peer.runs.list({ taskType, limit: 200 })), `${taskType} ${hasDays}`, pollInterval)
+  return (
+    <QueryResult of={query}>
+      {latest => {
+        const runs = latest.filter(isRated).sort((a, b) => Date.parse(a.recordedAt) - Date.parse(b.recordedAt))
+        const isDaily = !!playbook?.days.length && runs.every(run => !run.exposure)
+        // The holdout's figures come from a random assignment, so they win as soon as they exist.
+        const totals = playbook && (isDaily || playbook.low !== null) ? playbook : tally(runs)
+        const periods = divide(runs)
+        const figures = {
+          'Without lessons': formatRate(totals.without),
+          'With lessons': totals.with.rated && <span class="accent">{formatRate(totals.with)}</span>,
+          ...(totals.with.rated + totals.without.rated === 0 && {
+            'First runs': periods.length > 1 && formatRate(periods[0]!.unknown),
+            'Latest runs': formatRate(periods.at(-1)?.unknown),
+          }),
+          'Active lessons': playbook?.active,
+        }
+        return (
+          <>
+            <Stats of={figures} />
+            {isDaily ? <Days {...playbook} /> : <Chart periods={periods} caption={`Mean reward of the latest ${count(runs.length, 'rated run')}`} />}
+          </>
+        )
+      }}
+    </QueryResult>
+  )
+}
+
+function Days({ days, changes }: Pick<PlaybookStatus, 'days' | 'changes'>) {
+  const times = [...days.map(d => d.day), ...changes.map(change => change.at)].map(Date.parse)
+  const first = Math.floor(Math.min(...times) / dayMs)
+  const length = Math.floor(Math.max(...times) / dayMs) - first + 1
+  const x = (ms: number) => (ms / dayMs - first) / length
+  const periods = days.map(d => ({ ...d, x: x(Date.parse(d.day) + dayMs / 2), label: day(d.day) }))
+  const marks = changes.map(({ at, added, removed }) => ({ x: x(Date.parse(at)), label: `${date(at)}: ${added.length} added, ${removed.length} removed` }))
+  return <Chart periods={periods} marks={marks} caption="The circle’s mean reward per day (UTC)" />
+}
+
+function Chart({ periods, marks = [], caption }: { periods: Period[]; marks?: Period[]; caption: string }) {
+  if (periods.length === 0) return <Empty title="None of the latest runs is rated" />
+  const step = Math.ceil(periods.length / maxLabels)
+  const toPoint = (period: Period, runs: RatedRuns, group: string) => ({
+    x: `${100 * period.x}%`,
+    y: `${100 - getRate(runs)}%`,
+    radius: Math.min(5, 1.5 + Math.sqrt(runs.rated) / 3),
+    text: `${period.label}: ${formatRate(runs)} ${group} (${number(runs.accepted)} of ${number(runs.rated)})`,
+  })
+  const series = groups
+    .map(({ key, label, tone }) => ({ label, tone, points: periods.flatMap(period => (period[key]?.rated ? toPoint(period, period[key], label) : [])) }))
+    .filter(({ points }) => points.length > 0)
+  return (
+    <figure class="chart rates">
+      <div class="axis" aria-hidden="true">{[100, 50, 0].map(tick => <small key={tick}>{tick} %</small>)}</div>
+      <svg role="img" aria-label={`${caption}. ${series.flatMap(s => s.points.map(point => point.text)).join('. ')}`}>
+        {['0%', '50%', '100%'].map(y => <line key={y} class="grid" x2="100%" y1={y} y2={y} />)}
+        {periods.filter((_, i) => i % step === Math.floor((step - 1) / 2)).map(({ x, label }) => <text key={x} x={`${100 * x}%`} y="100%" dy="1.6em">{label}</text>)}
+        {marks.map(({ x, label }, i) => <line key={i} class="change" x1={`${100 * x}%`} x2={`${100 * x}%`} y2="100%"><title>{label}</title></line>)}
+        {series.map(({ tone, points }) => (
+          <g key={tone} class={tone}>
+            {points.slice(1).map((to, i) => <line key={i} x1={points[i]!.x} y1={points[i]!.y} x2={to.x} y2={to.y} />)}
+            {points.map(point => <circle key={point.x} cx={point.x} cy={point.y} r={point.radius}><title>{point.text}</title></circle>)}
+          </g>
+        ))}
+      </svg>
+      <figcaption>
+        <ul class="legend" aria-label="Legend">
+          {series.map(({ label, tone }) => <li key={tone} class={tone}>{label}</li>)}
+          {marks.length > 0 && <li class="change">playbook changed</li>}
+        </ul>
+        <small>{caption}</small>
+      </figcaption>
+    </figure>
+  )
+}
