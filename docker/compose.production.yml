@@ -17,7 +17,7 @@ services:
     environment: { HYPERSPACE_REMOTE_LISTEN: "0.0.0.0:7425", HYPERSPACE_BEHIND_PROXY: "true" }
     ports: ["7421:7421"]
     restart: unless-stopped
-    stop_grace_period: 30s
+    stop_grace_period: 90s
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]

@@ -14,7 +14,7 @@ x-peer: &peer
     dockerfile: docker/Dockerfile
   command: [start, --mdns, --network, "off"]
   restart: unless-stopped
-  stop_grace_period: 30s
+  stop_grace_period: 90s
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]

@@ -32,6 +32,19 @@ internal static class ChatTranscript
             select new AgentTurn(IsFromUser(message) ? "user" : "assistant", string.Join('\n', message.Contents.Select(Describe).OfType<string>())),
         ];
 
+    /// <summary>Returns a copy of a user's message with its matching lessons, or the message itself if it has none.</summary>
+    public static ChatMessage WithMatches(ChatMessage message, Dictionary<string, string> matches)
+    {
+        if (matches.Count == 0 || !IsFromUser(message) || !matches.TryGetValue(ReadTurns([message])[0].Text, out var lessons))
+        {
+            return message;
+        }
+
+        var copy = message.Clone();
+        copy.Contents = [.. message.Contents, new TextContent($"\n\n{lessons}")];
+        return copy;
+    }
+
     public static string ReadSystemPrompt(IEnumerable<ChatMessage> messages, string? instructions)
     {
         var texts = messages.Where(message => message.Role.Value is "system" or "developer").Select(message => message.Text);

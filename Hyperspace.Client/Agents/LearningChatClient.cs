@@ -37,6 +37,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     {
         List<ChatMessage> request = [.. messages];
         var run = await BeginAsync(request, options).ConfigureAwait(false);
+        request = request.ConvertAll(message => ChatTranscript.WithMatches(message, run.Matches));
         options = AddInstructions(request, WithoutRunOptions(options), run.Instructions);
         using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
         options = OutputLimit.Lower(options, reservation.MaxOutput);
@@ -76,6 +77,7 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
     {
         List<ChatMessage> request = [.. messages];
         var run = await BeginAsync(request, options).ConfigureAwait(false);
+        request = request.ConvertAll(message => ChatTranscript.WithMatches(message, run.Matches));
         options = AddInstructions(request, WithoutRunOptions(options), run.Instructions);
         using var reservation = await ReserveAsync(run, request, options, cancellationToken).ConfigureAwait(false);
         options = OutputLimit.Lower(options, reservation.MaxOutput);

@@ -24,7 +24,7 @@ internal sealed class LessonCache(TimeProvider time)
             foreach (var key in exposure.HeldOut ? [GetControlKey(step)] : GetSharedKeys(step))
             {
                 _entries.Remove(key);
-                _entries.Add(key, (guidance with { Exposure = exposure with { Share = 0 } }, time.GetTimestamp()));
+                _entries.Add(key, (guidance with { Matches = null, Exposure = exposure with { Share = 0 } }, time.GetTimestamp()));
                 if (_entries.Count > MaxEntries)
                 {
                     _entries.RemoveAt(0);

@@ -29,7 +29,7 @@ internal sealed record Turn(
 )
 {
     /// <summary>The user's messages as one text.</summary>
-    public string UserText { get; } = string.Join('\n', Messages.Where(Conversations.IsFromUser).Select(message => message.Text));
+    public string UserText { get; init; } = string.Join('\n', Messages.Where(Conversations.IsFromUser).Select(message => message.Text));
 
     public IEnumerable<string> ToolNames => Tools.SelectMany(tool => (tool as HostedMcpServerTool)?.AllowedTools ?? [tool.Name]);
 }
@@ -64,6 +64,9 @@ internal sealed class TrackedRun(Turn first, TrackedConversation conversation)
     /// <summary>The lessons, or null if the peer has not returned them.</summary>
     public string? Instructions { get; set; }
 
+    /// <summary>The further lessons to append to the user's messages, by each message's text.</summary>
+    public Dictionary<string, string> Matches { get; set; } = [];
+
     public LessonExposure? Exposure { get; set; }
 
     public bool IsRecorded { get; set; }
@@ -83,6 +86,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     private const int MaxSystemLength = 200_000;
     private const int MaxRunLength = 500_000;
     private const int MaxCorrectionLength = 1000;
+    private const int MaxMatchedLength = 2000;
     public static readonly TimeSpan MaxIdle = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
@@ -104,9 +108,12 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     public void AddTool(Tool tool) => _toolIds[tool.Name] = tool.Id;
 
     /// <summary>Starts or resumes a run before a model call, and gets its lessons.</summary>
-    public async Task<TrackedRun> BeginAsync(Turn turn)
+    /// <param name="turn">The conversation.</param>
+    /// <param name="load">Completes one of the turn's calls that has only its ID, or null if all are complete.</param>
+    public async Task<TrackedRun> BeginAsync(Turn turn, Func<ObservedCall, ObservedCall>? load = null)
     {
-        var run = Resume(turn) ?? Start(turn);
+        load ??= call => call;
+        var run = Resume(turn, load) ?? Start(turn, load);
         EndSuspended((_, since) => options.Time.GetElapsedTime(since) > MaxIdle || _suspended.Count >= MaxRuns);
 
         // Constant instructions keep the provider's prompt cache valid.
@@ -117,11 +124,17 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             run.First = run.First with { SystemPrompt = $"{run.First.SystemPrompt}\n\n{turn.SystemPrompt}" };
         }
 
+        // The task holds every message of the user, because lessons that repeat its words are not shared.
+        var hasNewMessage = AddsUserText(turn, run.Last) && !run.First.UserText.Contains(turn.UserText[run.Last.UserText.Length..], StringComparison.Ordinal);
+        run.First = hasNewMessage ? run.First with { UserText = run.First.UserText + turn.UserText[run.Last.UserText.Length..] } : run.First;
         run.Last = turn;
-        if (run.Instructions is null || !hasSameTools)
+        if (run.Instructions is null || !hasSameTools || hasNewMessage)
         {
-            var guidance = await peer.StepBrieflyAsync(Describe(run)).ConfigureAwait(false);
+            var messages = ListMatchable(turn);
+            var step = Describe(run) with { Messages = messages.ConvertAll(text => ChatTranscript.Shorten(text, MaxMatchedLength)) };
+            var guidance = await peer.StepBrieflyAsync(step).ConfigureAwait(false);
             run.Instructions = guidance?.Instructions;
+            run.Matches = messages.Zip(guidance?.Matches ?? []).Where(pair => pair.Second.Length > 0).ToDictionary();
 
             // A run that the peer did not assign to a group throughout stays out of the comparison.
             var latest = guidance?.Exposure ?? new([]);
@@ -222,7 +235,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     // Some servers repeat call IDs in every conversation, so the conversation must match too.
     private static bool Continues(Turn next, TrackedRun run)
     {
-        var isSame = next.StoredId == run.Last.StoredId && (next.StoredId is not null || next.UserText == run.Last.UserText);
+        var isSame = next.StoredId is null ? next.UserText == run.Last.UserText || AddsUserText(next, run.Last) : next.StoredId == run.Last.StoredId;
         if (run.Requested.Count == 0)
         {
             // A run whose first call failed has crashed only if no retry follows.
@@ -231,6 +244,16 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
 
         var isSameUser = next.Options.User is null || next.Options.User == run.First.Options.User;
         return isSameUser && run.Requested.Exists(call => (isSame || call.HasUniqueId) && next.Calls.Any(result => result.Id == call.Id));
+    }
+
+    private static bool AddsUserText(Turn next, Turn last) =>
+        next.UserText.StartsWith(last.UserText, StringComparison.Ordinal) && next.UserText.AsSpan(last.UserText.Length).StartsWith('\n');
+
+    // The first messages keep their matches, so that the cached prefix stays valid.
+    private static List<string> ListMatchable(Turn turn)
+    {
+        var texts = turn.Messages.Where(Conversations.IsFromUser).Select(message => message.Text).ToList();
+        return [.. texts.Take(AgentStep.MaxMessages - 1).Union(texts.TakeLast(1))];
     }
 
     private static string ListParameters(AIFunctionDeclaration tool) =>
@@ -265,7 +288,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
     }
 
-    private TrackedRun Start(Turn turn)
+    private TrackedRun Start(Turn turn, Func<ObservedCall, ObservedCall> load)
     {
         var conversation = _conversations.Find(turn);
         if (conversation.Id is null && turn.Options.Lessons is null)
@@ -275,13 +298,13 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
 
         var run = new TrackedRun(turn, conversation) { StartedAt = options.Time.GetUtcNow(), FirstKey = turn.Calls.Count > 0 ? 0 : Keys.Count };
-        run.Calls.AddRange(turn.Calls.Select(Verify));
+        run.Calls.AddRange(turn.Calls.Select(load).Select(Verify));
         return run;
     }
 
     private ObservedCall Verify(ObservedCall call) => (call.Status == CallStatus.Denied ? null : Log.Take(call)) ?? call;
 
-    private TrackedRun? Resume(Turn next)
+    private TrackedRun? Resume(Turn next, Func<ObservedCall, ObservedCall> load)
     {
         TrackedRun? run;
         lock (_gate)
@@ -299,8 +322,9 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         // A service that stores the conversation receives only the results.
         run.Calls.AddRange(
             from call in run.Awaited
-            let result = next.Calls.LastOrDefault(result => result.Id == call.Id)
-            where result is not null
+            let listed = next.Calls.LastOrDefault(result => result.Id == call.Id)
+            where listed is not null
+            let result = load(listed)
             select Verify(call with { Output = result.Output, Status = result.Status })
         );
         run.Awaited = [];

@@ -19,6 +19,10 @@ namespace Hyperspace.Client.Api;
 /// <param name="SystemPrompt">The agent's system and developer text, without the lessons. Pass it with the tools, and with the run.</param>
 /// <param name="Lessons">True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides.</param>
 /// <param name="Opening">If the conversation's ID is a hash of its start, whether this run is its first. Omit it for a unique ID.</param>
+/// <param name="Messages">
+/// The user's messages, oldest first. With them, the instructions are the same for every task, so that a provider can cache them. Further lessons
+/// are returned as matches.
+/// </param>
 [Method("agent.step", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
@@ -32,8 +36,12 @@ public sealed record AgentStep(
     [MaxLength(4096)] IReadOnlyDictionary<string, string>? Parameters = null,
     [MaxLength(RunStep.MaxTextLength)] string? SystemPrompt = null,
     bool? Lessons = null,
-    bool? Opening = null
-) : IRequest<AgentGuidance>;
+    bool? Opening = null,
+    [MaxLength(AgentStep.MaxMessages), MaxItemLength(8192)] IReadOnlyList<string>? Messages = null
+) : IRequest<AgentGuidance>
+{
+    internal const int MaxMessages = 64;
+}
 
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>
 /// <param name="Include">The IDs of further tools, in the form PEER/NAME. A stranger's tool is returned only if it is listed here.</param>
@@ -125,6 +133,7 @@ public sealed record AgentUsage(
 /// <param name="RunId">The ID of the recorded run, or null if none was stored.</param>
 /// <param name="Exposure">The lessons in the instructions, or null if none were requested. Pass it back with the run.</param>
 /// <param name="Retry">Whether a temporary failure kept the run from being stored. Send it again with the same ID.</param>
+/// <param name="Matches">For each of the request's messages, the lessons to append to a copy of it, or an empty string. Null if no message has any.</param>
 public sealed record AgentGuidance(
     string Instructions,
     bool Allowed,
@@ -134,5 +143,6 @@ public sealed record AgentGuidance(
     string? SessionId = null,
     string? RunId = null,
     LessonExposure? Exposure = null,
-    bool Retry = false
+    bool Retry = false,
+    IReadOnlyList<string>? Matches = null
 );

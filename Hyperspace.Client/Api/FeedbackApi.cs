@@ -17,7 +17,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="RatedAt">The time of the rating. If its rater has been erased since, the feedback is rejected.</param>
 [Method("learning.feedback", Allow.Agent | Allow.Remote | Allow.Dashboard | Allow.Review, ResultText.Trusted), Repeatable]
 public sealed record LearningFeedback(
-    [RunId] string RunId,
+    [MaxLength(256)] string RunId,
     JsonElement Reward,
     [MaxLength(200_000)] object? Correction = null,
     [AllowedValues("user", "reviewer")] string By = "user",
@@ -40,7 +40,7 @@ public sealed record LearningFeedback(
 [Method("runs.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record RunsList(
     string? TaskType = null,
-    [RunId] string? Id = null,
+    [MaxLength(256)] string? Id = null,
     [MaxLength(64)] string? Lesson = null,
     [AllowedValues("accepted", "failed", "unrated", null)] string? Verdict = null,
     [Range(1, 200)] int Limit = 50,
@@ -54,7 +54,8 @@ public sealed record RunsList(
 /// <param name="Id">The ID of one run that this peer recorded, instead of a user.</param>
 /// <param name="TaskType">The only task type in which to erase. Required if several tenants know the user's ID. The default is all of the caller's.</param>
 [Method("runs.erase", Allow.Agent | Allow.Remote, ResultText.Trusted), Repeatable]
-public sealed record RunsErase([MinLength(1), MaxLength(256)] string? User = null, [RunId] string? Id = null, string? TaskType = null) : IRequest<ErasedRuns>;
+public sealed record RunsErase([MinLength(1), MaxLength(256)] string? User = null, [MaxLength(256)] string? Id = null, string? TaskType = null)
+    : IRequest<ErasedRuns>;
 
 /// <summary>Returns the state of the playbooks. By default, only their stages and measured effect. An agent's token may request only the task types.</summary>
 /// <param name="TaskType">The task type. The default is all.</param>

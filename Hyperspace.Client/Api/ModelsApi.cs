@@ -3,7 +3,7 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>Offers a model server's models for sale, and returns them. Existing offers with the same names are replaced.</summary>
-/// <param name="Backend">The URL of an Ollama, llama.cpp, vLLM or other OpenAI-compatible server. If omitted, servers on this machine are detected.</param>
+/// <param name="Backend">The base URL of Ollama, llama.cpp, Anthropic or an OpenAI-compatible API. If omitted, servers on this machine are detected.</param>
 /// <param name="BackendKey">The server's API key. It stays on this peer, and no method returns it.</param>
 /// <param name="Models">The names of the models to sell. If omitted, all of the server's models are sold.</param>
 /// <param name="PriceIn">The price of input tokens, in USDC per million. If omitted, a new model is free.</param>
@@ -13,7 +13,7 @@ namespace Hyperspace.Client.Api;
 /// "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
-/// <param name="Concurrency">The maximum number of concurrent requests to the server. Defaults to the number that the server reports.</param>
+/// <param name="Concurrency">The maximum number of concurrent requests. Defaults to the server's own number, or to 1,024 with a key, or to 4.</param>
 [Method("models.sell", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record ModelsSell(
     [MaxLength(2048)] string? Backend = null,

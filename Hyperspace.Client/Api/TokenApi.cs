@@ -12,7 +12,10 @@ namespace Hyperspace.Client.Api;
 /// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
 /// <param name="Limit">The total, in USDC, that an "agent", "provider", "remote" or "models" token can spend. Defaults to 1. With 0, it cannot pay.</param>
 /// <param name="TaskTypes">A task type whose lessons and runs the token may use. The first is its default. A local token gets token.NAME.</param>
-/// <param name="Tools">A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all.</param>
+/// <param name="Tools">
+/// A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all.
+/// provider:ID grants a file or another object at the model provider.
+/// </param>
 [Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.ObjectModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Encodings.Web;
@@ -47,11 +46,8 @@ public sealed record ChatRequest
     /// <summary>The request as a UTF-8 JSON object, without the model, the token limit, the streaming options and user identifiers.</summary>
     public ReadOnlyMemory<byte> Body { get; private init; }
 
-    /// <summary>The maximum number of output tokens, or null if the client set none. A request to a backend always has a positive value.</summary>
+    /// <summary>The maximum number of output tokens, or null if the client set none. A buyer's request to a backend always has a positive value.</summary>
     public int? MaxTokens { get; init; }
-
-    /// <summary>The fields for a provider's account, such as <c>user</c> and <c>store</c>. Only this peer's own backends receive them.</summary>
-    public IReadOnlyDictionary<string, JsonElement> AccountFields { get; init; } = ReadOnlyDictionary<string, JsonElement>.Empty;
 
     /// <summary>Whether <c>tool_choice</c> is set, and is neither <c>auto</c> nor <c>none</c>.</summary>
     public bool ForcesToolChoice { get; private init; }
@@ -103,6 +99,24 @@ public sealed record ChatRequest
             PrefixHash = HashPrefix(messages),
         };
         return true;
+    }
+
+    /// <summary>Returns the request with a body that differs only by added text, such as lessons. The body is given in pieces.</summary>
+    public ChatRequest WithAddedText(IReadOnlyList<ReadOnlyMemory<byte>> pieces)
+    {
+        var body = new ArrayBufferWriter<byte>(pieces.Sum(piece => piece.Length));
+        foreach (var piece in pieces)
+        {
+            body.Write(piece.Span);
+        }
+
+        var added = body.WrittenCount - Body.Length;
+        return this with
+        {
+            Body = body.WrittenMemory,
+            EstimatedInputTokens = EstimatedInputTokens + (added / TypicalBytesPerToken),
+            MaxInputTokens = MaxInputTokens + added,
+        };
     }
 
     private static ModelError? Validate(JsonObject json)

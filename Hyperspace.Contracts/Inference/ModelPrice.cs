@@ -35,6 +35,9 @@ public readonly record struct ModelPrice(ulong Input, ulong CachedInput, ulong O
         var input = (ulong)Math.Max(0, usage.Input);
         var cached = Math.Min(input, (ulong)Math.Max(0, usage.CachedInput));
         var sum = ((UInt128)(input - cached) * Input) + ((UInt128)cached * CachedInput) + ((UInt128)(ulong)Math.Max(0, usage.Output) * Output);
+
+        // Providers bill a cache write at 1.25 times the input price, and at twice that price if it lasts an hour.
+        sum += (UInt128)(ulong)Math.Max(0, usage.CacheWrites + (3 * usage.LongCacheWrites)) * Input / 4;
         return Amount.MicroUsdc((ulong)UInt128.Min((sum + Million - 1) / Million, Amount.MaxMicroUnits));
     }
 }

@@ -151,10 +151,11 @@ internal static class ApiAuthentication
             secrets.Add(header["Bearer ".Length..].Trim());
         }
 
-        // LangGraph and Anthropic clients use this header. Anthropic clients send both headers if both of their variables are set.
+        // LangGraph, Anthropic and Azure clients use these headers. Anthropic clients also send a bearer token if both of their variables are set.
         if (path.StartsWithSegments(AgentProtocolEndpoint.BasePath) || path.StartsWithSegments(ModelApiEndpoint.BasePath))
         {
             secrets.Add(context.Request.Headers["X-Api-Key"].ToString());
+            secrets.Add(context.Request.Headers["Api-Key"].ToString());
         }
 
         // Browsers can't set headers on a WebSocket.

@@ -87,14 +87,14 @@ internal sealed class FollowerListener : IDisposable
         return ApiServer.WriteErrorAsync(context, HttpStatusCode.ServiceUnavailable, "The peer's leader did not respond. Retry in a few seconds.");
     }
 
-    private static string? FindMethod(ReadOnlySpan<byte> call)
+    private static string? FindString(ReadOnlySpan<byte> call, ReadOnlySpan<byte> name, int depth)
     {
         var reader = new Utf8JsonReader(call);
         try
         {
             while (reader.Read())
             {
-                if (reader is { CurrentDepth: 1, TokenType: JsonTokenType.PropertyName } && reader.ValueTextEquals("method"u8) && reader.Read())
+                if (reader.TokenType == JsonTokenType.PropertyName && reader.CurrentDepth == depth && reader.ValueTextEquals(name) && reader.Read())
                 {
                     return reader.GetString();
                 }
@@ -128,8 +128,11 @@ internal sealed class FollowerListener : IDisposable
 
     private async Task ServeCallAsync(HttpContext context, AgentPass pass, ReadOnlyMemory<byte> call)
     {
-        var name = FindMethod(call.Span);
-        if (pass.Scope is null || !_dispatcher.Methods.Any(method => method.Name == name))
+        var name = FindString(call.Span, "method"u8, depth: 1);
+
+        // Only the leader knows the run of a model provider's response.
+        var namesResponse = name == "learning.feedback" && !Guid.TryParse(FindString(call.Span, "runId"u8, depth: 2), out _);
+        if (namesResponse || pass.Scope is null || !_dispatcher.Methods.Any(method => method.Name == name))
         {
             await ForwardAsync(context);
             return;

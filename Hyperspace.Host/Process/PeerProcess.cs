@@ -27,6 +27,7 @@ using Hyperspace.Host.Endpoints.AgentProtocol;
 using Hyperspace.Host.Endpoints.Dashboard;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Host.Endpoints.Inference;
+using Hyperspace.Host.Endpoints.Inference.Forwarding;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Host.Endpoints.Pay;
 using Hyperspace.Host.Endpoints.Remoting;
@@ -382,6 +383,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddMcpEndpoint();
         services.AddSingleton<HookResponder>();
         services.AddSingleton<ModelApiEndpoint>().AddSingleton<ChatGateway>().AddSingleton<GatewayServices>();
+        services.AddHttpForwarder().AddSingleton<ProviderGateway>().AddSingleton<ProviderReflection>();
         services.AddSingleton<AttachedAgents>().AddHostedService(s => s.GetRequiredService<AttachedAgents>());
         services.AddA2aEndpoint();
         services.AddAgentProtocol();

@@ -17,6 +17,7 @@ using Hyperspace.Actors.Runtime.Retention;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.A2a;
@@ -49,6 +50,7 @@ internal static class PeerStores
             TokensJournal.Manifest,
             ReputationStores.Manifest,
             ToolsStores.Manifest,
+            ProviderIdStore.Manifest,
             MatrixStores.Manifest,
             VectorStore.Manifest,
             LearningStores.Manifest,

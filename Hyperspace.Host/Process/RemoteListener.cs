@@ -88,11 +88,12 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     /// <summary>Serves a valid token's request, unless that exceeds the token's limits.</summary>
     public static async Task LimitAsync(HttpContext context, RemoteLimiter limiter, string tokenId, Func<Task> serve)
     {
-        using var lease = await limiter.AdmitAsync(tokenId, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>());
+        using var lease = await limiter.AdmitAsync(tokenId, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>(), IsForModels(context));
         if (!lease.IsAcquired)
         {
             context.Response.Headers.RetryAfter = "1";
-            var limits = $"{RemoteLimits.RequestsPerSecond} requests per second on a busy peer, or {RemoteLimits.MaxConcurrentRequests} in flight";
+            var maxInFlight = IsForModels(context) ? RemoteLimits.MaxModelRequests : RemoteLimits.MaxConcurrentRequests;
+            var limits = $"{RemoteLimits.RequestsPerSecond} requests per second on a busy peer, or {maxInFlight} in flight";
             await RejectAsync(context, HttpStatusCode.TooManyRequests, $"The token exceeds {limits}. Retry in one second, or use more tokens.");
             return;
         }

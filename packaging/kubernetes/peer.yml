@@ -55,7 +55,7 @@ spec:
     metadata:
       labels: { app: hyperspace }
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 90
       securityContext: { runAsUser: 7421, runAsGroup: 7421, fsGroup: 7421, runAsNonRoot: true }
       initContainers:
         - name: keys

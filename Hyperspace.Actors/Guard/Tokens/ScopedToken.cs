@@ -40,7 +40,14 @@ public enum TokenScope
 /// <summary>The data and tools that a token was given. Tokens with the same task types are one tenant.</summary>
 /// <param name="TaskTypes">The task types whose lessons, runs and sessions it may use. The first is its default.</param>
 /// <param name="Tools">The tools that it may call: IDs, names, or prefixes of names that end in <c>*</c>. A local token that names none may call all.</param>
-public sealed record TokenGrant(IReadOnlyList<string> TaskTypes, IReadOnlyList<string> Tools);
+public sealed record TokenGrant(IReadOnlyList<string> TaskTypes, IReadOnlyList<string> Tools)
+{
+    /// <summary>The prefix of an entry of <see cref="Tools"/> that grants an object at the model provider, such as a vector store.</summary>
+    public const string ProviderPrefix = "provider:";
+
+    /// <summary>Returns whether an entry of <see cref="Tools"/> starts with <see cref="ProviderPrefix"/>.</summary>
+    public static bool IsProviderObject(string entry) => entry.StartsWith(ProviderPrefix, StringComparison.Ordinal);
+}
 
 /// <summary>A token that allows part of the local API. It does not contain the secret.</summary>
 /// <param name="Name">The name that the user chose.</param>
@@ -83,6 +90,9 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
 
     /// <summary>The reserved micro-USDC by request ID. They are not persisted, so after a crash they count as spent.</summary>
     internal ImmutableDictionary<string, ulong> Reservations { get; init; } = [];
+
+    /// <summary>The further micro-USDC that a provider may bill for each request. They are not persisted, so a crash frees them.</summary>
+    internal ImmutableDictionary<string, ulong> Holds { get; init; } = [];
 
     /// <summary>The UTC day of the latest paid reservation, in days since 0001-01-01.</summary>
     internal int Day { get; init; }

@@ -26,6 +26,12 @@ internal abstract record ScopedTokenCommand
     {
         /// <summary>The whole peer's spending today, including that of its owner and of revoked tokens, or 0 if it is unknown.</summary>
         public ulong PeerSpentMicro { get; init; }
+
+        /// <summary>
+        /// The amount that the operator's own provider may bill, or null for a payment. It is held as far as the limits reach. The refusal is RATE_LIMITED if
+        /// only requests in flight are in the way.
+        /// </summary>
+        public Amount? Estimate { get; init; }
     }
 
     /// <summary>Replaces a request's reservation with its cost. The command has no reply.</summary>

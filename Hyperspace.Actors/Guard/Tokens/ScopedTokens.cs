@@ -28,9 +28,13 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile TokensState _state = TokensState.Empty;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _updated = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Whether the tokens have been read from the journal. Until then, the synchronous methods find no token.</summary>
     public bool HasRecovered => _recovered.Task.IsCompleted;
+
+    /// <summary>A task that completes when any token or its spending changes.</summary>
+    internal Task NextUpdate => Volatile.Read(ref _updated).Task;
 
     /// <summary>Returns the token that has a secret, or null if the secret is unknown, expired or revoked. The method reads only memory.</summary>
     public ScopedToken? Authenticate(string secret) => AuthenticateHash(Hash(secret));
@@ -153,6 +157,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     {
         _state = state;
         _recovered.TrySetResult();
+        Interlocked.Exchange(ref _updated, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         if (mayEnd)
         {
             Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();

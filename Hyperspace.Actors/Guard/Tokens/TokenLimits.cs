@@ -11,4 +11,7 @@ internal static class TokenLimits
 
     /// <summary>The maximum number of paid requests that one token can have in flight. Each holds a reservation in memory.</summary>
     public const int MaxReservations = 1024;
+
+    /// <summary>The percentage by which the estimates of running model requests can pass a limit. Requests without an output limit are then stopped.</summary>
+    public const int MaxOverrunPercent = 25;
 }

@@ -16,7 +16,7 @@ internal sealed class TokensActor : JournaledActor
     /// <summary>The actor's persistence ID.</summary>
     public const string Id = "inference-keys";
 
-    /// <summary>The number of events between snapshots. A snapshot deletes the earlier events.</summary>
+    /// <summary>The number of events between snapshots, for each such number of tokens. A snapshot deletes the earlier events.</summary>
     public const int SnapshotEvery = 200;
 
     private static readonly Amount WholeReservation = Amount.MicroUsdc(Amount.MaxMicroUnits);
@@ -64,7 +64,7 @@ internal sealed class TokensActor : JournaledActor
             PersistFor(replyTo, decision.Value, token =>
             {
                 Apply(command, token, replyTo);
-                SaveSnapshotEvery(SnapshotEvery, () => _state);
+                SaveSnapshotEvery(SnapshotEvery * (1 + (_state.Tokens.Count / SnapshotEvery)), () => _state);
             });
         }
         else

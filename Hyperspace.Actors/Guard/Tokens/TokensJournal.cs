@@ -8,7 +8,11 @@ namespace Hyperspace.Actors.Guard.Tokens;
 /// <summary>Declares the journal format of the scoped tokens (<c>tokens_journal.proto</c>).</summary>
 public static class TokensJournal
 {
-    private static readonly RecordMapper Mapper = new RecordMapper().Except<ScopedToken>(nameof(ScopedToken.Limit), nameof(ScopedToken.Reservations));
+    private static readonly RecordMapper Mapper = new RecordMapper().Except<ScopedToken>(
+        nameof(ScopedToken.Limit),
+        nameof(ScopedToken.Reservations),
+        nameof(ScopedToken.Holds)
+    );
 
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest => new() { JournalFormats = [("inference-keys", () => Format)] };

@@ -21,6 +21,8 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     /// <summary>The revoked and expired tokens that spent recently. They still count, so that a new token does not renew a tenant's share.</summary>
     public ImmutableList<ScopedToken> Ended { get; private init; } = [];
 
+    private DailyUsage Usage { get; init; } = DailyUsage.Count(day: 0, []);
+
     /// <summary>Returns the state without the tokens that have expired.</summary>
     public TokensState WithoutExpired(DateTimeOffset now) =>
         new(Tokens.RemoveRange(Tokens.Values.Where(token => token.IsExpired(now)).Select(token => token.Id)));
@@ -61,13 +63,14 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         }
 
         var expired = Tokens.ContainsKey(token.Id) ? [] : Tokens.Values.Where(other => other.IsExpired(token.CreatedAt));
-        return expired.Aggregate(this with { Tokens = Tokens.SetItem(token.Id, token) }, (state, other) => state.End(other));
+        return expired.Aggregate(this with { Tokens = Tokens.SetItem(token.Id, token), Usage = Recount(token) }, (state, other) => state.End(other));
     }
 
     private TokensState End(ScopedToken token)
     {
-        var spenders = Ended.Add(token with { IsRevoked = true }).Where(other => other.GetUsedMicroOn(token.Day) > 0);
-        return new(Tokens.Remove(token.Id)) { Ended = [.. spenders.TakeLast(TokenLimits.MaxTokens)] };
+        token = token with { IsRevoked = true, Reservations = [], Holds = [] };
+        var spenders = Ended.Add(token).Where(other => other.GetUsedMicroOn(token.Day) > 0);
+        return new(Tokens.Remove(token.Id)) { Ended = [.. spenders.TakeLast(TokenLimits.MaxTokens)], Usage = Recount(token) };
     }
 
     private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
@@ -127,28 +130,29 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
 
-    // A tenant gets half of what the others have left. Equal shares would waste most of the limit on idle tokens.
-    private ulong GetRemainingShare(ScopedToken token, DailyLimit daily, ulong peerSpentMicro)
-    {
-        var taskTypes = token.GetGrant()!.TaskTypes.ToHashSet();
-        var used = Tokens
-            .Values.Concat(Ended)
-            .Where(other => other.GetUsedMicroOn(daily.Day) > 0)
-            .ToLookup(other => taskTypes.SetEquals(other.GetGrant()!.TaskTypes), other => (decimal)other.GetUsedMicroOn(daily.Day));
-        var others = Math.Max(used[false].Sum(), peerSpentMicro - used[true].Sum());
-        return (ulong)Math.Max(0, ((daily.MicroUnits - others) / 2) - used[true].Sum());
-    }
+    private DailyUsage GetUsage(int day) => day > Usage.Day ? DailyUsage.Count(day, Tokens.Values.Concat(Ended)) : Usage;
+
+    private DailyUsage Recount(ScopedToken changed) => GetUsage(changed.Day).Replace(Tokens.GetValueOrDefault(changed.Id), changed);
 
     private Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve, DailyLimit daily)
     {
         var reserved = token.Reservations.GetValueOrDefault(reserve.RequestId);
         var total = reserve.Total.MicroUnits;
-        if (total <= reserved)
+        if (total == 0 || (total <= reserved && reserve.Estimate is null))
         {
             return token;
         }
 
-        var remaining = token.Remaining.MicroUnits;
+        var lifetime = LimitUsage.Of(token);
+        var today = GetUsage(daily.Day).GetShare(token, daily.MicroUnits, reserve.PeerSpentMicro);
+        var hold = Math.Max(total, reserve.Estimate?.MicroUnits ?? 0) - total;
+        if (total <= reserved)
+        {
+            return GrowHold(token, reserve.RequestId, hold, Math.Min(lifetime.FreeWithOverrun, today.FreeWithOverrun));
+        }
+
+        var isPayment = reserve.Estimate is null;
+        var remaining = ToMicro(isPayment ? lifetime.Payable : lifetime.Unspent);
         var additional = total - reserved;
         if (additional > remaining)
         {
@@ -161,7 +165,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             );
         }
 
-        var share = GetRemainingShare(token, daily, reserve.PeerSpentMicro);
+        var share = ToMicro(isPayment ? today.Payable : today.Unspent);
         if (additional > share)
         {
             return new Refusal(
@@ -178,18 +182,35 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
                 $"The token '{token.Name}' has the maximum of {TokenLimits.MaxReservations} requests in flight. Nothing was paid. Retry later."
             );
         }
+        // Only one of a token's requests can hold less than it may cost, which bounds the overrun.
+        var free = ToMicro(Math.Min(lifetime.Free, today.Free));
+        if (!isPayment && additional + (token.Holds.IsEmpty ? 0 : hold) > free)
+        {
+            return new Refusal(ErrorCodes.RateLimited, "Requests in flight hold the rest of the token's limit. Retry when one has ended.");
+        }
+
         return token with
         {
             UsedMicro = token.UsedMicro + additional,
+            Holds = isPayment ? token.Holds : token.Holds.SetItem(reserve.RequestId, Math.Min(hold, free - additional)),
             Day = daily.Day,
             EarlierMicro = token.UsedMicro - token.GetUsedMicroOn(daily.Day),
             Reservations = token.Reservations.SetItem(reserve.RequestId, total),
         };
     }
 
-    private static string GetRemedy(ScopedToken token) =>
-        (token.Scope == TokenScope.Models ? "Lower max_tokens, or raise" : "The user can raise")
-        + $" the limit with 'hyperspace token update {token.Name} --limit USDC'.";
+    // A token's only request is never stopped, so that an agent that works step by step receives every answer that it pays for.
+    private static Reply<ScopedToken> GrowHold(ScopedToken token, string requestId, ulong hold, decimal free) =>
+        token.Holds.Count <= 1 || hold <= token.Holds.GetValueOrDefault(requestId) + free
+            ? token with
+            {
+                Holds = token.Holds.SetItem(requestId, hold),
+            }
+            : new Refusal(ErrorCodes.BudgetExceeded, $"The running requests of the token '{token.Name}' have used up its limit. {GetRemedy(token)}");
+
+    private static ulong ToMicro(decimal micro) => (ulong)Math.Clamp(micro, 0, Amount.MaxMicroUnits);
+
+    private static string GetRemedy(ScopedToken token) => $"The user can raise the limit with 'hyperspace token update {token.Name} --limit USDC'.";
 
     private static ScopedToken Refund(ScopedToken token, ScopedTokenCommand.Refund refund) =>
         token with
@@ -203,6 +224,6 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
         var reserved = token.Reservations.GetValueOrDefault(commit.RequestId);
         var cost = commit.IsBilled && reserved > 0 ? commit.Cost.MicroUnits : Math.Min(reserved, commit.Cost.MicroUnits);
         var used = Math.Min(token.UsedMicro - reserved + cost, Amount.MaxMicroUnits);
-        return token with { UsedMicro = used, Reservations = token.Reservations.Remove(commit.RequestId) };
+        return token with { UsedMicro = used, Reservations = token.Reservations.Remove(commit.RequestId), Holds = token.Holds.Remove(commit.RequestId) };
     }
 }

@@ -15,6 +15,9 @@ public static class DeliveryLimits
     /// <summary>The token budget for a run's lessons, beside those from feedback.</summary>
     public const int AdviceTokens = 1500;
 
+    /// <summary>The number of lessons that are matched to one message, if not all fit into the instructions.</summary>
+    public const int MatchesPerMessage = 6;
+
     /// <summary>The maximum number of lessons that one action triggers.</summary>
     public const int MaxTriggeredLessons = 32;
 }

@@ -102,7 +102,8 @@ public sealed class LessonSelector
         return new(
             SelectedLesson.From(Admit(offer.RankConventions(run), reader, rule)),
             SelectedLesson.From(advice),
-            SelectedLesson.From(Admit(offer.FindRelated(run), reader, rule))
+            SelectedLesson.From(Admit(offer.FindRelated(run), reader, rule)),
+            message => SelectedLesson.From(Admit(offer.Match(message), reader, rule))
         );
     }
 
@@ -254,4 +255,9 @@ public sealed class LessonSelector
 }
 
 /// <summary>A run's lessons from feedback, its other lessons, and those of both kinds that match its task.</summary>
-internal sealed record EligibleLessons(IEnumerable<SelectedLesson> Conventions, IEnumerable<SelectedLesson> Advice, IEnumerable<SelectedLesson> Related);
+internal sealed record EligibleLessons(
+    IEnumerable<SelectedLesson> Conventions,
+    IEnumerable<SelectedLesson> Advice,
+    IEnumerable<SelectedLesson> Related,
+    Func<string, IEnumerable<SelectedLesson>> Match
+);

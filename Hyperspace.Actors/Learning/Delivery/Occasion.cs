@@ -50,6 +50,9 @@ public abstract record Occasion
         /// <summary>The agent's system prompt, which can hold the task, or null.</summary>
         public string? SystemPrompt { get; init; }
 
+        /// <summary>The user's messages, if the agent can place lessons beside them. Otherwise null.</summary>
+        public IReadOnlyList<string>? Messages { get; init; }
+
         /// <summary>The caller's token budget, or null.</summary>
         public int? MaxTokens { get; init; }
 

@@ -34,14 +34,15 @@ internal sealed class RankedLessons(List<LessonEntry> conventions, List<LessonEn
     // The best supported lessons take turns with the matches, because a rule for every task shares no word with it.
     public IEnumerable<LessonEntry> RankConventions(Occasion.Run run)
     {
-        return _allConventionsFit ? conventions : Rankings.Interleave([Match(run.Task), conventions, Match(run.SystemPrompt)]);
-
-        // A query keeps its first words, and the request is in the last lines.
-        IEnumerable<LessonEntry> Match(string? text) =>
-            search.FindSimilar(string.Join('\n', Enumerable.Reverse($"{text}".Split('\n'))), IsConvention, MaxRelatedConventions).Cast<LessonEntry>();
+        return _allConventionsFit
+            ? conventions
+            : Rankings.Interleave([run.Messages is null ? Match(run.Task, IsConvention) : [], conventions, Match(run.SystemPrompt, IsConvention)]);
 
         bool IsConvention(LessonEntry entry) => _ids.Contains(entry.Id) && PlaybookSections.IsFromFeedback(entry.Lesson);
     }
+
+    /// <summary>Returns the lessons that share the rarest words with a message, best first.</summary>
+    public IEnumerable<LessonEntry> Match(string message) => Match(message, entry => _ids.Contains(entry.Id));
 
     public IEnumerable<LessonEntry> FindRelated(Occasion.Run run)
     {
@@ -52,4 +53,8 @@ internal sealed class RankedLessons(List<LessonEntry> conventions, List<LessonEn
             yield return (LessonEntry)entry;
         }
     }
+
+    // A query keeps its first words, and the request is in the last lines.
+    private IEnumerable<LessonEntry> Match(string? text, Func<LessonEntry, bool> isIncluded) =>
+        search.FindSimilar(string.Join('\n', Enumerable.Reverse($"{text}".Split('\n'))), isIncluded, MaxRelatedConventions).Cast<LessonEntry>();
 }

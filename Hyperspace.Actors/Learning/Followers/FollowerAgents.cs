@@ -160,7 +160,8 @@ public sealed class FollowerAgents : IDisposable
             var candidates = new EligibleLessons(
                 SelectedLesson.From(offer.RankConventions(run)),
                 SelectedLesson.From(offer.Advice),
-                SelectedLesson.From(offer.FindRelated(run))
+                SelectedLesson.From(offer.FindRelated(run)),
+                message => SelectedLesson.From(offer.Match(message))
             );
             var built = ContextBuilder.Build(candidates, run, () =>
                 follower._groups.Assign(playbook, conversation, GetComparison(playbook).Share, follower._time.GetUtcNow())

@@ -17,6 +17,9 @@ public interface IErasureParticipant
 /// <param name="Covers">Returns whether the erasure applies to an audience and a task type.</param>
 public sealed record ErasureTarget(byte[]? UserHash, string? RunId, Func<Audience, string, bool> Covers)
 {
+    /// <summary>Returns the hash by which an erasure names an end user.</summary>
+    public static byte[] HashUser(string user) => RunKeys.HashUser(user);
+
     /// <summary>Returns whether the erasure names a run or its user.</summary>
     public bool Names(string? runId, string? user) => UserHash is null ? runId == RunId : user is not null && RunKeys.HashUser(user).SequenceEqual(UserHash);
 

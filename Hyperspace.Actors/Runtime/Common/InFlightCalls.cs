@@ -3,7 +3,7 @@ namespace Hyperspace.Actors.Runtime.Common;
 /// <summary>
 /// Counts in-flight calls, so that shutdown can wait for the calls to complete before stopping the services that they depend on. This type is thread-safe.
 /// </summary>
-internal sealed class InFlightCalls
+public sealed class InFlightCalls
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource? _stopped;

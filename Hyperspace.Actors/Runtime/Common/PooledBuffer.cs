@@ -34,6 +34,13 @@ public sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     /// <inheritdoc/>
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
+    /// <summary>Removes bytes from the start, and keeps the rest.</summary>
+    public void RemoveStart(int count)
+    {
+        Written[count..].CopyTo(_array);
+        _length -= count;
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {

@@ -1,9 +1,12 @@
+using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Buying;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Sales;
 using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Sales;
@@ -29,6 +32,14 @@ internal static class InferenceExtensions
                 s.GetService<IHttpTrafficLog>()
             ))
             .AddSingleton<InferenceService>()
+            .AddSingleton(s => new ModelProviders(
+                s.GetRequiredService<ToolsRuntime>(),
+                s.GetRequiredService<ModelHost>(),
+                s.GetRequiredService<InferenceService>()
+            ))
+            .AddSingleton(s => new ProviderIdStore(s.GetRequiredService<PeerOptions>(), s.GetRequiredService<TimeProvider>(), () =>
+                s.GetRequiredService<ActorSystem>().Log
+            ))
             .AddSingleton<IInference>(s => s.GetRequiredService<InferenceService>());
 
     /// <summary>Registers the actor <see cref="ActorKeys.Models"/>, and serves the RPC method <c>model.request</c>. Register the tools first.</summary>

@@ -240,7 +240,7 @@ internal sealed class CallQueueState(string self)
     {
         var extra = QueueLimits.CallsPerSubtaskLevel * (state.Running == 0 ? line.Terms.Depth + 1 : line.Terms.Depth);
         return state.Target.Peer == self
-            ? state.Running >= QueueLimits.MaxLocalCalls + extra
+            ? !state.Target.IsModel && state.Running >= QueueLimits.MaxLocalCalls + extra
             : _runningByPeer.GetValueOrDefault(state.Target.Peer) >= QueueLimits.MaxCallsPerProvider + extra;
     }
 

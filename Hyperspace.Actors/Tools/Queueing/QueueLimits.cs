@@ -9,7 +9,7 @@ internal static class QueueLimits
     /// <summary>The maximum number of this peer's calls that run at one other peer. Further calls wait.</summary>
     public const int MaxCallsPerProvider = 128;
 
-    /// <summary>The maximum number of this peer's calls that run on one of its own programs or models. Further calls wait.</summary>
+    /// <summary>The maximum number of this peer's calls that run on one of its own programs. Further calls wait.</summary>
     public const int MaxLocalCalls = 256;
 
     /// <summary>The further calls per provider for each level of subtasks, so that tasks never block the subtasks that they await.</summary>

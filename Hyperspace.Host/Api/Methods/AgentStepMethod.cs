@@ -186,9 +186,18 @@ internal sealed class AgentStepMethod(AgentBackend backend)
         var conversation = request.Lessons is null
             ? new Conversation(request.User, GetConversationId(request) ?? Guid.NewGuid().ToString(), IsOpening(request))
             : null;
-        var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request)) { SystemPrompt = request.SystemPrompt };
+        var run = new Occasion.Run(request.TaskType, request.Task, tools, GetSignatures(request))
+        {
+            SystemPrompt = request.SystemPrompt,
+            Messages = request.Messages,
+        };
         var built = await backend.AdviseAsync(run, conversation, cancellationToken);
-        return guidance with { Instructions = built.Format(), Exposure = new(built.Exposure.Lessons, built.Exposure.IsHeldOut, built.Exposure.Share) };
+        return guidance with
+        {
+            Instructions = built.Format(),
+            Matches = built.FormatMatches(),
+            Exposure = new(built.Exposure.Lessons, built.Exposure.IsHeldOut, built.Exposure.Share),
+        };
     }
 
     private async Task<Dto.AgentGuidance> RecordAsync(Dto.AgentStep request, Dto.EndedRun run, Dto.AgentGuidance guidance)

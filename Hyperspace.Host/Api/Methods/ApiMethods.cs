@@ -8,6 +8,7 @@ using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
@@ -98,6 +99,12 @@ internal static class ApiMethods
             PeerWide.Contains(method.Name) ? method.After(services.GetRequiredService<IPeerDirectory>().RequireAllCircles) : method
         );
         methods = methods.ConvertAll(method => method.WatchedBy(actors.Outside));
+        var responses = services.GetRequiredService<ProviderIdStore>();
+        methods = methods.ConvertAll(method =>
+            method.Name is "learning.feedback" or "runs.list" or "runs.erase"
+                ? method.ConfinedBy((request, _) => Task.FromResult(RunMethods.ResolveResponse(request, id => responses.FindRun(id, actors.Scope))))
+                : method
+        );
         var tenants = ActivatorUtilities.CreateInstance<TenantAccess>(services);
         methods = methods.ConvertAll(method => method.Declaration.Allow.HasFlag(Dto.Allow.Agent) ? method.ConfinedBy(tenants.ConfineAsync) : method);
         var description = new Lazy<JsonElement>(() => JsonSerializer.SerializeToElement(OpenRpc.Describe(methods)));

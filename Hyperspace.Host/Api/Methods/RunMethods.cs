@@ -30,6 +30,8 @@ internal sealed class RunMethods(
     private const int MaxSearchedRuns = 200;
     private const string Reviewer = "reviewer";
 
+    private static readonly Dto.RunIdAttribute RunIdFormat = new();
+
     private RunReader Reader => new(actors.Scope, IsReviewer: RequestScope.Caller.MayCall(Dto.Allow.Dashboard)) { IsBlind = RequestScope.Caller.IsPerson };
 
     public IEnumerable<ApiMethod> All() =>
@@ -91,7 +93,7 @@ internal sealed class RunMethods(
     public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, AgentBackend backend, IPeerDirectory directory)
     {
         var link = RequestScope.Caller.ReviewLink;
-        var submitted = new RunFeedback(ResponseIds.ToRunId(request.RunId), ToReward(request.Reward), link is not null || IsReviewer(request.By))
+        var submitted = new RunFeedback(ParseRunId(request.RunId), ToReward(request.Reward), link is not null || IsReviewer(request.By))
         {
             Correction = ToCorrection(request.Correction),
             Rater = link is null ? request.Rater : null,
@@ -109,6 +111,21 @@ internal sealed class RunMethods(
         };
     }
 
+    /// <summary>Replaces the ID of a provider's response in a request with the ID of its run.</summary>
+    public static Dto.IRequest ResolveResponse(Dto.IRequest request, Func<string, string?> findRun) =>
+        request switch
+        {
+            Dto.LearningFeedback feedback when findRun(feedback.RunId) is { } run => feedback with { RunId = run },
+            Dto.RunsList { Id: { } id } list when findRun(id) is { } run => list with { Id = run },
+            Dto.RunsErase { Id: { } id } erase when findRun(id) is { } run => erase with { Id = run },
+            _ => request,
+        };
+
+    private static string ParseRunId(string id) =>
+        RunIdFormat.IsValid(id)
+            ? ResponseIds.ToRunId(id)
+            : throw JsonRpcException.BadParams($"Invalid ID: expected {RunIdFormat.FormatErrorMessage("")}, or the ID of a response that this peer forwarded.");
+
     private async Task<IReadOnlyList<Dto.Run>> ListAsync(Dto.RunsList request, CancellationToken cancellationToken)
     {
         if (request.Input.ToText() is { Length: > 0 } input)
@@ -118,7 +135,7 @@ internal sealed class RunMethods(
 
         if (request.Id is { } id)
         {
-            return await runs.FindAsync(ResponseIds.ToRunId(id), Reader) is { } run ? [ToApi(run)] : [];
+            return await runs.FindAsync(ParseRunId(id), Reader) is { } run ? [ToApi(run)] : [];
         }
 
         var scope = actors.Scope;
@@ -155,7 +172,7 @@ internal sealed class RunMethods(
         var scope = request.TaskType is { } taskType ? reach with { TaskTypes = [taskType] } : reach;
         var reply = request switch
         {
-            { User: null, Id: { } id } => await eraser.EraseRunAsync(ResponseIds.ToRunId(id), scope),
+            { User: null, Id: { } id } => await eraser.EraseRunAsync(ParseRunId(id), scope),
             { User: { } user, Id: null } => await eraser.EraseAsync(user, scope),
             _ => throw JsonRpcException.BadParams("Nothing was erased. Pass either an end user's ID as 'user', or a run's ID as 'id'."),
         };

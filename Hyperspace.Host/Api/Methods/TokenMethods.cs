@@ -48,7 +48,10 @@ internal sealed class TokenMethods(
             return null;
         }
 
-        if (scope is TokenScope.Metrics or TokenScope.Search || (scope is TokenScope.Models or TokenScope.Review && grant.Tools.Count > 0))
+        if (
+            scope is TokenScope.Metrics or TokenScope.Search
+            || (scope is TokenScope.Models or TokenScope.Review && !grant.Tools.All(TokenGrant.IsProviderObject))
+        )
         {
             throw JsonRpcException.BadParams("Task types and tools require the scope 'agent', 'provider' or 'remote'.");
         }

@@ -12,7 +12,7 @@ namespace Hyperspace.Host.Cli.Background;
 internal static class BackgroundCommands
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>Stops the peer and waits for its shutdown.</summary>
     public static async Task StopAsync(string data, CancellationToken cancellationToken)

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Records;
@@ -13,11 +12,14 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Forwarding;
+using Hyperspace.Host.Endpoints.Inference.Translation;
 
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>The parts of the peer that an <see cref="AttachedAgent"/> uses.</summary>
-internal sealed record GatewayServices(IHyperspaceApi Api, IInference Inference, ScopedTokens Tokens, OutsideText Outside);
+internal sealed record GatewayServices(IHyperspaceApi Api, IInference Inference, ScopedTokens Tokens, OutsideText Outside, ProviderReflection Reflection);
 
 /// <summary>
 /// The middleware of one token and task type, which runs inside the peer. It calls the API as a remote agent with that token would, and shares no state with
@@ -25,8 +27,7 @@ internal sealed record GatewayServices(IHyperspaceApi Api, IInference Inference,
 /// </summary>
 internal sealed class AttachedAgent : IHyperspaceApi
 {
-    // Translation nests a schema deeper than the client did.
-    private const int MaxTranslatedDepth = 128;
+    private const string RunHeader = "Hyperspace-Run";
     private const int MaxSettingsLength = 512;
 
     private readonly ConcurrentDictionary<string, string?> _settingsByModel = new();
@@ -60,28 +61,36 @@ internal sealed class AttachedAgent : IHyperspaceApi
         return await Task.Run(() => _services.Api.CallAsync(request, cancellationToken), cancellationToken).WaitAsync(cancellationToken);
     }
 
-    /// <summary>Starts or resumes a request's run. Returns the run's ID, and the model's answer to the request with its lessons.</summary>
+    /// <summary>Starts or resumes a request's run, and adds its lessons to the body that the backend will receive.</summary>
+    public async Task<TrackedRun> BeginAsync(GatewayRequest request, string model, string api, JsonElement body, JsonSplices edits, RequestOrigin origin)
+    {
+        var settings = ReflectionSettings.Read(api, body, request.Options.Seller);
+        if (_settingsByModel.ContainsKey(model) || _settingsByModel.Count < ReflectionPoller.MaxModels)
+        {
+            _settingsByModel[model] = JsonSerializer.Serialize(settings) is { Length: <= MaxSettingsLength } json ? json : null;
+        }
+
+        var transcript = new RequestTranscript(api, body);
+        var turn = transcript.ToTurn(model, request.ReadRunOptions(origin.User), CreateReflector(model, settings, request.Options.Scope));
+        var run = await Runs.BeginAsync(turn, transcript.Load);
+        origin.AddRun(run.Id);
+        request.Context.Response.Headers[RunHeader] = run.Id;
+        transcript.AddLessons(edits, run);
+        return run;
+    }
+
+    /// <summary>Returns the run of a translated request, and the model's answer to that request with its lessons.</summary>
     public async Task<(string RunId, IAsyncEnumerable<ChatEvent> Events)> ChatAsync(
-        ChatRequest request,
-        InferenceOptions options,
-        RunOptions runOptions,
+        GatewayRequest request,
+        ChatRequest chat,
         RequestOrigin origin,
         CancellationToken cancellationToken
     )
     {
-        using var document = StrictJson.Parse(request.Body, new() { MaxDepth = MaxTranslatedDepth });
-        var body = document.RootElement;
-        var retention = request.AccountFields.Where(field => field.Key is "store" or "prompt_cache_retention").ToDictionary();
-        var settings = new ReflectionSettings(body.FindString("reasoning_effort"), options.Seller, retention);
-        if (_settingsByModel.ContainsKey(request.Model) || _settingsByModel.Count < ReflectionPoller.MaxModels)
-        {
-            _settingsByModel[request.Model] = JsonSerializer.Serialize(settings) is { Length: <= MaxSettingsLength } json ? json : null;
-        }
-
-        var reflect = CreateReflector(request.Model, settings, options.Scope);
-        var run = await Runs.BeginAsync(ChatTurns.Read(request.Model, body, runOptions, reflect));
-        origin.AddRun(run.Id);
-        return (run.Id, ObserveAsync(run, ChatTurns.AddInstructions(request, body, run.Instructions), options, origin, cancellationToken));
+        using var document = ModelJson.Parse(chat.Body);
+        var edits = new JsonSplices(chat.Body);
+        var run = await BeginAsync(request, chat.Model, ModelRoute.Chat, document.RootElement, edits, origin);
+        return (run.Id, ObserveAsync(run, chat.WithAddedText(edits.ToSegments()), request.Options, origin, cancellationToken));
     }
 
     /// <summary>Lets a model reflect that served its runs before this agent existed.</summary>
@@ -177,27 +186,28 @@ internal sealed class AttachedAgent : IHyperspaceApi
 
     // The function outlives the request, so it must capture none of its text.
     private Func<ReflectionRequest, Task<LearningEndReflection>> CreateReflector(string model, ReflectionSettings settings, ProjectScope scope) =>
-        reflection =>
+        async reflection =>
         {
-            var json = new JsonObject
-            {
-                ["model"] = model,
-                ["max_tokens"] = reflection.MaxTokens,
-                ["reasoning_effort"] = settings.Effort,
-                ["messages"] = new JsonArray(new JsonObject { ["role"] = "user", ["content"] = reflection.Prompt }),
-            };
+            RequestScope.Begin(_caller);
             var options = new InferenceOptions
             {
                 Scope = scope,
                 Seller = settings.Seller,
                 TokenId = _caller.TokenId,
             };
-            return ReflectAsync(reflection.Id!, ChatRequestBuilder.Validate(json) with { AccountFields = settings.Retention }, options);
+            var (text, usage) = await _services.Reflection.TrySendAsync(model, reflection, settings, options, _stopping)
+                ?? await ReflectAsync(model, reflection, settings, options);
+            return new(reflection.Id!, text, int.CreateSaturating(usage.Input + usage.Output), int.CreateSaturating(usage.Input));
         };
 
-    private async Task<LearningEndReflection> ReflectAsync(string id, ChatRequest request, InferenceOptions options)
+    private async Task<(string Text, TokenUsage Usage)> ReflectAsync(
+        string model,
+        ReflectionRequest reflection,
+        ReflectionSettings settings,
+        InferenceOptions options
+    )
     {
-        RequestScope.Begin(_caller);
+        var request = ChatRequestBuilder.Validate(ProviderReflection.CreateBody(model, reflection, settings with { Api = ModelRoute.Chat, Retention = [] }));
         var answer = new ChatAnswer();
         var usage = default(TokenUsage);
         await foreach (var chatEvent in _services.Inference.ChatAsync(request, options, _stopping))
@@ -214,13 +224,10 @@ internal sealed class AttachedAgent : IHyperspaceApi
                     usage = finished.Usage;
                     break;
                 case ChatEvent.Failed { Error: var error }:
-                    throw new ModelRequestException(error with { Message = $"Status {error.Status}: {error.Message}" });
+                    throw ProviderReflection.Describe(error);
             }
         }
 
-        return new(id, ChatTurns.ReadText(answer), int.CreateSaturating(usage.Input + usage.Output), int.CreateSaturating(usage.Input));
+        return (ChatTurns.ReadText(answer), usage);
     }
-
-    /// <summary>The choices of a request that its reflections keep. Runs store them as JSON.</summary>
-    private sealed record ReflectionSettings(string? Effort, string? Seller, Dictionary<string, JsonElement> Retention);
 }

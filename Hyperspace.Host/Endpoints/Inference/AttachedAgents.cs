@@ -4,6 +4,8 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Agents;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Translation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

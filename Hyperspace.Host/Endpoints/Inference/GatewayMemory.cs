@@ -1,10 +1,13 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Learning.Recording;
+using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Translation;
 
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>The end users' text that the gateway holds in memory, which an erasure must reach. This type is thread-safe.</summary>
-internal sealed class GatewayMemory(AttachedAgents agents) : IErasureParticipant
+internal sealed class GatewayMemory(AttachedAgents agents, ProviderIdStore ids) : IErasureParticipant
 {
     public ResponseStore Responses { get; } = new();
 
@@ -13,6 +16,6 @@ internal sealed class GatewayMemory(AttachedAgents agents) : IErasureParticipant
     public Task PrepareErasureAsync(ErasureTarget target)
     {
         Responses.Erase(target, InFlight.Select(request => request.Key));
-        return agents.PrepareErasureAsync(target);
+        return Task.WhenAll(agents.PrepareErasureAsync(target), ids.EraseAsync(target.UserHash, target.RunId, target.Covers));
     }
 }

@@ -1,15 +1,26 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Tools.Inference.Buying;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Translation;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>Serves OpenAI's and Anthropic's model APIs under <c>/v1</c>. The caller has already authorized the request.</summary>
-internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory directory, IHostApplicationLifetime lifetime, ChatGateway gateway)
+internal sealed class ModelApiEndpoint(
+    IInference inference,
+    IPeerDirectory directory,
+    IHostApplicationLifetime lifetime,
+    ChatGateway gateway,
+    ModelProviders providers,
+    GracefulStop stop
+)
 {
     /// <summary>The path below which the APIs are served.</summary>
     public const string BasePath = "/v1";
@@ -18,6 +29,8 @@ internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory dire
     public const string SessionHeader = "Hyperspace-Session";
 
     private const string ModelPath = "/v1/models/";
+
+    private readonly BodyBudget _bodies = new();
 
     /// <summary>Sends an error in the shape of the API that was called.</summary>
     public static Task SendErrorAsync(HttpContext context, ModelError error)
@@ -28,10 +41,11 @@ internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory dire
 
     public async Task ServeAsync(HttpContext context)
     {
-        // A stopping server waits for open requests, and a response can take minutes.
+        // The application stops only after the requests have had their time to finish.
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
         try
         {
+            using var running = stop.ModelRequests.TryBegin() ?? throw new ModelRequestException(ChatResponder.Stopping);
             await RouteAsync(context, ended.Token);
         }
         catch (ModelRequestException e)
@@ -69,33 +83,49 @@ internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory dire
             return;
         }
 
-        if (
-            method != HttpMethods.Post
-            || path is not ("/v1/chat/completions" or "/v1/responses" or "/v1/messages" or "/v1/messages/count_tokens" or "/v1/embeddings" or "/v1/feedback")
-        )
+        var route = ModelRoute.Parse(path);
+        if (method != HttpMethods.Post || (route is null && path != "/v1/feedback"))
         {
             var message = $"{method} {path} is not supported. Use GET /v1/models, or POST /v1/chat/completions, /v1/responses, /v1/messages or /v1/embeddings.";
             throw new ModelRequestException(new ModelError(404, "not_found", message));
         }
 
-        using var document = ModelRequestBody.Parse(await ModelRequestBody.ReadAsync(context, ChatRequest.MaxBytes, cancellationToken));
-        var body = document.RootElement;
         var options = GetOptions(context);
-        switch (path)
+        using var buffer = new BufferedRequest(_bodies, options.TokenId ?? "");
+        await buffer.ReadAsync(context, cancellationToken);
+        using var document = ModelRequestBody.Parse(buffer.Bytes, mayForward: route is not null);
+        if (route is null)
         {
-            case "/v1/embeddings":
-                await EmbedAsync(context, body, options, cancellationToken);
-                break;
-            case "/v1/messages/count_tokens":
-                ModelFields.Messages.Check(context, body);
-                await SendAsync(context, new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(body).EstimatedInputTokens });
-                break;
-            case "/v1/feedback":
-                await SendAsync(context, await gateway.RateAsync(context, body, options.Scope, cancellationToken));
-                break;
+            await SendAsync(context, await gateway.RateAsync(context, document.RootElement, options.Scope, cancellationToken));
+            return;
+        }
+
+        var request = new GatewayRequest(context, route, buffer, document, options);
+        if (await providers.FindAsync(request.Model, route.Api, options, cancellationToken) is { } model)
+        {
+            await gateway.ServeAsync(request, model, cancellationToken);
+            return;
+        }
+
+        document.Dispose();
+        using var validated = ModelRequestBody.Parse(buffer.Bytes);
+        await TranslateAsync(request with { Document = validated }, cancellationToken);
+    }
+
+    private Task TranslateAsync(GatewayRequest request, CancellationToken cancellationToken)
+    {
+        switch (request.Route)
+        {
+            case { IsTurn: true }:
+                return gateway.ServeAsync(request, model: null, cancellationToken);
+            case { Api: ModelRoute.Embeddings }:
+                return EmbedAsync(request.Context, request.Json, request.Options, cancellationToken);
+            case { Api: ModelRoute.Messages }:
+                ModelFields.Messages.Check(request.Context, request.Json);
+                return SendAsync(request.Context, new JsonObject { ["input_tokens"] = MessagesTranslator.Translate(request.Json).EstimatedInputTokens });
             default:
-                await gateway.ChatAsync(context, path, body, options, cancellationToken);
-                break;
+                var message = $"/v1/{request.Route.Path} needs a model of this peer whose provider has that endpoint. Run 'hyperspace models list'.";
+                throw new ModelRequestException(new(404, "not_found", message));
         }
     }
 

@@ -3,7 +3,8 @@ using Hyperspace.Actors.Tools.Inference.Sales;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Endpoints.Inference;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Translation;
 using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Endpoints.Pay;
@@ -75,7 +76,7 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
         var headers = context.Request.Headers;
         var isStream = json?.IsTrue("stream") == true;
         ModelFields.Chat.Check(context, json ?? default);
-        ModelFields.Report(context, ModelFields.ListAccountFields(json ?? default));
+
         var chat = json is { } root ? ChatRequestBuilder.Validate(JsonObject.Create(root)!) : null;
         var ignoresChoice = chat is { ForcesToolChoice: true } && sales.Offers.Any(offer => offer.Name == chat.Model && offer.IgnoresToolChoice);
         ModelFields.Report(context, ignoresChoice ? ["tool_choice"] : []);

@@ -25,24 +25,36 @@ internal sealed class RemoteLimiter : IAsyncDisposable
                 TokenLimit = RemoteLimits.MaxBurst,
                 TokensPerPeriod = RemoteLimits.RequestsPerSecond,
                 ReplenishmentPeriod = TimeSpan.FromSeconds(1),
+                QueueLimit = RemoteLimits.MaxModelRequests,
             })
     );
 
-    private readonly PartitionedRateLimiter<string> _inFlight = PartitionedRateLimiter.Create<string, string>(token =>
-        RateLimitPartition.GetConcurrencyLimiter(token, _ => new() { PermitLimit = RemoteLimits.MaxConcurrentRequests })
+    private readonly PartitionedRateLimiter<(string Token, bool IsForModels)> _inFlight = PartitionedRateLimiter.Create<
+        (string Token, bool IsForModels),
+        (string, bool)
+    >(key =>
+        RateLimitPartition.GetConcurrencyLimiter(key, _ =>
+            new() { PermitLimit = key.IsForModels ? RemoteLimits.MaxModelRequests : RemoteLimits.MaxConcurrentRequests }
+        )
     );
 
     /// <summary>Counts a request without a valid token, and returns whether it is within the limit.</summary>
     public bool AdmitFailure() => _failures.AttemptAcquire().IsAcquired;
 
     /// <summary>Tries to admit a token's request, which counts as in flight until the lease is disposed.</summary>
-    public async ValueTask<Admission> AdmitAsync(string tokenId, TrackedConnection connection)
+    public async ValueTask<Admission> AdmitAsync(string tokenId, TrackedConnection connection, bool isForModels = false)
     {
         Move(connection, tokenId);
-        var own = _inFlight.AttemptAcquire(tokenId);
+        var own = _inFlight.AttemptAcquire((tokenId, isForModels));
         if (!own.IsAcquired || _rates.AttemptAcquire(tokenId).IsAcquired)
         {
             return new(own, Spare: null);
+        }
+
+        // A stream would occupy the spare capacity for minutes.
+        if (isForModels)
+        {
+            return new(own, await _rates.AcquireAsync(tokenId));
         }
 
         // However many tokens flood, a request within its rate competes with only this many of their requests.

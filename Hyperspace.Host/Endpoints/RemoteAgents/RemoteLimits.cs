@@ -15,11 +15,14 @@ internal static class RemoteLimits
     /// <summary>The maximum number of requests in flight for one token, including tool calls.</summary>
     public const int MaxConcurrentRequests = 128;
 
+    /// <summary>The maximum number of model requests in flight for one token. Their memory has its own limit. Beyond the token's rate, they wait.</summary>
+    public const int MaxModelRequests = 2048;
+
     /// <summary>The number of requests without a valid token per minute, from all addresses, after which such requests receive HTTP 429.</summary>
     public const int FailedAttemptsPerMinute = 60;
 
     /// <summary>The maximum number of connections for one token, and again for all callers without one. The least recently used one is closed first.</summary>
-    public const int MaxConnections = 512;
+    public const int MaxConnections = 2560;
 
     /// <summary>The maximum total size of a request's headers, in bytes.</summary>
     public const int MaxHeaderBytes = 16 * 1024;

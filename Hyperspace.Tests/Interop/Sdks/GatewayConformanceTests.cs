@@ -1,7 +1,6 @@
 using System.Net;
 using System.Text.Json;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.Network;
 
@@ -61,7 +60,8 @@ public sealed class GatewayConformanceTests() : RealTimeTest(usesTcp: true)
         var ids = await RunAgentAsync(program, api, streams, peer.Get<RemoteListener>().Url!, token.Secret, Tasks);
 
         var runs = (await peer.CallAsync(new RunsList())).Where(run => $"{run.Input}".Length > 0).ToDictionary(run => $"{run.Input}");
-        Assert.Equal(ids.Select(ResponseIds.ToRunId), Tasks.Select(task => runs[task].RunId));
+        var named = await Task.WhenAll(ids.Select(id => peer.CallAsync(new RunsList(Id: id))));
+        Assert.Equal(named.Select(found => Assert.Single(found).RunId), Tasks.Select(task => runs[task].RunId));
         AdapterConformanceTests.AssertTrueResults(runs, "refund 1", "total 3");
         Assert.Equal(8, model.Requests.Count);
         Assert.All(model.Requests, request => Assert.Matches($"(?s)^{ConformanceAgent.Instructions}.*{Lesson}", SupportModel.GetTexts(request, "system")[0]));

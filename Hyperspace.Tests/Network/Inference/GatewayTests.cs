@@ -41,7 +41,7 @@ public sealed class GatewayTests : VirtualTimeTest
     {
         await StartAsync();
         var request = Request("My voucher fails.");
-        request["store"] = false;
+        request["reasoning"] = new JsonObject { ["effort"] = "low" };
         var response = await PostAsync("responses", request);
         await _peer.RestartAsync();
 
@@ -49,7 +49,7 @@ public sealed class GatewayTests : VirtualTimeTest
         await Network.PassAsync(TimeSpan.FromMinutes(2));
 
         Assert.Contains("When the subject is a voucher", (await _peer.CallAsync(new PlaybookShow("shop"))).Instructions);
-        Assert.All(_provider.Requests, sent => Assert.False((bool?)sent["store"]));
+        Assert.All(_provider.Requests, sent => Assert.Equal("low", $"{sent["reasoning_effort"]}"));
         Assert.Equal(_provider.Bill, await GetSpentAsync());
     }
 
@@ -75,7 +75,7 @@ public sealed class GatewayTests : VirtualTimeTest
         await StartAsync();
         await CorrectAsync(await AskAsync("My voucher fails."));
 
-        await _peer.CallAsync<TokenInfo>(isRevoked ? new TokenRevoke("shop") : new TokenUpdate("shop", Limit: 0.001m));
+        await _peer.CallAsync<TokenInfo>(isRevoked ? new TokenRevoke("shop") : new TokenUpdate("shop", Limit: 0.0002m));
         await Network.PassAsync(TimeSpan.FromMinutes(2));
 
         Assert.Single(_provider.Requests);
@@ -114,7 +114,7 @@ public sealed class GatewayTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Hidden_reasoning_stays_within_the_session_also_if_a_request_is_canceled()
+    public async Task Canceled_request_leaves_the_rest_of_the_session_to_a_burst()
     {
         const decimal Budget = 0.008m;
         await StartAsync();
@@ -126,12 +126,11 @@ public sealed class GatewayTests : VirtualTimeTest
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Network.RunAsync(SendAsync("responses", Request("wait"), cancel.Token)));
         await Network.PassAsync(TimeSpan.FromSeconds(1));
 
-        var allowed = (int)Assert.Single(_provider.Requests)["max_completion_tokens"]! / 1e6m;
-        Assert.InRange((await CallWithTokenAsync(session)).Budget.Spent, allowed, Budget);
-        var large = Request("think");
-        large["max_output_tokens"] = 8000;
-        Assert.Equal("budget_exceeded", GetError(await PostAsync("responses", large)));
-        Assert.Single(_provider.Requests);
+        Assert.InRange((await CallWithTokenAsync(session)).Budget.Spent, 0.0005m, 0.001m);
+
+        var replies = await Network.RunAsync(Task.WhenAll(Enumerable.Range(0, 8).Select(n => SendAsync("responses", Request($"Hello {n}")))));
+        Assert.All(replies, reply => Assert.Null(GetError(reply)));
+        Assert.All(_provider.Requests, sent => Assert.Null(sent["max_completion_tokens"]));
     }
 
     [Fact]
@@ -149,7 +148,11 @@ public sealed class GatewayTests : VirtualTimeTest
     [Fact]
     public async Task Lower_output_limit_applies_and_a_required_call_needs_a_tool()
     {
-        await StartAsync();
+        _peer = await Network.StartAsync("peer");
+        var member = await Network.StartAsync("member");
+        await Network.CreateCircleAsync([_peer, member]);
+        await SellAsync(member, Audience.Public);
+        await UseTokenAsync("shop");
         var chat = JsonNode.Parse("""{"model":"m","messages":[{"role":"user","content":"Hi"}],"max_tokens":5,"max_completion_tokens":500}""")!.AsObject();
         await PostAsync("chat/completions", chat);
         Assert.Equal(5, (int)Assert.Single(_provider.Requests)["max_completion_tokens"]!);
@@ -182,7 +185,7 @@ public sealed class GatewayTests : VirtualTimeTest
     [Theory]
     [InlineData(0.02, 10)]
     [InlineData(10, 0.04)]
-    public async Task Hidden_reasoning_of_concurrent_requests_stays_within_the_limit_and_the_daily_share(decimal limit, decimal daily)
+    public async Task Concurrent_requests_pass_the_limit_and_the_daily_share_by_at_most_one_answer(decimal limit, decimal daily)
     {
         await StartAsync(daily);
         await _peer.CallAsync(new TokenUpdate("shop", limit));
@@ -190,19 +193,19 @@ public sealed class GatewayTests : VirtualTimeTest
         var replies = await Network.RunAsync(Task.WhenAll(Enumerable.Range(0, 12).Select(_ => SendAsync("responses", Request("think")))));
 
         Assert.Contains("budget_exceeded", replies.Select(GetError));
-        Assert.InRange(_provider.Bill, 0.01m, 0.02m);
+        Assert.InRange(_provider.Bill, 0.02m, 0.0281m);
         Assert.Equal(_provider.Bill, await GetSpentAsync());
     }
 
     [Fact]
-    public async Task Operators_key_is_not_disclosed_or_used_without_a_price_and_a_canceled_request_counts_in_full()
+    public async Task Operators_key_is_not_disclosed_or_used_without_a_price_and_a_canceled_request_counts_its_duration()
     {
         await StartAsync();
         Assert.Equal("Bearer ***", GetError(await AskAsync("leak")));
 
         using var cancel = new CancellationTokenSource(TimeSpan.FromSeconds(5), Network.Time);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Network.RunAsync(SendAsync("responses", Request("wait"), cancel.Token)));
-        Assert.InRange(await GetSpentAsync(), 0.008192m, 0.02m);
+        Assert.InRange(await GetSpentAsync(), 0.0005m, 0.001m);
 
         await SellAsync(_peer, Audience.Private, price: 0);
         Assert.Equal("operation_denied", GetError(await AskAsync("Hello")));

@@ -30,7 +30,7 @@ internal sealed class HostedProvider
         app.MapPost("/api/chat", () => """{"message":{"content":"Hi"},"done":true,"done_reason":"stop"}""" + "\n");
     }
 
-    private static string Answer(JsonNode request, string text) =>
+    public static string Answer(JsonNode request, string text) =>
         text switch
         {
             _ when text.Contains("\"finding\"") => """{"lessons":[{"lesson":1,"finding":"none"}]}""",
@@ -62,7 +62,7 @@ internal sealed class HostedProvider
 
         Requests.Enqueue(request);
         await (text == "wait" ? Released.Task.WaitAsync(http.RequestAborted) : Task.CompletedTask);
-        var output = text == "think" ? (int)request["max_completion_tokens"]! : 10;
+        var output = text == "think" ? (int?)request["max_completion_tokens"] ?? 8000 : 10;
         var input = text == "image" ? 36_835 : InputTokens;
         Interlocked.Add(ref _billed, input + output);
         var delta =

@@ -1,5 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Host.Endpoints.Inference;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Translation;
 using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Tests.Inference;
@@ -24,6 +25,10 @@ public sealed class ModelFieldsTests
     [Fact]
     public void Cache_hint_is_reported_and_a_schema_is_not_inspected() =>
         Assert.Equal("tools.cache_control", Check("messages", """{ "tools": [{ "input_schema": { "any": 1 }, "cache_control": {} }] }""", "Anthropic/JS"));
+
+    [Fact]
+    public void Clients_bookkeeping_in_a_message_is_ignored() =>
+        Assert.Equal("messages.provider_specific_fields", Check("chat", """{ "messages": [{ "provider_specific_fields": {} }] }""", "litellm"));
 
     private static string Check(string api, string json, string userAgent)
     {

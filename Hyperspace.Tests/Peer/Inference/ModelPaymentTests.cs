@@ -149,7 +149,10 @@ public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
         using var http = (await _seller.CreateModelClientAsync(limitMicro: 5000)).Http;
         using var first = await PostAsync(http, "1000 stop", stream: false);
         using var second = await PostAsync(http, "1000 stop", stream: false);
-        Assert.Equal([HttpStatusCode.OK, HttpStatusCode.PaymentRequired], [first.StatusCode, second.StatusCode]);
+        using var third = await PostAsync(http, "1000 stop", stream: false);
+
+        // A forwarded answer is never shortened, so the last one can pass the limit.
+        Assert.Equal([HttpStatusCode.OK, HttpStatusCode.OK, HttpStatusCode.PaymentRequired], [first.StatusCode, second.StatusCode, third.StatusCode]);
         Assert.Equal(0, (await _seller.CallAsync(new Dto.LedgerToday())).Spent);
     }
 

@@ -1,7 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Host.Endpoints.Inference;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Translation;
 
 namespace Hyperspace.Tests.Inference;
 

@@ -72,7 +72,7 @@ internal sealed class ScriptedModelServer : IAsyncDisposable
             return;
         }
 
-        var count = Math.Min(int.Parse(script[0], CultureInfo.InvariantCulture), (int)request["max_tokens"]!);
+        var count = Math.Min(int.Parse(script[0], CultureInfo.InvariantCulture), (int?)request["max_tokens"] ?? int.MaxValue);
         var chunk = Encoding.UTF8.GetBytes($$$"""data: {"choices":[{"delta":{"content":"{{{Token}}}"}}]}""" + "\n\n");
         for (var n = 0; n < count; n++)
         {

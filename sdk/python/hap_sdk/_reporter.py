@@ -151,7 +151,7 @@ class PeerReporter:
             with self._lock:
                 self._lessons.pop(control, None)
                 for key in [control] if exposure.get("heldOut") else shared:
-                    remember(self._lessons, key, ({**guidance, "exposure": {**exposure, "share": 0}}, time.time()), _MAX_CACHED_LESSONS)
+                    remember(self._lessons, key, ({**guidance, "matches": [], "exposure": {**exposure, "share": 0}}, time.time()), _MAX_CACHED_LESSONS)
 
     def _find_cached(self, params: Mapping[str, Any]) -> Dict[str, Any]:
         with self._lock:

@@ -19,7 +19,7 @@ from typing import Any, Awaitable, Callable, Dict, Generator, Iterable, List, Ma
 
 from . import api
 from ._calls import CallKeys, CallLog, ToolCall
-from ._conversations import Conversation, Conversations, Transcript, remember, shorten
+from ._conversations import Conversation, Conversations, Transcript, describe_content, remember, shorten
 from ._meter import Meter, Reservation
 from ._reflection import ReflectionHost, ReflectionPoller
 from ._reporter import PeerReporter, format_now
@@ -31,6 +31,8 @@ from .files import File, files_of
 _MAX_IDLE = 600.0
 # Providers reject a whole request that contains a file of another type.
 _READABLE_TYPES = ("image/png", "image/jpeg", "image/gif", "image/webp", "application/pdf")
+_MAX_MATCHED_MESSAGES = 64
+_MAX_MATCHED_LENGTH = 2000
 _MAX_RUNS = 1000
 _MAX_CALLS = 1000
 _MAX_TEXT_LENGTH = 15_000
@@ -119,6 +121,8 @@ class Run:
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     started_at: str = field(default_factory=format_now)
     instructions: Optional[str] = None
+    # The further lessons to append to the user's messages, by each message's text.
+    matches: Dict[str, str] = field(default_factory=dict)
     exposure: Optional[Dict[str, Any]] = None
     is_watched: bool = False
     first_key: int = 0
@@ -191,7 +195,7 @@ class RunTracker:
     def begin_call(self, turn: Turn, input_tokens: int, max_output: Optional[int]) -> ModelCall:
         """Begin a model call within the budget, from its estimated input tokens and its own limit. Raises BUDGET_EXCEEDED."""
         run = self._begin(turn)
-        input_tokens += estimate_tokens(run.instructions or "")
+        input_tokens += _estimate_lessons(run)
         try:
             return ModelCall(run, input_tokens, self._meter.reserve(lambda: self._meter.plan(input_tokens, max_output, turn.choices)))
         except BaseException:
@@ -200,7 +204,7 @@ class RunTracker:
 
     async def abegin_call(self, turn: Turn, input_tokens: int, max_output: Optional[int]) -> ModelCall:
         run = await asyncio.to_thread(self._begin, turn)
-        input_tokens += estimate_tokens(run.instructions or "")
+        input_tokens += _estimate_lessons(run)
         try:
             return ModelCall(run, input_tokens, await self._meter.areserve(lambda: self._meter.plan(input_tokens, max_output, turn.choices)))
         except BaseException:
@@ -381,7 +385,11 @@ class RunTracker:
         run.turn = replace(turn, calls=[])
         run.is_recorded = run.has_failed = False
         if run.instructions is None:
-            reply = self.peer.step_briefly(self._describe(run))
+            # The first messages keep their matches, so that the cached prefix stays valid.
+            texts = [text for role, text in turn.transcript.messages if role == "user"]
+            matched = list(dict.fromkeys(texts[: _MAX_MATCHED_MESSAGES - 1] + texts[-1:]))
+            reply = self.peer.step_briefly({**self._describe(run), "messages": [shorten(text, _MAX_MATCHED_LENGTH) for text in matched]})
+            run.matches = dict(zip(matched, reply.get("matches") or []))
             run.instructions = reply.get("instructions")
             # A run that the peer did not assign to a group throughout stays out of the comparison.
             latest: Dict[str, Any] = reply.get("exposure") or {"lessons": [], "share": 0}
@@ -655,3 +663,15 @@ def _describe_calls(calls: Sequence[ToolCall]) -> str:
 # The trackers with suspended runs, which are recorded when the program ends.
 _unfinished: Set[RunTracker] = set()
 atexit.register(lambda: [tracker.record_at_exit() for tracker in list(_unfinished)])
+
+
+def with_matches(run: Run, content: Any, part_type: str = "text") -> Any:
+    """Returns the content of a user's message with its matching lessons."""
+    lessons = run.matches.get(describe_content(content))
+    if not lessons:
+        return content
+    return f"{content}\n\n{lessons}" if isinstance(content, str) else [*content, {"type": part_type, "text": f"\n\n{lessons}"}]
+
+
+def _estimate_lessons(run: Run) -> int:
+    return estimate_tokens("".join([run.instructions or "", *(run.matches.get(text, "") for _, text in run.turn.transcript.messages)]))

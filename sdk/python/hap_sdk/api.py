@@ -308,6 +308,8 @@ class AgentGuidance(Record):
     """The lessons in the instructions, or null if none were requested. Pass it back with the run."""
     retry: Optional[bool]
     """Whether a temporary failure kept the run from being stored. Send it again with the same ID."""
+    matches: Optional[List[str]]
+    """For each of the request's messages, the lessons to append to a copy of it, or an empty string. Null if no message has any."""
 
 
 class AkkaListener(Record):

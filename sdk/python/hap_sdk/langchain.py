@@ -28,7 +28,7 @@ from ._conversations import Message, Transcript, describe_content
 from ._meter import MAX_MODEL_OUTPUT, SAFE_MAX_OUTPUT
 from ._middleware import Middleware, for_reflection, lower_limits, read_choices, read_limit
 from ._rpc import to_recordable
-from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options
+from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options, with_matches
 from .errors import HAPError
 from .files import File
 
@@ -421,7 +421,11 @@ def _limit_model(model: Any, limit: int) -> Any:
 
 
 def _prepare(request: ModelRequest, call: ModelCall) -> ModelRequest:
-    return _with_limit(_with_instructions(request, call.run.instructions), call.reservation.max_output)
+    messages = [
+        message.model_copy(update={"content": with_matches(call.run, message.content)}) if isinstance(message, HumanMessage) else message
+        for message in request.messages
+    ]
+    return _with_limit(_with_instructions(request.override(messages=messages), call.run.instructions), call.reservation.max_output)
 
 
 def _with_limit(request: ModelRequest, limit: int | None) -> ModelRequest:

@@ -17,7 +17,7 @@ from agents.mcp import MCPServer
 from ._calls import ToolCall, parse_input, read_hosted_calls, read_hosted_tools
 from ._conversations import Message, Transcript, describe_content
 from ._middleware import Middleware, for_reflection, lower_limits, read_choices, read_limit
-from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options
+from ._runs import ModelCall, Reply, RunInfo, RunTracker, Turn, estimate_tokens, read_run_options, with_matches
 from .errors import HAPError
 
 __all__ = ["HyperspaceMiddleware", "RunInfo"]
@@ -144,7 +144,7 @@ class _LearningModel(Model):
     async def get_response(
         self, system_instructions: str | None, input: Any, model_settings: ModelSettings, tools: Any, *args: Any, **kwargs: Any
     ) -> ModelResponse:
-        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, *args, **kwargs)
+        call, instructions, input, settings = await self._begin(system_instructions, input, model_settings, tools, *args, **kwargs)
         try:
             response = await self._runs.asend(lambda: self._model.get_response(instructions, input, settings, tools, *args, **kwargs))
         except BaseException as error:
@@ -156,7 +156,7 @@ class _LearningModel(Model):
     async def stream_response(
         self, system_instructions: str | None, input: Any, model_settings: ModelSettings, tools: Any, *args: Any, **kwargs: Any
     ) -> AsyncIterator[Any]:
-        call, instructions, settings = await self._begin(system_instructions, input, model_settings, tools, *args, **kwargs)
+        call, instructions, input, settings = await self._begin(system_instructions, input, model_settings, tools, *args, **kwargs)
         failure: BaseException | None = asyncio.CancelledError()
         try:
             async for event in await self._runs.asend(lambda: _open(self._model.stream_response(instructions, input, settings, tools, *args, **kwargs))):
@@ -173,7 +173,7 @@ class _LearningModel(Model):
 
     async def _begin(
         self, system: str | None, input: Any, settings: ModelSettings, tools: Any, output_schema: Any, handoffs: Any, *_: Any, **ids: Any
-    ) -> tuple[ModelCall, Any, ModelSettings]:
+    ) -> tuple[ModelCall, Any, Any, ModelSettings]:
         loop = self._middleware._loop = asyncio.get_running_loop()
         extra_args = dict(settings.extra_args or {})
         options = read_run_options(extra_args.pop("hyperspace", {}))
@@ -211,7 +211,9 @@ class _LearningModel(Model):
         instructions = "\n\n".join(filter(None, [system, call.run.instructions])) or system
         if limit := call.reservation.max_output:
             settings = replace(settings, **lower_limits({**vars(settings), "max_tokens": settings.max_tokens or limit}, limit))
-        return call, instructions, settings
+        if call.run.matches:
+            input = [{**item, "content": with_matches(call.run, item["content"], "input_text")} if item.get("role") == "user" else item for item in items]
+        return call, instructions, input, settings
 
     def _finish(self, call: ModelCall, response: Any) -> None:
         calls_unknown_tool = any(item.type == "function_call" and item.name not in call.run.turn.tools for item in response.output)

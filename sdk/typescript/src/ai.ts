@@ -147,7 +147,8 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> implements Lan
     // The options of other providers have no effect, so their limits can only raise the reservation.
     const limit = params.maxOutputTokens && readLimit(params, ...Object.values(params.providerOptions ?? {}))
     const call = await this.runs.beginCall(this.#readTurn(model, params), [params.prompt, params.tools], limit, params.abortSignal)
-    let request = { ...params, prompt: withInstructions(params.prompt, call.instructions) }
+    const prompt = params.prompt.map(message => (message.role === 'user' ? { ...message, content: call.withMatches(message.content) } : message))
+    let request = { ...params, prompt: withInstructions(prompt, call.instructions) }
     if (call.maxOutput) request = lowerLimits({ ...request, maxOutputTokens: request.maxOutputTokens ?? call.maxOutput }, call.maxOutput)
     // A gateway would receive the end user's ID.
     if (request.providerOptions?.hyperspace) {

@@ -607,6 +607,8 @@ export interface AgentStepParams {
   lessons?: boolean | null | undefined
   /** If the conversation's ID is a hash of its start, whether this run is its first. Omit it for a unique ID. */
   opening?: boolean | null | undefined
+  /** The user's messages, oldest first. With them, the instructions are the same for every task, so that a provider can cache them. Further lessons are returned as matches. */
+  messages?: string[] | null | undefined
 }
 
 /** The parameters of agent.tools. */
@@ -1411,7 +1413,7 @@ export interface ModelsRemoveParams {
 
 /** The parameters of models.sell. */
 export interface ModelsSellParams {
-  /** The URL of an Ollama, llama.cpp, vLLM or other OpenAI-compatible server. If omitted, servers on this machine are detected. */
+  /** The base URL of Ollama, llama.cpp, Anthropic or an OpenAI-compatible API. If omitted, servers on this machine are detected. */
   backend?: string | null | undefined
   /** The server's API key. It stays on this peer, and no method returns it. */
   backendKey?: string | null | undefined
@@ -1425,7 +1427,7 @@ export interface ModelsSellParams {
   priceCached?: number | string | null | undefined
   /** "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
-  /** The maximum number of concurrent requests to the server. Defaults to the number that the server reports. */
+  /** The maximum number of concurrent requests. Defaults to the server's own number, or to 1,024 with a key, or to 4. */
   concurrency?: number | null | undefined
 }
 
@@ -1869,7 +1871,7 @@ export interface TokenCreateParams {
   limit?: number | string | null | undefined
   /** A task type whose lessons and runs the token may use. The first is its default. A local token gets token.NAME. */
   taskTypes?: string[] | null | undefined
-  /** A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all. */
+  /** A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all. provider:ID grants a file or another object at the model provider. */
   tools?: string[] | null | undefined
 }
 
@@ -2369,6 +2371,8 @@ export interface AgentGuidance {
   exposure?: LessonExposure | null
   /** Whether a temporary failure kept the run from being stored. Send it again with the same ID. */
   retry?: boolean
+  /** For each of the request's messages, the lessons to append to a copy of it, or an empty string. Null if no message has any. */
+  matches?: string[] | null
 }
 
 /** The listener for other actor systems. */

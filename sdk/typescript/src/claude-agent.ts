@@ -143,7 +143,7 @@ class Session {
   }
 
   #addLessons(hookEventName: string): object {
-    const additionalContext = this.#run?.instructions
+    const additionalContext = [this.#run?.instructions, ...(this.#run?.matches?.values() ?? [])].filter(Boolean).join('\n\n')
     return additionalContext ? { hookSpecificOutput: { hookEventName, additionalContext } } : {}
   }
 

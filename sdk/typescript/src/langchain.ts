@@ -124,6 +124,7 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const call = await this.runs.beginCall(readTurn(model, request), [content, tools], readLimit(model), request.runtime.signal)
     const changed = {
       ...request,
+      messages: request.messages.map(message => (message.type === 'human' ? withContent(message, call.withMatches(message.content)) : message)),
       // Text that is added to a list of blocks becomes a new block, so a cached block does not change.
       ...(call.instructions && { systemMessage: request.systemMessage.concat(`${request.systemMessage.text && '\n\n'}${call.instructions}`) }),
     }
@@ -486,4 +487,9 @@ function copyModel(model: Model, limit: number | undefined, isReflection: boolea
   const copy = new model.constructor({ ...limited, ...overrides })
   if (model.defaultOptions) copy.defaultOptions = isReflection ? copyOptions(model.defaultOptions) : model.defaultOptions
   return copy
+}
+
+// The agent's state holds the original message, which must not keep the lessons.
+function withContent(message: Message, content: Message['content']): Message {
+  return content === message.content ? message : Reflect.construct(message.constructor, [{ ...message, content }])
 }

@@ -255,7 +255,9 @@ export class HyperspaceMiddleware extends Middleware<AgentResult> {
     const own = { ...settings, ...(settings.providerData && { providerData }) }
     const modelSettings = call.maxOutput ? lowerLimits({ ...own, maxTokens: own.maxTokens ?? call.maxOutput }, call.maxOutput) : own
     const instructions = call.instructions ? [systemInstructions, call.instructions].filter(Boolean).join('\n\n') : systemInstructions
-    return { call, request: { ...request, modelSettings, systemInstructions: instructions } }
+    const matched = items.map(item => (item.role === 'user' && item.content ? { ...item, content: call.withMatches(item.content, 'input_text') } : item))
+    const taught = typeof input === 'string' ? call.withMatches(input) : matched
+    return { call, request: { ...request, input: taught, modelSettings, systemInstructions: instructions } }
   }
 
   #readCalls(items: Item[]): ToolCall[] {

@@ -123,7 +123,7 @@ export class PeerReporter {
   #cache(params: AgentStepParams, guidance: AgentGuidance): void {
     if (!guidance.exposure) return
     const [control, ...shared] = getCacheKeys(params)
-    const entry = { guidance: { ...guidance, exposure: { ...guidance.exposure, share: 0 } }, storedAt: Date.now() }
+    const entry = { guidance: { ...guidance, matches: [], exposure: { ...guidance.exposure, share: 0 } }, storedAt: Date.now() }
     this.#lessons.delete(control)
     for (const key of guidance.exposure.heldOut ? [control] : shared) remember(this.#lessons, key, entry, maxCachedLessons)
   }

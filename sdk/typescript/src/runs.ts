@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from '#node'
 import type { AgentStepParams, FeedbackReceipt, LessonExposure, StructuredAnswer, Tool } from './api.js'
 import { CallKeys, CallLog, type Execution, type RequestedCall, type ToolCall, isUniqueId, toJson } from './calls.js'
-import { type Conversation, Conversations, type Transcript, readTask, remember, shorten } from './conversations.js'
+import { type Conversation, Conversations, type Transcript, describeContent, readTask, remember, shorten } from './conversations.js'
 import { HyperspaceError, readToolError } from './errors.js'
 import { Hyperspace } from './hyperspace.js'
 import { type ToolOutput, readFiles, withoutFiles } from './tool-output.js'
@@ -126,6 +126,8 @@ export interface Run {
   /** Those of them whose results are not in `calls` yet. */
   awaited: RequestedCall[]
   instructions?: string | undefined
+  /** The further lessons to append to the user's messages, by each message's text. */
+  matches?: Map<string, string | undefined>
   exposure?: LessonExposure | undefined
   isWatched?: boolean
   /** The index of the first call key that the run can own. */
@@ -141,6 +143,8 @@ export interface ModelCall {
   readonly info: RunInfo
   /** The lessons to add after the agent's instructions, or an empty string. */
   readonly instructions: string
+  /** Returns the content of a user's message with its matching lessons, or the same value if it has none. `type` is that of a text part. */
+  withMatches<T>(content: T, type?: string): T
   /** The limit of output tokens to set, or undefined to leave the request unchanged. */
   readonly maxOutput: number | undefined
   /** Sends the request, and repeats it if a reflection made it fail. */
@@ -166,6 +170,8 @@ const maxTextLength = 15_000
 const maxSystemLength = 200_000
 const maxRunLength = 500_000
 const maxCorrectionLength = 1000
+const maxMatchedMessages = 64
+const maxMatchedLength = 2000
 const maxDepth = 12
 export const charactersPerToken = 4
 const callsPerFreeSession = 5000
@@ -261,7 +267,11 @@ export class RunTracker {
     run.turn = { ...turn, calls: [], system: systems, messages, user, lessons }
     Object.assign(run, { task: readTask(turn.messages), isWatched: Boolean(watched), isRecorded: false, hasFailed: false })
     if (run.instructions === undefined) {
-      const reply = await this.#peer.stepBriefly(this.#describe(run))
+      // The first messages keep their matches, so that the cached prefix stays valid.
+      const texts = turn.messages.flatMap(({ role, text }) => (role === 'user' ? text : []))
+      const matched = [...new Set([...texts.slice(0, maxMatchedMessages - 1), ...texts.slice(-1)])]
+      const reply = await this.#peer.stepBriefly({ ...this.#describe(run), messages: matched.map(text => shorten(text, maxMatchedLength)) })
+      run.matches = new Map(matched.map((text, index) => [text, reply?.matches?.[index]]))
       run.instructions = reply?.instructions
       // A run that the peer did not assign to a group throughout stays out of the comparison.
       const latest = reply?.exposure ?? { lessons: [], heldOut: false, share: 0 }
@@ -278,7 +288,8 @@ export class RunTracker {
   async beginCall(turn: Turn, content: unknown, maxOutput: number | undefined, signal: AbortSignal | undefined): Promise<ModelCall> {
     const run = await this.begin(turn)
     const instructions = run.instructions ?? ''
-    const size = { input: estimateTokens([content, instructions]), maxOutput, reasoning: turn.reasoning, choices: turn.choices }
+    const matches = turn.messages.map(({ text }) => run.matches?.get(text)).join('')
+    const size = { input: estimateTokens([content, instructions + matches]), maxOutput, reasoning: turn.reasoning, choices: turn.choices }
     let reservation: Reservation
     try {
       reservation = await this.meter.reserve(size, signal)
@@ -289,6 +300,11 @@ export class RunTracker {
     return {
       info: this.describeRun(run),
       instructions,
+      withMatches: <T>(message: T, type = 'text') => {
+        const lessons = run.matches?.get(describeContent(message))
+        if (!lessons) return message
+        return (Array.isArray(message) ? [...message, { type, text: `\n\n${lessons}` }] : `${message}\n\n${lessons}`) as T
+      },
       maxOutput: reservation.maxOutput,
       send: async request => (this.#poller ? this.#poller.protect(request, signal) : request()),
       count: reply => this.#count(size, reply),

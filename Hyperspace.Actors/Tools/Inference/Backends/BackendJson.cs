@@ -11,6 +11,9 @@ internal static class BackendJson
 
     public static string? Text(this JsonElement json) => json.ValueKind == JsonValueKind.String ? json.GetString() : null;
 
+    /// <summary>Returns a string, or the text of an array of parts, as Mistral sends.</summary>
+    public static string JoinText(this JsonElement json) => json.Text() ?? string.Concat(json.Items().Select(part => part.At("text").Text()));
+
     public static long Count(this JsonElement json) =>
         json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var count) ? Math.Clamp(count, 0, int.MaxValue) : 0;
 

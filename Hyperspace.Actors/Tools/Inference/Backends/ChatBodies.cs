@@ -54,15 +54,14 @@ internal static class ChatBodies
         {
             return body["logit_bias"] is JsonObject { Count: > 0 }
                 ? (null, ModelError.Invalid("Invalid logit_bias: this model's server does not support it. Remove it."))
-                : (ToOllama(body, request.MaxTokens!.Value), null);
+                : (ToOllama(body, request.MaxTokens ?? ModelOffer.DefaultMaxTokens), null);
         }
 
-        foreach (var (name, value) in request.AccountFields)
+        if (request.MaxTokens is { } limit)
         {
-            body[name] = JsonSerializer.SerializeToNode(value);
+            body["max_tokens"] = limit;
         }
 
-        body["max_tokens"] = request.MaxTokens!.Value;
         body["stream_options"] = new JsonObject { ["include_usage"] = true };
         if (kind == BackendKind.LlamaCpp)
         {

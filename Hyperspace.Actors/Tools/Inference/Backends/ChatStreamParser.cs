@@ -93,11 +93,7 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
 
         if (usage.ValueKind == JsonValueKind.Object)
         {
-            _usage = new(
-                usage.At("prompt_tokens").Count(),
-                usage.At("prompt_tokens_details").At("cached_tokens").Count(),
-                usage.At("completion_tokens").Count()
-            );
+            _usage = ProviderUsage.Read(usage);
         }
     }
 
@@ -106,7 +102,7 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
         var usage = GetRunningUsage(timings);
         var before = events.Count;
         var probabilities = logprobs.ValueKind == JsonValueKind.Array ? logprobs.GetRawText() : null;
-        var text = delta.At("content").Text() ?? "";
+        var text = delta.At("content").JoinText() + delta.At("refusal").Text() + delta.At("audio").At("transcript").Text();
         var reasoning = delta.At("reasoning_content").Text() ?? delta.At("reasoning").Text() ?? delta.At("thinking").Text();
         if (!string.IsNullOrEmpty(reasoning))
         {

@@ -7,6 +7,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -18,25 +19,28 @@ namespace Hyperspace.Actors.Tools.Inference.Backends;
 internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time, HttpRunner.Connector? connect = null) : IModelBackend
 {
     // A redirect could send the key to another host. Draining a response would keep the server generating for a buyer that has left.
-    private readonly HttpClient _http = new(
-        new SocketsHttpHandler
-        {
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            ConnectCallback = connect is null ? null : new(connect),
-            MaxResponseDrainSize = 0,
-            ResponseDrainTimeout = TimeSpan.Zero,
-            UseProxy = !address.Url.IsLoopback,
-            ConnectTimeout = BackendLimits.QueryTimeout,
-        }
-    )
-    {
-        Timeout = Timeout.InfiniteTimeSpan,
-        MaxResponseContentBufferSize = BackendLimits.MaxResponseBytes,
-    };
+    public HttpMessageInvoker Invoker { get; } =
+        new(
+            new BackendKeyHandler(
+                address.ApiKey,
+                new SocketsHttpHandler
+                {
+                    AutomaticDecompression = DecompressionMethods.All,
+                    PooledConnectionLifetime = BackendLimits.IdleTimeout,
+                    AllowAutoRedirect = false,
+                    UseCookies = false,
+                    ConnectCallback = connect is null ? null : new(connect),
+                    MaxResponseDrainSize = 0,
+                    ResponseDrainTimeout = TimeSpan.Zero,
+                    UseProxy = !address.Url.IsLoopback,
+                    ConnectTimeout = BackendLimits.QueryTimeout,
+                }
+            )
+        );
 
     // The models that reject max_tokens, such as OpenAI's reasoning models. Other servers ignore its successor, and would then have no limit.
     private readonly ConcurrentDictionary<string, bool> _needsCompletionLimit = new();
+    private readonly ConcurrentDictionary<(string Api, string Model), (Lazy<Task<int>> Status, long AskedAt)> _probes = new();
 
     private bool IsOllama => address.Kind == BackendKind.Ollama;
 
@@ -166,7 +170,26 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         return null;
     }
 
-    public void Dispose() => _http.Dispose();
+    public async Task<bool> SpeaksAsync(string api, string model)
+    {
+        if (api is not ("responses" or "messages"))
+        {
+            return true;
+        }
+
+        var probe = _probes.GetOrAdd((api, model), _ => (new(() => ProbeAsync(api, model)), time.GetTimestamp()));
+        var status = await probe.Status.Value.ConfigureAwait(false);
+        var isMissing = status is 403 or 404 or 405 or 501;
+        var isInconclusive = status is 0 or 401 or 429 or > 501;
+        if (isInconclusive || (isMissing && time.GetElapsedTime(probe.AskedAt) > ProviderLimits.ProbeInterval))
+        {
+            _probes.TryRemove((api, model), out _);
+        }
+
+        return !isMissing;
+    }
+
+    public void Dispose() => Invoker.Dispose();
 
     private static bool IsBroken(Exception e, CancellationToken caller)
     {
@@ -213,6 +236,13 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         }
     }
 
+    // A server that has the endpoint rejects a request without input, and bills nothing. Some servers answer any unknown path with status 200.
+    private async Task<int> ProbeAsync(string api, string model)
+    {
+        var (status, body) = await QueryAsync($"v1/{api}", new JsonObject { ["model"] = model }, CancellationToken.None).ConfigureAwait(false);
+        return status == 200 && body.At("error").Text() is not null ? 404 : status;
+    }
+
     private async Task<HttpResponseMessage> SendChatAsync(string model, JsonObject body, CancellationToken cancellationToken)
     {
         if (_needsCompletionLimit.ContainsKey(model) && body.Remove("max_tokens", out var limit))
@@ -239,11 +269,11 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         var relativePath = address.Kind == BackendKind.OpenAiCompatible ? path["v1/".Length..] : path;
         var method = body is null ? HttpMethod.Get : HttpMethod.Post;
         using var request = new HttpRequestMessage(method, new Uri(address.Url, relativePath));
-        request.Headers.Authorization = address.ApiKey is null ? null : new AuthenticationHeaderValue("Bearer", address.ApiKey);
+
         request.Content = body is null ? null : new StringContent(body.ToJsonString(), new MediaTypeHeaderValue("application/json"));
 
         // llama.cpp announces keep-alive but closes the connection after a stream, so a pooled connection could fail the next request.
         request.Headers.ConnectionClose = address.Kind == BackendKind.LlamaCpp;
-        return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+        return await Invoker.SendAsync(request, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -6,12 +6,18 @@ namespace Hyperspace.Actors.Tools.Inference.Backends;
 /// <summary>A client of one model server. It hides the differences between servers. Failures are returned, not thrown.</summary>
 internal interface IModelBackend : IDisposable
 {
+    /// <summary>The client for requests that are forwarded unchanged. It adds the API key.</summary>
+    HttpMessageInvoker Invoker { get; }
+
+    /// <summary>Returns whether an OpenAI-compatible server serves a model at a path, such as <c>responses</c>. The answer is remembered.</summary>
+    Task<bool> SpeaksAsync(string api, string model);
+
     /// <summary>Lists the server's models.</summary>
     Task<Reply<IReadOnlyList<BackendModel>>> ListAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Streams a chat completion as output events and one final event, without <see cref="ChatEvent.Started"/>. Cancelling or disposing the stream stops
-    /// the server. The request is untrusted, and its <see cref="ChatRequest.MaxTokens"/> must be set.
+    /// the server. The request is untrusted.
     /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     IAsyncEnumerable<ChatEvent> ChatAsync(ChatRequest request, CancellationToken cancellationToken);

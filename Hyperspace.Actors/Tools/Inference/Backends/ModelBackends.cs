@@ -31,13 +31,19 @@ internal static class ModelBackends
     /// <summary>Returns the model servers on some loopback ports.</summary>
     public static async Task<IReadOnlyList<BackendAddress>> DetectAsync(IEnumerable<int> ports, TimeProvider time, CancellationToken cancellationToken)
     {
-        var probes = ports.Select(port => IdentifyAsync(new Uri($"http://127.0.0.1:{port}"), null, time, cancellationToken));
+        var probes = ports.Select(port => IdentifyAsync(new Uri($"http://127.0.0.1:{port}"), apiKey: null, namesModels: false, time, cancellationToken));
         var results = await Task.WhenAll(probes).ConfigureAwait(false);
         return [.. results.Select(found => found.Value).OfType<BackendAddress>()];
     }
 
-    /// <summary>Identifies the software at a URL, which may end with <c>/v1</c>.</summary>
-    public static async Task<Reply<BackendAddress>> IdentifyAsync(Uri url, string? apiKey, TimeProvider time, CancellationToken cancellationToken)
+    /// <summary>Identifies the software at a URL, which may end with <c>/v1</c>. A server needs a list of models unless the user has named them.</summary>
+    public static async Task<Reply<BackendAddress>> IdentifyAsync(
+        Uri url,
+        string? apiKey,
+        bool namesModels,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    )
     {
         if (!IsValidUrl(url) || !IsValidKey(apiKey))
         {
@@ -72,7 +78,10 @@ internal static class ModelBackends
             }
         }
 
-        return Unusable(given, status);
+        var unlisted = new Uri(url.AbsolutePath == "/" ? $"{given}{VersionPath}/" : $"{given}/");
+        return namesModels && status is not (Unreachable or Unauthorized or Loading)
+            ? new BackendAddress(unlisted, BackendKind.OpenAiCompatible, apiKey)
+            : Unusable(given, status);
     }
 
     /// <summary>Lists a server's models without loading any.</summary>
@@ -101,6 +110,12 @@ internal static class ModelBackends
 
         return ReadModels(list, properties: default, embeds: null);
     }
+
+    /// <summary>Describes a model of which only the name is known.</summary>
+    public static BackendModel Assume(string name) =>
+        new(name, IsEmbeddingName(name) ? ModelFeatures.Embeddings : GetChatFeatures(properties: default), ContextTokens: 0, Slots: 0);
+
+    private static bool IsEmbeddingName(string name) => name.Contains("embed", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsValidUrl(Uri url) => url.IsAbsoluteUri && url.Scheme is "http" or "https" && url.UserInfo.Length == 0 && url.Query.Length == 0;
 
@@ -154,7 +169,7 @@ internal static class ModelBackends
         foreach (var model in list.At("data").Items())
         {
             var name = model.At("id").Text() ?? "";
-            var isEmbedding = embeds ?? name.Contains("embed", StringComparison.OrdinalIgnoreCase);
+            var isEmbedding = embeds ?? IsEmbeddingName(name);
             var features = isEmbedding ? ModelFeatures.Embeddings : GetChatFeatures(properties);
             var context = Math.Max(properties.At("default_generation_settings").At("n_ctx").Count(), model.At("max_model_len").Count());
             models.Add(new(name, features, (int)context, (int)properties.At("total_slots").Count()));
@@ -199,7 +214,7 @@ internal static class ModelBackends
                 $"The model server at {url} rejected the request with status {status}. Pass a valid backend key."
             ),
             Loading => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is still loading. Try again when it is ready."),
-            _ => new(ErrorCodes.InvalidParams, $"The server at {url} lists no models (status {status}). Pass the URL of an OpenAI-compatible server."),
+            _ => new(ErrorCodes.InvalidParams, $"The server at {url} lists no models (status {status}). Check the URL, or name a model with --model."),
         };
 
     /// <summary>A request that identifies a kind of server if the response has the given field.</summary>

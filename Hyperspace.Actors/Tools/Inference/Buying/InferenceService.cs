@@ -8,6 +8,7 @@ using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
@@ -23,6 +24,9 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 {
     private readonly ModelRouter _router = new(trust.GetReputation, time);
     private readonly ConcurrentDictionary<string, bool> _unpricedModels = new();
+    private readonly SpendingLines _lines = new();
+
+    public ChargeServices GetChargeServices(ToolComponents tools) => new(tools, tokens, _lines);
 
     public async Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken)
     {
@@ -120,8 +124,12 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
             && await WaitForSellerAsync(request, cancellationToken).ConfigureAwait(false) is var (seller, turn)
         )
         {
-            WarnIfUnpriced(seller, options, request.Tools.System.Log);
-            var call = new ModelCall(request.Tools, tokens, options, seller, job);
+            if (seller.Relation == SellerRelation.Own)
+            {
+                WarnIfUnpriced(seller.Offer with { Price = seller.BudgetPrice }, options, request.Tools.System.Log);
+            }
+
+            var call = new ModelCall(GetChargeServices(request.Tools), options, seller, job);
             var publicRecord = seller.Offer.Audience.IsPublic ? seller.Record : null;
             _router.AddLoad(seller, 1);
             try
@@ -249,20 +257,12 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     }
 
     // An own model can be a paid provider's, whose cost the peer cannot know.
-    private void WarnIfUnpriced(ModelSeller seller, InferenceOptions options, ILoggingAdapter log)
+    public void WarnIfUnpriced(ModelOffer offer, InferenceOptions options, ILoggingAdapter log)
     {
         var hasBudget = options.SessionId is not null || options.TokenId is not null;
-        if (!hasBudget || seller is not { Relation: SellerRelation.Own, BudgetPrice.IsZero: true })
+        if (hasBudget && offer.Price.IsZero && _unpricedModels.TryAdd(offer.Name, true))
         {
-            return;
-        }
-
-        if (_unpricedModels.TryAdd(seller.Offer.Name, true))
-        {
-            log.Warning(
-                "Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.",
-                seller.Offer.Name
-            );
+            log.Warning("Model '{0}' has no price, so money budgets do not limit it. Sell it with a price, or begin sessions with maxTokens.", offer.Name);
         }
     }
 

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
@@ -24,7 +25,7 @@ namespace Hyperspace.Actors.Tools.Inference.Buying;
 /// One attempt of a request, within the limits of its session and its scoped token. Vouchers stay at most one batch ahead of the output, and never exceed the
 /// cost of the job's hard bounds. The seller's last frame states the cost. Without that frame, the seller's channel is queried in the background.
 /// </summary>
-internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, InferenceOptions options, ModelSeller seller, ModelJob job)
+internal sealed class ModelCall(ChargeServices services, InferenceOptions options, ModelSeller seller, ModelJob job)
 {
     // Leaves room for the voucher and the channel opening.
     private const int MaxInputBytes = RpcLimits.MaxRequestBytes - 4096;
@@ -32,7 +33,12 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     // Longer than a seller waits for its backend.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(18);
 
-    private readonly Reservation _reservation = CreateReservation(tools.Services, options, seller, job);
+    private readonly Reservation _reservation = CreateReservation(
+        services.Tools.Services,
+        options,
+        $"{seller.Id}/{seller.Offer.LedgerName}",
+        options.SessionId is null ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())))
+    );
     private Amount _maxCost;
     private Amount _approved;
     private TokenUsage _usage;
@@ -72,17 +78,63 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             yield break;
         }
 
-        await foreach (var evt in RunOwnAsync(host, model, cancellationToken).ConfigureAwait(false))
+        var events = model.Backend.ApiKey is null ? RunLocalAsync(host, model, cancellationToken) : RunBilledAsync(host, model, cancellationToken);
+        await foreach (var evt in events.ConfigureAwait(false))
         {
             yield return evt;
         }
     }
 
-    private async IAsyncEnumerable<ChatEvent> RunOwnAsync(ModelHost host, SoldModel model, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ChatEvent> RunBilledAsync(ModelHost host, SoldModel model, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var isBilled = model.Backend.ApiKey is not null;
-        ChatEvent? last = isBilled ? await ReserveHighestCostAsync().ConfigureAwait(false) : null;
-        last ??= await ReserveAsync(isBilled ? HardBound : GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
+        var estimate = new UsageEstimate(job.EstimatedInputTokens, job is ChatJob chat ? chat.Request.MaxTokens : 0);
+        await using var charge = new ProviderCharge(services, options, model, estimate, _reservation);
+        if (await charge.OpenAsync(cancellationToken).ConfigureAwait(false) is { } refusal)
+        {
+            IsDenied = true;
+            yield return Fail(refusal);
+            yield break;
+        }
+
+        charge.Start();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, charge.Exhausted);
+        await using var events = host.RunAsync(model, job, buyer: null, stop.Token).GetAsyncEnumerator(stop.Token);
+        while (await ReadBilledAsync(events, charge).ConfigureAwait(false) is { } evt)
+        {
+            yield return evt;
+        }
+    }
+
+    private async ValueTask<ChatEvent?> ReadBilledAsync(IAsyncEnumerator<ChatEvent> events, ProviderCharge charge)
+    {
+        try
+        {
+            var evt = await events.MoveNextAsync().ConfigureAwait(false) ? events.Current : null;
+            switch (evt)
+            {
+                case ChatEvent.Output output:
+                    charge.Seen = output.UsageSoFar;
+                    break;
+                case ChatEvent.Finished finished:
+                    charge.Report(finished.Usage);
+                    break;
+                case ChatEvent.Failed failed:
+                    charge.Fail(failed.Error.Status);
+                    break;
+            }
+
+            return evt;
+        }
+        catch (OperationCanceledException) when (charge.Exhausted.IsCancellationRequested)
+        {
+            IsDenied = true;
+            return new ChatEvent.Failed(ProviderCharge.ExhaustedError);
+        }
+    }
+
+    private async IAsyncEnumerable<ChatEvent> RunLocalAsync(ModelHost host, SoldModel model, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        ChatEvent? last = await ReserveAsync(GetCostAhead(ModelRequestLimits.BatchTokens), channel: null).ConfigureAwait(false);
         if (last is not null)
         {
             yield return last;
@@ -103,8 +155,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         }
         finally
         {
-            // A provider charges for the prompt of a canceled request.
-            var cost = Price.GetCost(isBilled && last is null ? job.Estimate(default) : GetFinalUsage(last));
+            var cost = Price.GetCost(GetFinalUsage(last));
 
             // The final usage can exceed the estimates, and a session that it overdraws must not lower the token's charge.
             if (cost > _approved)
@@ -112,20 +163,15 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
                 await ApproveAsync(cost).ConfigureAwait(false);
             }
 
-            // A provider bills hidden reasoning, and reports it only at the end. Without that report, the token and the session count all allowed output.
-            var isCutShort = isBilled && last is not ChatEvent.Finished && (last is not ChatEvent.Failed || !cost.IsZero);
-            var counted = isCutShort ? HardBound : cost;
-            ChargeToken(counted, isBilled);
-            tools.Seller.Quotas.Spending.Record(isBilled ? cost.MicroUnits : 0);
-            _reservation.IsBilled = isBilled;
-            await CommitAsync(isBilled || counted < _maxCost ? counted : _maxCost, last).ConfigureAwait(false);
+            ChargeToken(cost);
+            await CommitAsync(cost < _maxCost ? cost : _maxCost, last).ConfigureAwait(false);
         }
     }
 
     /// <summary>Buys the job from another peer. Streams output events and one final event.</summary>
     public async IAsyncEnumerable<ChatEvent> BuyAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var purchase = new Purchase(tools.Services, seller.Record!.Peer, Currency.Usdc, _reservation, isStream: true) { Approve = ApproveAsync };
+        var purchase = new Purchase(services.Tools.Services, seller.Record!.Peer, Currency.Usdc, _reservation, isStream: true) { Approve = ApproveAsync };
         var request = job.ToWire(seller.Offer);
         var bytes = 0L;
         ChatEvent? last = await BeginAsync(purchase, request).ConfigureAwait(false);
@@ -186,17 +232,15 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         yield return last;
     }
 
-    private static Reservation CreateReservation(InvocationServices services, InferenceOptions options, ModelSeller seller, ModelJob job)
-    {
-        var input = options.SessionId is null ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())));
-        return new(services.Registry, services.Peer.Time, SessionId.FromNullable(options.SessionId), StepKinds.Inference, SessionCommands.ModelOperation, input)
+    /// <summary>Returns the session's reservation for a model request.</summary>
+    public static Reservation CreateReservation(InvocationServices services, InferenceOptions options, string name, string? inputHash) =>
+        new(services.Registry, services.Peer.Time, SessionId.FromNullable(options.SessionId), StepKinds.Inference, SessionCommands.ModelOperation, inputHash)
         {
-            Name = $"{seller.Id}/{seller.Offer.LedgerName}",
+            Name = name,
             Scope = options.Scope,
             Cluster = services.Cluster,
             TokenId = options.TokenId,
         };
-    }
 
     private async Task<ChatEvent.Failed?> BeginAsync(Purchase purchase, ModelRequest request)
     {
@@ -228,39 +272,6 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         return failed;
     }
 
-    /// <summary>
-    /// Reserves the token's limit for a provider that bills the operator. Hidden reasoning is reported only at the end, so the reservation cannot follow the
-    /// output. A request without an output limit gets one that the token and the session can pay for.
-    /// </summary>
-    private async Task<ChatEvent.Failed?> ReserveHighestCostAsync()
-    {
-        if (Price.IsZero && options.TokenId is { } id && tokens.Find(id) is { Grant: not null })
-        {
-            var cause = $"Model '{seller.Offer.Name}' has an API key but no price, so the token's limit cannot apply. Nothing was sent.";
-            return Fail(new(ErrorCodes.OperationDenied, $"{cause} The operator can repeat 'hyperspace models sell' with --price-in and --price-out."));
-        }
-
-        var unlimited = job is ChatJob { Request.MaxTokens: null } chat ? chat.Request : null;
-        var remaining = (await _reservation.CheckAsync(HardBound).ConfigureAwait(false)).Value?.Remaining;
-        while ((CheckSession(remaining) ?? await ApproveAsync(HardBound).ConfigureAwait(false)) is { } refusal)
-        {
-            var lower = (int)job.GetMaxUsage(seller.Offer).Output / 2;
-            if (unlimited is null || refusal.Code != ErrorCodes.BudgetExceeded || lower < ModelRequestLimits.BatchTokens)
-            {
-                return Fail(refusal);
-            }
-
-            job = new ChatJob(unlimited with { MaxTokens = lower });
-        }
-
-        return null;
-    }
-
-    private Refusal? CheckSession(Amount? remaining) =>
-        remaining is { } left && left.MicroUnits < HardBound.MicroUnits
-            ? new(ErrorCodes.BudgetExceeded, $"The request can cost {HardBound}, but the session has {left} left. Lower its output limit, or raise the budget.")
-            : null;
-
     private async Task<ChatEvent.Failed?> ReserveAsync(Amount first, string? channel)
     {
         // Few requests come near their hard bound, so a request may use what the session has left.
@@ -286,7 +297,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     }
 
     private Task<Refusal?> ApproveAsync(Amount total) =>
-        options.TokenId is { } token ? tokens.ReserveAsync(token, _reservation.Id, total) : Task.FromResult<Refusal?>(null);
+        options.TokenId is { } token ? services.Tokens.ReserveAsync(token, _reservation.Id, total) : Task.FromResult<Refusal?>(null);
 
     /// <summary>Returns the cost of the usage so far and of some more output. It is at least one micro-unit, unless the model is free.</summary>
     private Amount GetCostAhead(int tokens)
@@ -428,7 +439,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
         if (options.SessionId is null && seller.Record is not null && !cost.IsZero)
         {
-            tools.System.Report(new MoneySpent(cost));
+            services.Tools.System.Report(new MoneySpent(cost));
         }
 
         var error = last is ChatEvent.Failed { Error: var e }
@@ -439,11 +450,11 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         return _reservation.CommitAsync(cost, error);
     }
 
-    private void ChargeToken(Amount cost, bool isBilled = false)
+    private void ChargeToken(Amount cost)
     {
         if (options.TokenId is { } token)
         {
-            tokens.Commit(token, _reservation.Id, cost, _signedChannel, isBilled);
+            services.Tokens.Commit(token, _reservation.Id, cost, _signedChannel);
         }
     }
 }

@@ -10,7 +10,7 @@ internal static class ModelRequestLimits
     public const int DefaultConcurrency = 4;
 
     /// <summary>The maximum number of concurrent requests to a backend.</summary>
-    public const int MaxConcurrency = 256;
+    public const int MaxConcurrency = 4096;
 
     /// <summary>The maximum number of texts in a request for embeddings.</summary>
     public const int MaxEmbeddingInputs = 2048;

@@ -24,6 +24,8 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
 
     public SlotPool GetSlots(SoldModel model) => GetOrCreateQueue(model).Slots;
 
+    public IModelBackend GetBackend(SoldModel model) => GetOrCreateQueue(model).Backend;
+
     public async IAsyncEnumerable<ChatEvent> RunAsync(
         SoldModel model,
         ModelJob job,
@@ -34,17 +36,18 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         var backend = GetOrCreateQueue(model).Backend;
         var offer = model.Offer;
 
-        var events = job is ChatJob { Request: var chat }
-            ? backend.ChatAsync(chat with { Model = offer.Name, MaxTokens = offer.GetMaxTokens(chat) }, cancellationToken)
-            : await EmbedAsync(backend, (EmbeddingJob)job, offer.Name, cancellationToken).ConfigureAwait(false);
-
         // The bounds protect a buyer from a seller. The operator's own provider bills what it reports.
         var isBilled = buyer is null && model.Backend.ApiKey is not null;
+
+        var events = job is ChatJob { Request: var chat }
+            ? backend.ChatAsync(chat with { Model = offer.Name, MaxTokens = isBilled ? chat.MaxTokens : offer.GetMaxTokens(chat) }, cancellationToken)
+            : await EmbedAsync(backend, (EmbeddingJob)job, offer.Name, cancellationToken).ConfigureAwait(false);
+
         await foreach (var evt in events.ConfigureAwait(false))
         {
             yield return evt switch
             {
-                ChatEvent.Output output => WithUsage(output, job.Clamp(output.UsageSoFar, offer)),
+                ChatEvent.Output output when !isBilled => WithUsage(output, job.Clamp(output.UsageSoFar, offer)),
                 ChatEvent.Finished finished when !isBilled => finished with { Usage = job.Clamp(finished.Usage, offer) },
                 _ => evt,
             };

@@ -68,15 +68,21 @@ internal sealed class ModelsActor : HandlerActor
         {
             using var backend = ModelBackends.Create(address, _time);
             var listed = await backend.ListAsync(CancellationToken.None).ConfigureAwait(false);
-            if (listed.IsRefused)
+
+            // Azure lists no deployments, and other providers list no aliases.
+            var isProvider =
+                sell.Backend is not null && address.Kind == BackendKind.OpenAiCompatible && (address.ApiKey is not null || listed.Value is null or []);
+            var named = isProvider ? sell.Models : [];
+            var defaultSlots = isProvider && address.ApiKey is not null ? ProviderLimits.DefaultConcurrency : ModelRequestLimits.DefaultConcurrency;
+            if (listed.IsRefused && named.Count == 0)
             {
                 return listed.Refusal;
             }
 
             found.AddRange(
-                from model in listed.Value
+                from model in (listed.Value ?? []).Concat(named.Select(ModelBackends.Assume))
                 where ModelOffer.IsValidName(model.Name) && !found.Exists(other => other.Offer.Name == model.Name)
-                let slots = model.Slots > 0 ? Math.Min(model.Slots, ModelRequestLimits.MaxConcurrency) : ModelRequestLimits.DefaultConcurrency
+                let slots = model.Slots > 0 ? Math.Min(model.Slots, ModelRequestLimits.MaxConcurrency) : defaultSlots
                 select new SoldModel(new ModelOffer(model.Name, default, model.Features, model.ContextTokens), address, slots)
             );
         }
@@ -103,7 +109,7 @@ internal sealed class ModelsActor : HandlerActor
     {
         if (sell.Backend is { } url)
         {
-            var identified = await ModelBackends.IdentifyAsync(url, sell.ApiKey, _time, CancellationToken.None).ConfigureAwait(false);
+            var identified = await ModelBackends.IdentifyAsync(url, sell.ApiKey, sell.Models.Count > 0, _time, CancellationToken.None).ConfigureAwait(false);
             return identified.IsRefused ? identified.Refusal : new[] { identified.Value };
         }
 

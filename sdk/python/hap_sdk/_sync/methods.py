@@ -39,6 +39,7 @@ class AgentMethods(Methods):
         system_prompt: Optional[str] = None,
         lessons: Optional[bool] = None,
         opening: Optional[bool] = None,
+        messages: Optional[Sequence[str]] = None,
     ) -> api.AgentGuidance:
         """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
@@ -57,6 +58,8 @@ class AgentMethods(Methods):
         system_prompt: The agent's system and developer text, without the lessons. Pass it with the tools, and with the run.
         lessons: True for all lessons, or false for none. Either keeps the run out of the comparison. By default, the holdout decides.
         opening: If the conversation's ID is a hash of its start, whether this run is its first. Omit it for a unique ID.
+        messages: The user's messages, oldest first. With them, the instructions are the same for every task, so that a provider can
+            cache them. Further lessons are returned as matches.
         """
         params = {
             "taskType": task_type,
@@ -71,6 +74,7 @@ class AgentMethods(Methods):
             "systemPrompt": system_prompt,
             "lessons": lessons,
             "opening": opening,
+            "messages": messages,
         }
         return self._caller.call("agent.step", params, api.AgentGuidance)
 
@@ -1439,7 +1443,7 @@ class ModelsMethods(Methods):
     ) -> List[api.OfferedModel]:
         """Offers a model server's models for sale, and returns them. Existing offers with the same names are replaced.
 
-        backend: The URL of an Ollama, llama.cpp, v_llm or other OpenAI-compatible server. If omitted, servers on this machine are
+        backend: The base URL of Ollama, llama.cpp, Anthropic or an OpenAI-compatible API. If omitted, servers on this machine are
             detected.
         backend_key: The server's API key. It stays on this peer, and no method returns it.
         models: The names of the models to sell. If omitted, all of the server's models are sold.
@@ -1448,7 +1452,7 @@ class ModelsMethods(Methods):
         price_cached: The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it.
         audience: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its
             audience, but stays public only if you pass "public" again.
-        concurrency: The maximum number of concurrent requests to the server. Defaults to the number that the server reports.
+        concurrency: The maximum number of concurrent requests. Defaults to the server's own number, or to 1,024 with a key, or to 4.
         """
         params = {
             "backend": backend,
@@ -2165,7 +2169,7 @@ class TokenMethods(Methods):
             pay.
         task_types: A task type whose lessons and runs the token may use. The first is its default. A local token gets token.NAME.
         tools: A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls
-            all.
+            all. provider:ID grants a file or another object at the model provider.
         """
         params = {
             "name": name,

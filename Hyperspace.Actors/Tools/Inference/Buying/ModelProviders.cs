@@ -1,0 +1,152 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Inference.Common;
+using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Actors.Tools.Inference.Selling;
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+
+namespace Hyperspace.Actors.Tools.Inference.Buying;
+
+/// <summary>Admits the requests that the gateway forwards unchanged to the operator's own providers. This type is thread-safe.</summary>
+public sealed class ModelProviders
+{
+    private readonly ToolsRuntime _runtime;
+    private readonly ModelHost _host;
+    private readonly InferenceService _inference;
+    private readonly ConcurrentDictionary<Uri, DateTimeOffset> _unreachableAt = new();
+
+    internal ModelProviders(ToolsRuntime runtime, ModelHost host, InferenceService inference)
+    {
+        _runtime = runtime;
+        _host = host;
+        _inference = inference;
+    }
+
+    /// <summary>The ID of this peer, which is the seller of these models.</summary>
+    public string Seller => _runtime.Components.Services.Catalog.Self.ToString();
+
+    private DateTimeOffset Now => _runtime.Components.Services.Peer.Time.GetUtcNow();
+
+    /// <summary>
+    /// Returns the own model whose server speaks an API, or null if the request must be translated. <c>auto</c> selects the cheapest one, so that a
+    /// conversation stays with the provider that holds its state.
+    /// </summary>
+    /// <param name="name">The requested model.</param>
+    /// <param name="api">The API's path below the base URL, such as <c>responses</c>.</param>
+    /// <param name="options">The request's scope and seller.</param>
+    /// <param name="cancellationToken">Cancels the wait for the server's first answer.</param>
+    public async ValueTask<SoldModel?> FindAsync(string name, string api, InferenceOptions options, CancellationToken cancellationToken)
+    {
+        await _runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
+        var needs = api == "embeddings" ? ModelFeatures.Embeddings : ModelFeatures.Chat;
+        var models = _host
+            .Models.Where(model => options.Scope.CanCall(model.Offer.Audience) && (options.Seller is null || options.Seller == Seller))
+            .Where(model => name == ModelOffer.Auto ? model.Offer.Features.HasFlag(needs) : model.Offer.Name == name)
+            .OrderBy(model => model.Offer.Price.Input + model.Offer.Price.Output)
+            .ToList();
+
+        // Vectors of different models are not comparable, so the client must name one.
+        if (needs == ModelFeatures.Embeddings && models.Count > 1)
+        {
+            return null;
+        }
+
+        // Ollama and llama.cpp need translation, because they drop or ignore parts of a request silently.
+        foreach (var model in models.TakeWhile(model => model.Backend.Kind == BackendKind.OpenAiCompatible))
+        {
+            if (
+                !HasStandIn(model, options)
+                && await _host.GetBackend(model).SpeaksAsync(api, model.Offer.Name).WaitAsync(cancellationToken).ConfigureAwait(false)
+            )
+            {
+                return model;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Records that a model's server did not respond, so that the client's retry can fail over to a member that sells the same model.</summary>
+    public void OnUnreachable(SoldModel model) => _unreachableAt[model.Backend.Url] = Now;
+
+    /// <summary>Returns the client for a model's server. It adds the API key to each request.</summary>
+    public HttpMessageInvoker GetClient(SoldModel model) => _host.GetBackend(model).Invoker;
+
+    /// <summary>Waits until the limits cover a request and the server has a slot. Send the request at once, and dispose the charge when it has ended.</summary>
+    /// <param name="model">The model.</param>
+    /// <param name="estimate">The request's size.</param>
+    /// <param name="inputHash">A hash of the request, by which its session detects a loop.</param>
+    /// <param name="options">The request's token and session.</param>
+    /// <param name="cancellationToken">Cancels the wait, and ends the request's turn.</param>
+    public async Task<Reply<ProviderCharge>> BeginAsync(
+        SoldModel model,
+        UsageEstimate estimate,
+        string? inputHash,
+        InferenceOptions options,
+        CancellationToken cancellationToken
+    )
+    {
+        var tools = _runtime.Components;
+        var reservation = ModelCall.CreateReservation(tools.Services, options, $"{Seller}/{model.Offer.LedgerName}", inputHash);
+        var charge = new ProviderCharge(_inference.GetChargeServices(tools), options, model, estimate, reservation);
+        _inference.WarnIfUnpriced(model.Offer, options, tools.System.Log);
+
+        // Money comes first, so that a tenant at its limit occupies no slot.
+        var refusal = await charge.OpenAsync(cancellationToken).ConfigureAwait(false)
+            ?? await TakeSlotAsync(model, charge, options, cancellationToken).ConfigureAwait(false);
+        if (refusal is not null)
+        {
+            await charge.DisposeAsync().ConfigureAwait(false);
+            return refusal;
+        }
+
+        charge.Start();
+        return charge;
+    }
+
+    private bool HasStandIn(SoldModel model, InferenceOptions options) =>
+        Now - _unreachableAt.GetValueOrDefault(model.Backend.Url) < ModelRequestLimits.FailureCooldown
+        && new ModelDirectory(_runtime.Components)
+            .GetKnown(options.Scope)
+            .Any(seller => seller.Relation == SellerRelation.Circle && seller.Offer.Name == model.Offer.Name);
+
+    private async Task<Refusal?> TakeSlotAsync(SoldModel model, ProviderCharge charge, InferenceOptions options, CancellationToken cancellationToken)
+    {
+        var target = new SlotTarget(Seller, model.Offer.Name, IsModel: true);
+        for (var isRepeat = false; ; isRepeat = true)
+        {
+            var work = new QueuedWork(target, options.TokenId ?? options.SessionId ?? "", [new(target, Preference.Preferred)])
+            {
+                IsRepeat = isRepeat,
+                EndsAtStandstill = true,
+            };
+            var entered = await _runtime.Components.Services.Queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
+            if (entered.Value is not { } turn)
+            {
+                return entered.Refusal;
+            }
+
+            // The queue knows only the slots of the model as it is sold now.
+            if (_host.Find(model.Offer.Name) is not { } current || current.Backend.Url != model.Backend.Url)
+            {
+                turn.Dispose();
+                return new(ErrorCodes.PeerUnreachable, $"Model '{model.Offer.Name}' was removed or moved while the request waited. Nothing was sent. Retry.");
+            }
+
+            if (_host.GetSlots(current).Take(target.Peer, isStranger: false).Value is { } slot)
+            {
+                charge.OnEnded = () =>
+                {
+                    slot.Dispose();
+                    turn.End(TurnOutcome.Served);
+                };
+                return null;
+            }
+
+            turn.End(TurnOutcome.Busy);
+        }
+    }
+}
