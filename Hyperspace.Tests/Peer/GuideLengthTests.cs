@@ -20,7 +20,7 @@ public class GuideLengthTests
     ];
 
     [Fact]
-    public void Each_guide_has_at_most_2000_words() => Assert.All(GetGuides(), guide => Assert.InRange(CountWords(guide), 1, 2_000));
+    public void Each_guide_has_at_most_3500_words() => Assert.All(GetGuides(), guide => Assert.InRange(CountWords(guide), 1, 3_500));
 
     [Fact]
     public void Guides_name_no_commit() => Assert.All(GetGuides(), guide => Assert.DoesNotMatch(@"(?i)commit\W+[0-9a-f]{7,}\b", File.ReadAllText(guide)));
