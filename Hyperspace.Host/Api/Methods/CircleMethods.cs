@@ -83,8 +83,19 @@ internal sealed class CircleMethods(
             );
         }
 
+        var known = await tokens.ListAsync();
+        var unbound = known.Where(token => token is { CanSpend: true, Audience: null }).Select(token => token.Name).ToList();
+        var hasNoDefault = directory.Projects.Resolve(null).Kind == ScopeKind.Unbound;
+        if (hasNoDefault && unbound.Count > 0 && directory.Circles.Where(other => other.Name != circle).ToList() is [var first])
+        {
+            notices.Add(
+                $"These tokens lose the lessons, tools and models of {first.Name}: {string.Join(", ", unbound)}. "
+                    + $"To keep that circle as the default, run 'hyperspace circle use {first.Name}'."
+            );
+        }
+
         notices.AddRange(
-            from token in await tokens.ListAsync()
+            from token in known
             where token is { Scope: TokenScope.Review or TokenScope.Remote, Audience: { } audience } && directory.FindCircle(audience) is null
             select $"The token {token.Name} cannot use this circle. To move it, run 'hyperspace token update {token.Name} --circle {circle}'."
         );

@@ -108,7 +108,12 @@ internal static class LessonsCommand
             lessons.AddRange(page.Lessons);
         }
 
-        var listing = lessons.Select(LessonFormatter.Format).DefaultIfEmpty("You have no active private lessons to share.").ToList();
+        // A shared lesson keeps its private copy.
+        lessons.RemoveAll(lesson => lesson.Audience != query.Audience);
+        var listing = lessons
+            .Select(lesson => $"{LessonFormatter.Shorten(lesson.Id)}  {lesson.TaskType}: {Print.EscapeLine(lesson.Text)}")
+            .DefaultIfEmpty("You have no active private lessons to share.")
+            .ToList();
         if (lessons.Count == 0 || cli.Parsed.GetValue<bool>("--preview"))
         {
             await cli.ReportAsync(lessons, listing);
@@ -118,11 +123,10 @@ internal static class LessonsCommand
         var recipients = LessonFormatter.DescribeAudience(audience);
         if (!cli.Parsed.GetValue<bool>("--yes"))
         {
-            Print.Notices(listing.SelectMany(lesson => lesson.Split('\n')));
+            Print.Notices(listing);
             await Confirmation.ConfirmAsync($"Send these lessons ({lessons.Count}) to {recipients}?", "Nothing was published.", "publish", cli.Token);
         }
 
-        // A sent lesson is no longer private, so repeating the command continues after a failure.
         List<Lesson> sent = [];
         foreach (var lesson in lessons)
         {

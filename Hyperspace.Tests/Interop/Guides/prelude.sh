@@ -85,7 +85,7 @@ work_alone() {
   use_machine First
   start_model_server
   hyperspace start --detach --remote-listen 127.0.0.1:7425 --behind-proxy
-  hyperspace models sell --audience private
+  hyperspace models sell --audience private --concurrency 64
   hyperspace lessons add 'Greet each customer by name.' --task-type support
   hyperspace lessons add 'Quote prices in euros.' --task-type support
   hyperspace notes add 'Staging is read-only on Sundays.'
@@ -108,8 +108,14 @@ apply_remedies() {
   rpc agent.step '{"taskType":"support","task":"Where is order 9?","run":{"calls":[],"answer":"It has shipped."}}'
   prints 'token update dana' next_review
   prints '--audience team' hyperspace models sell
+  run_named 'token update|lessons publish'
+  prints 'no active private lessons' hyperspace lessons publish --all --audience team
+}
+
+# Runs the commands that the terminal has suggested, and that start with a pattern.
+run_named() {
   local remedies remedy
-  mapfile -t remedies < <(tr -s '[:space:]' ' ' <"$WORK/terminal" | grep -aoP "run '\Khyperspace (token update|lessons publish)[^']+")
+  mapfile -t remedies < <(tr -s '[:space:]' ' ' <"$WORK/terminal" | grep -aoP "run '\Khyperspace ($1)[^']*")
   for remedy in "${remedies[@]}"; do $remedy; done
 }
 
@@ -123,6 +129,11 @@ check_earlier_work() {
   eventually lists 1 'Greet each' hyperspace playbook show support
   eventually lists 1 euros hyperspace playbook show support
   eventually prints qwen3 hyperspace models list
+  use_machine First
+  hyperspace circle create production
+  run_named 'circle use team'
+  prints 'Link to the FAQ' hyperspace playbook show support
+  prints '"concurrency":64' hyperspace models list --json
 }
 
 # Runs a sample with the framework, model, tools and prompt that its reader already has.
