@@ -60,6 +60,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var spent = trial.Spent + job.Spent + repeat.Spent;
         Report("settle", $"Alice owes {spent:0.000} USDC, and the workers' ledgers agree.", spent == bobEarned + carolEarned);
 
+        await RecordAsync(alice, job.Steps.Concat(repeat.Steps));
         var report = new DemoReport(_steps, first, second, bobEarned, carolEarned);
         await onEnd(report, user);
         return report;
@@ -99,6 +100,17 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
 
     private async Task RateAsync(DemoPeer alice, TaskResult job) =>
         await Task.WhenAll(job.Steps.Select(step => CallAsync(alice, new RecursiveRate(job.TaskId, IsRight(step) ? 1 : 0, step.Id))));
+
+    // A step's rating only ranks its worker. The dashboard plots the rewards of runs.
+    private async Task RecordAsync(DemoPeer alice, IEnumerable<TaskStepResult> answers)
+    {
+        foreach (var answer in answers)
+        {
+            var package = JsonSerializer.SerializeToElement(answer.Id);
+            var run = new SelfImprovingRecordTrajectory(DemoWorker.TaskType, [new(DemoWorker.TaskType)], IsRight(answer) ? 1 : 0, package, answer.Output);
+            await CallAsync(alice, run with { Audience = "private", Reflect = false });
+        }
+    }
 
     private async Task CorrectAsync(ApiClient user, TaskResult job, DemoPeer alice, DemoPeer bob)
     {

@@ -45,7 +45,7 @@ internal sealed partial record PracticeTask(string Text, string Json, string? Ex
             ? [.. list.Select(item => $"{item}")]
             : [Expected ?? ""];
 
-    /// <summary>Compares an answer with the expected one: as JSON, as text or as a number. An answer that is no list may be any item of an expected list.</summary>
+    /// <summary>Compares an answer with the expected one: as JSON, as text or as a number. Any item of an expected list is right.</summary>
     public bool Accepts(string answer)
     {
         var expected = Normalize(Expected!);

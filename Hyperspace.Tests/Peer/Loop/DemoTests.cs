@@ -13,9 +13,10 @@ public class DemoTests
         {
             using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
             var report = await new DemoScenario(directory.FullName, _ => { }, deadline.Token).RunAsync(
-                async (_, alice) =>
+                async (result, alice) =>
                 {
                     Assert.Equal(["stranger", "stranger"], (await alice.CallAsync(new NodePeers())).Select(peer => peer.Relation));
+                    Assert.Equal(result.First.Right + result.Second.Right, (await alice.CallAsync(new RunsList(Limit: 100))).Sum(run => run.Reward));
                     Assert.Contains("#code=", (await alice.CallAsync(new DashboardLink())).Url, StringComparison.Ordinal);
                 }
             );

@@ -1,12 +1,13 @@
 import { useState } from 'preact/hooks'
 import type { PlaybookStatus, RatedRuns, Run } from '../../../../sdk/typescript/src/api'
-import { Card, Empty, QueryResult, Stats } from '../components'
+import { Card, Empty, LessonText, QueryResult, Stats } from '../components'
 import { useQuery } from '../data'
 import { count, date, day, number, time } from '../format'
 import { peer } from '../peer'
 
 const dayMs = 86_400_000
 const minDays = 3
+const maxLessons = 3
 const maxLabels = 4
 const maxPoints = 10
 const minRunsPerPoint = 5
@@ -27,10 +28,16 @@ const getRate = (runs: RatedRuns) => (100 * runs.accepted) / runs.rated
 const formatRate = (runs: RatedRuns | undefined) => runs?.rated && `${Math.round(getRate(runs))} %`
 const isRated = (run: Run) => run.verdict !== 'unrated'
 
-// A task's run has no list of lessons, and a run in the holdout hides it until a person has rated that run.
+// A member's run has no list of lessons, and a run in the holdout hides it until a person has rated that run.
 function getGroup({ exposure }: Run): Group {
   if (!exposure) return 'unknown'
   return exposure.heldOut || exposure.lessons.length === 0 ? 'without' : 'with'
+}
+
+/** Returns the rated runs, oldest first. If none lists a lesson, they form one group, because a remote worker can have had lessons of its own. */
+function selectRated(latest: Run[]): Run[] {
+  const runs = latest.filter(isRated).reverse().sort((a, b) => Date.parse(a.recordedAt) - Date.parse(b.recordedAt))
+  return runs.some(run => getGroup(run) === 'with') ? runs : runs.map(({ exposure, ...run }) => run)
 }
 
 function tally(runs: Run[]): Record<Group, RatedRuns> {
@@ -45,9 +52,11 @@ function tally(runs: Run[]): Record<Group, RatedRuns> {
 function divide(runs: Run[]): Period[] {
   const length = Math.min(maxPoints, Math.ceil(runs.length / minRunsPerPoint))
   const format = runs.every(run => Date.now() - Date.parse(run.recordedAt) < dayMs) ? time : day
+  const isBurst = new Set(runs.map(run => format(run.recordedAt))).size < maxLabels
   return Array.from({ length }, (_, i) => {
-    const part = runs.slice(Math.floor((i * runs.length) / length), Math.floor(((i + 1) * runs.length) / length))
-    return { x: (i + 0.5) / length, label: format(part.at(-1)!.recordedAt), ...tally(part) }
+    const end = Math.floor(((i + 1) * runs.length) / length)
+    const part = runs.slice(Math.floor((i * runs.length) / length), end)
+    return { x: (i + 0.5) / length, label: isBurst ? `run ${end}` : format(part.at(-1)!.recordedAt), ...tally(part) }
   })
 }
 
@@ -67,11 +76,24 @@ export function LearningPanel({ playbooks }: { playbooks: PlaybookStatus[] }) {
       {taskType ? (
         <Rewards taskType={taskType} playbook={playbooks.find(playbook => playbook.taskType === taskType)} />
       ) : (
-        <QueryResult of={latest}>
-          {() => <Empty title="No rated runs yet"><a href="#/review">Rate an agent’s answers</a> to see its reward over time, with and without lessons.</Empty>}
-        </QueryResult>
+        <QueryResult of={latest}>{() => <LatestLessons />}</QueryResult>
       )}
     </Card>
+  )
+}
+
+function LatestLessons() {
+  const page = useQuery(() => peer.lessons.list({ status: 'active', limit: maxLessons }), 0, pollInterval).data
+  const hint = <><a href="#/review">Rate an agent’s answers</a> to see its reward over time, with and without lessons.</>
+  if (!page?.total) return <Empty title="No rated runs yet">{hint}</Empty>
+  return (
+    <>
+      <Stats of={{ 'Active lessons': page.total }} />
+      <ul class="rows">
+        {page.lessons.map(({ id, text }) => <li key={id}><a class="title" href={`#/lessons/show/${id}`}><LessonText of={text} /></a></li>)}
+      </ul>
+      <small class="muted footnote">{hint}</small>
+    </>
   )
 }
 
@@ -82,24 +104,24 @@ export function Rewards({ taskType, playbook }: { taskType: string; playbook: Pl
   return (
     <QueryResult of={query}>
       {latest => {
-        const runs = latest.filter(isRated).sort((a, b) => Date.parse(a.recordedAt) - Date.parse(b.recordedAt))
+        const runs = selectRated(latest)
         const isDaily = !!playbook?.days.length && runs.every(run => !run.exposure)
         // The holdout's figures come from a random assignment, so they win as soon as they exist.
         const totals = playbook && (isDaily || playbook.low !== null) ? playbook : tally(runs)
-        const periods = divide(runs)
+        const half = Math.floor(runs.length / 2)
         const figures = {
           'Without lessons': formatRate(totals.without),
           'With lessons': totals.with.rated && <span class="accent">{formatRate(totals.with)}</span>,
           ...(totals.with.rated + totals.without.rated === 0 && {
-            'First runs': periods.length > 1 && formatRate(periods[0]!.unknown),
-            'Latest runs': formatRate(periods.at(-1)?.unknown),
+            'Earlier runs': formatRate(tally(runs.slice(0, half)).unknown),
+            'Latest runs': formatRate(tally(runs.slice(half)).unknown),
           }),
           'Active lessons': playbook?.active,
         }
         return (
           <>
             <Stats of={figures} />
-            {isDaily ? <Days {...playbook} /> : <Chart periods={periods} caption={`Mean reward of the latest ${count(runs.length, 'rated run')}`} />}
+            {isDaily ? <Days {...playbook} /> : <Chart periods={divide(runs)} caption={`Mean reward of the latest ${count(runs.length, 'rated run')}`} />}
           </>
         )
       }}
