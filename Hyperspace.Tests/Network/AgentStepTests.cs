@@ -149,7 +149,7 @@ public sealed class AgentStepTests : VirtualTimeTest
         static AgentStep Offer(string parameters) => new(Tools: ["search"], Parameters: new Dictionary<string, string> { ["search"] = parameters });
         foreach (var task in new[] { "Find the red shoes.", "Which lamps are cheap?" })
         {
-            await peer.CallAsync(Offer("query,index") with { Task = task, Run = new([new("search", "{}", "The index is missing.", Ok: false)]) });
+            await peer.CallAsync(Offer("query,index") with { Task = task, User = task, Run = new([new("search", "{}", "The index is missing.", Ok: false)]) });
         }
 
         await Network.PollAsync(() => peer.CallAsync(Offer("index,query")), step => step.Instructions.Contains("index is missing"));

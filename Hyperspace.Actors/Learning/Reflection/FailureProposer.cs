@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Reflection;
 /// <summary>Draws lessons from a task type's failed calls (ADR-0090). It states facts itself, and asks a model for rules.</summary>
 internal sealed class FailureProposer(string taskType, IRunStore store, LessonSelector selector, LessonWriter writer, TimeProvider time) : ILessonProposer
 {
-    private readonly Dictionary<object, Request> _audits = [];
+    private readonly Dictionary<long, Request> _audits = [];
     private ReflectorState? _state;
 
     /// <summary>Reads a new run, and saves the facts that it confirms. Returns the failures to do so.</summary>
@@ -28,6 +28,10 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
     {
         _state?.Rate(change.Run);
         _state?.Remove(run => change.IsErased && run.Locator == change.Run.Locator);
+        if (change.IsErased)
+        {
+            _audits.Remove(change.Run.Number);
+        }
     }
 
     /// <inheritdoc/>
@@ -41,7 +45,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
         }
 
         // If a run was erased meanwhile, the reflection is repeated without it.
-        if (_audits.Remove(first.Topic, out var audit) && audit.Runs.All(run => runs.Exists(recent => recent.Stored.Number == run.Number)))
+        if (_audits.Remove(first.Stored.Number, out var audit) && audit.Runs.All(run => runs.Exists(recent => recent.Stored.Number == run.Number)))
         {
             return audit;
         }
@@ -75,7 +79,7 @@ internal sealed class FailureProposer(string taskType, IRunStore store, LessonSe
         var validated = unaudited is null ? FailureValidator.Review(batch, answer) : ErrorAudit.Apply(unaudited, answer);
         if (unaudited is null && validated.Lessons.Count > 0 && batch.Earlier.Any(run => run.IsAnonymous))
         {
-            _audits[open.Subject] = open with { Prompt = ErrorAudit.ToPrompt(validated), Unaudited = validated };
+            _audits[runs[0].Stored.Number] = open with { Prompt = ErrorAudit.ToPrompt(validated), Unaudited = validated };
             return new([], []);
         }
 
