@@ -18,10 +18,13 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
 
     private const int AgentsPerProcess = 16;
     private const int SaturatingAgents = 48;
+    private const int WarmUpRounds = 2;
     private const int Tenants = 5000;
 
     // Three processes, PostgreSQL and the agents share two cores.
     private const double CoresPerProcess = 0.3;
+
+    private static readonly TimeSpan CompilationPause = TimeSpan.FromSeconds(8);
 
     public async Task<List<Figure>> RunAsync() =>
         [
@@ -129,7 +132,6 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
             var sqlite = await MeasureSqliteAsync(postgres);
             await using var peer = new AgentPeer(GetOptions("cluster", settings.Program) with { Environment = ClusterProcesses.CreateEnvironment(database) });
             await peer.StartAsync();
-            var one = await MeasureLoadAsync(peer, [peer.Leader.ProcessId], postgres);
             peer.AddFollower();
             peer.AddFollower();
             var all = await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(database), known => known.Count(process => process.IsMember) == 2, 600);
@@ -139,7 +141,6 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
             return
             [
                 new($"rated runs, 3 processes of {CoresPerProcess} cores", three.PerSecond, "/s", sqlite.PerSecond, "SQLite peer", RatioAtLeast: 1.7),
-                new("rated runs, 1 process on PostgreSQL", one.PerSecond, "/s", sqlite.PerSecond, "SQLite peer"),
                 new("CPU time per run, 3 processes", three.CpuMs, "ms", sqlite.CpuMs, "SQLite peer"),
                 new("used share of the CPU quota, least busy process", three.MinUsedPercent, "%", sqlite.MinUsedPercent, "SQLite peer"),
                 new("PostgreSQL's CPU time per run", three.DatabaseMs, "ms", three.CpuMs, "3 processes"),
@@ -163,7 +164,14 @@ internal sealed class ConversationScenario(FleetSettings settings, string home, 
     private async Task<Load> MeasureLoadAsync(AgentPeer peer, int[] processes, LocalPostgres postgres)
     {
         var apis = await peer.ConnectAsync();
-        await Task.WhenAll(apis.Select(api => RepeatAsync(settings.Runs, _ => peer.Agent.RunAsync(api))));
+
+        // Under load, the runtime's background compilation lags behind. It took a fifth of a new follower's quota.
+        for (var round = 0; round < WarmUpRounds; round++)
+        {
+            await Task.WhenAll(apis.Select(api => RepeatAsync(settings.Runs / WarmUpRounds, _ => peer.Agent.RunAsync(api))));
+            await Task.Delay(CompilationPause, cancellationToken);
+        }
+
         using var quotas = CpuQuotas.TryApply(processes, CoresPerProcess) ?? throw new InvalidOperationException("CPU quotas need root and cgroup v1.");
         var runs = new int[apis.Count];
         var databaseBefore = postgres.GetCpuMs();
