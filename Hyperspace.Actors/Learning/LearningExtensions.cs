@@ -17,7 +17,6 @@ using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
-using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -132,20 +131,9 @@ public static class LearningExtensions
     private static void StartLearning(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver)
     {
         var curators = registry.Get<LearningKeys.Curators>();
-        var runs = resolver.GetService<TrajectoryServices>();
-        var selector = resolver.GetService<LessonSelector>();
         var lessons = resolver.GetService<LessonProjection>();
         var playbooks = resolver.GetService<PlaybookInventory>();
-        var contexts = new RunContexts(
-            registry.Get<LearningKeys.Examples>(),
-            runs,
-            resolver.GetService<ContextBuilder>(),
-            selector,
-            lessons,
-            resolver.GetService<ITrust>(),
-            resolver.GetService<OutcomeLog>(),
-            resolver.GetService<ContextLog>()
-        );
+        var contexts = ActivatorUtilities.CreateInstance<RunContexts>(resolver.GetService<IServiceProvider>(), registry.Get<LearningKeys.Examples>());
         var learning = resolver.Props<LearningActor>(contexts);
         registry.Register<ActorKeys.Learning>(system.StartChild(Component.Learning, learning, "learning"));
         lessons.Attach(curators);

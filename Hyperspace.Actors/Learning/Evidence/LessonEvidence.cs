@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Evidence;
 
 /// <summary>Combines the observations of a lesson's audience. A person's linked devices count as one.</summary>
-internal sealed class LessonEvidence
+internal static class LessonEvidence
 {
     // Another member's observations count as at most two actions.
     private const int PersonWeight = 2;
@@ -17,45 +17,30 @@ internal sealed class LessonEvidence
     // A lesson that is overridden gets no new results, so only time can give it another try.
     private const int RetryDays = 30;
 
-    private readonly List<Observer> _people;
-    private readonly DateOnly _today;
-
     /// <summary>Weighs the histories of a lesson.</summary>
-    public LessonEvidence(LessonInfo lesson, IEnumerable<OutcomeHistory> histories, IPeerDirectory directory, string self, DateOnly today)
+    public static LessonEffect Weigh(LessonInfo lesson, IEnumerable<OutcomeHistory> histories, IPeerDirectory directory, string self, DateOnly today)
     {
         var audiences = lesson.GetAudiences();
-        var people = histories.Where(history => OutcomeEvidence.Counts(history, audiences)).GroupBy(history => GetPerson(history.Reporter));
-        _today = today;
-        _people = [.. people.Select(devices => Summarize([.. devices], devices.Key == GetPerson(self)))];
+        var byPerson = histories.Where(history => OutcomeEvidence.Counts(history, audiences)).GroupBy(history => GetPerson(history.Reporter));
+        var people = byPerson.Select(devices => Summarize([.. devices], devices.Key == GetPerson(self), today)).ToList();
+        var repeated = people.Sum(person => person.Weight * person.Repeated);
+        return new()
+        {
+            Recurrences = people.Sum(person => person.Errors),
+            Changed = people.Sum(person => person.Changed),
+            Repeated = people.Sum(person => person.Repeated),
+            IsOverridden = repeated >= MinRepeats && repeated > people.Sum(person => person.Weight * person.Changed),
+        };
 
         string GetPerson(string peerId) => audiences.Select(audience => directory.GetPerson(peerId, audience)).FirstOrDefault(id => id != peerId, peerId);
     }
 
-    /// <summary>The sum of the observations.</summary>
-    public LessonEffect Effect =>
-        new()
-        {
-            Recurrences = _people.Sum(person => person.Errors),
-            Changed = _people.Sum(person => person.Changed),
-            Repeated = _people.Sum(person => person.Repeated),
-            IsOverridden = IsOverridden,
-        };
-
-    private bool IsOverridden
-    {
-        get
-        {
-            var repeated = _people.Sum(person => person.Weight * person.Repeated);
-            return repeated >= MinRepeats && repeated > _people.Sum(person => person.Weight * person.Changed);
-        }
-    }
-
-    private Observer Summarize(List<OutcomeHistory> devices, bool isUser)
+    private static Observer Summarize(List<OutcomeHistory> devices, bool isUser, DateOnly today)
     {
         var rates = devices.Select(device => device.Wire.Rates).OfType<ErrorRates>().ToList();
         var actions = devices
             .SelectMany(device => device.Wire.Latest)
-            .Where(action => IsRecent(action.Day) && (OutcomeResult)action.Result is OutcomeResult.Changed or OutcomeResult.Repeated)
+            .Where(action => IsRecent(action.Day, today) && (OutcomeResult)action.Result is OutcomeResult.Changed or OutcomeResult.Repeated)
             .OrderBy(action => action.Day)
             .TakeLast(RecentActions)
             .ToList();
@@ -64,7 +49,7 @@ internal sealed class LessonEvidence
     }
 
     // A date far in the future counts as old, or it would never expire.
-    private bool IsRecent(int day) => Math.Abs(_today.DayNumber - day) < RetryDays;
+    private static bool IsRecent(int day, DateOnly today) => Math.Abs(today.DayNumber - day) < RetryDays;
 
     private sealed record Observer(bool IsUser, int Errors, int Changed, int Repeated)
     {

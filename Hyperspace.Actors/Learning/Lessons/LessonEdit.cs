@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;

@@ -393,7 +393,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var wrong = (ulong)lesson.Evidence.Ratings.Count(rating => rating.Wrong > 0);
         var isOutvoted = wrong > helpful && !isRestored;
         var countedWrong = isRestored ? 0 : wrong;
-        var observed = new LessonEvidence(lesson, _outcomes[lesson.Id], directory, self, _today).Effect;
+        var observed = LessonEvidence.Weigh(lesson, _outcomes[lesson.Id], directory, self, _today);
         return lesson with
         {
             Helpful = lesson.Helpful + helpful,

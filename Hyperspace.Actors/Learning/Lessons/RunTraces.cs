@@ -1,10 +1,10 @@
-using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Evidence;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Learning.Runs;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
@@ -61,16 +61,10 @@ internal sealed class RunTraces(IRunStore store, LessonProjection view, IReadOnl
     private async Task AskAsync<TKey>(object command)
     {
         var actor = await registry.GetAsync<TKey>().ConfigureAwait(false);
-        try
+        var reply = await actor.AskEntityAsync<object>(command, Timeout, (_, _) => new(ErrorCodes.Timeout, "The request timed out.")).ConfigureAwait(false);
+        if (reply.Refusal is { } refusal)
         {
-            if (await actor.AskAsync<object>(command, Timeout).ConfigureAwait(false) is Refusal refusal)
-            {
-                throw new IOException($"{Incomplete} {refusal.Message}");
-            }
-        }
-        catch (AskTimeoutException e)
-        {
-            throw new IOException(Incomplete, e);
+            throw new IOException($"{Incomplete} {refusal.Message}");
         }
     }
 }

@@ -1,10 +1,10 @@
-using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Search;
@@ -31,6 +31,7 @@ internal sealed class ExampleRecorder(
 )
 {
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(5);
+    private static readonly Refusal NoResponse = new(ErrorCodes.Timeout, "The session did not respond in time, so the run was not recorded. Try again.");
 
     // A run counts as waiting if no member confirms it within this time.
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(1);
@@ -116,17 +117,7 @@ internal sealed class ExampleRecorder(
             return new Refusal(ErrorCodes.SessionNotFound, "Sessions are not available on this peer. Record the run without a sessionId.");
         }
 
-        try
-        {
-            var get = new SessionCommands.Get(sessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
-            return await sessions.AskAsync<object>(get, SessionTimeout).ConfigureAwait(false) as Refusal;
-        }
-        catch (AskTimeoutException)
-        {
-            return new(
-                ErrorCodes.Timeout,
-                $"The session did not respond within {SessionTimeout.TotalSeconds} seconds, so the run was not recorded. Try again."
-            );
-        }
+        var get = new SessionCommands.Get(sessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
+        return (await sessions.AskEntityAsync<object>(get, SessionTimeout, (_, _) => NoResponse).ConfigureAwait(false)).Refusal;
     }
 }

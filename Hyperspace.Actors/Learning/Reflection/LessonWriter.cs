@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
@@ -9,20 +10,10 @@ namespace Hyperspace.Actors.Learning.Reflection;
 internal sealed class LessonWriter(IActorRef curators)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly Refusal NoResponse = new(ErrorCodes.Timeout, "The lesson was not saved in time. Check the disk or the database.");
 
     /// <summary>Saves a lesson.</summary>
-    public async Task<Reply<LessonInfo>> SaveAsync(ILessonCommand command)
-    {
-        try
-        {
-            var reply = await curators.AskAsync<object>(command, Timeout).ConfigureAwait(false);
-            return reply is Refusal refusal ? refusal : (LessonInfo)reply;
-        }
-        catch (AskTimeoutException)
-        {
-            return new Refusal(ErrorCodes.Timeout, $"The lesson was not saved within {Timeout.TotalSeconds} seconds. Check the disk or the database.");
-        }
-    }
+    public Task<Reply<LessonInfo>> SaveAsync(ILessonCommand command) => curators.AskEntityAsync<LessonInfo>(command, Timeout, (_, _) => NoResponse);
 
     /// <summary>Saves lessons in order, and adds the reasons for their refusals to those of earlier rejections.</summary>
     public async Task<ReflectionEnded> SaveAllAsync(IEnumerable<ILessonCommand> commands, IEnumerable<string> rejected)

@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Runs;

@@ -22,9 +22,9 @@ internal sealed class RunContexts(
     ContextBuilder builder,
     LessonSelector selector,
     LessonProjection view,
-    ITrust? trust,
     OutcomeLog outcomes,
-    ContextLog contexts
+    ContextLog contexts,
+    ITrust? trust = null
 )
 {
     private const int DefaultPublicLessons = 8;
