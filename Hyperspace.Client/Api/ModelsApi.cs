@@ -13,7 +13,7 @@ namespace Hyperspace.Client.Api;
 /// "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
-/// <param name="Concurrency">The maximum number of concurrent requests. Defaults to the server's own number, or to 1,024 with a key, or to 4.</param>
+/// <param name="Concurrency">The maximum number of concurrent requests. Defaults to the server's own number, or to 4,096 with a key, or to 4.</param>
 [Method("models.sell", Allow.Owner, ResultText.Trusted), Repeatable]
 public sealed record ModelsSell(
     [MaxLength(2048)] string? Backend = null,

@@ -11,7 +11,7 @@ namespace Hyperspace.Host.Cli;
 internal static class CommandRunner
 {
     // Longer than the host needs to stop. The default of 2 s would interrupt a graceful shutdown.
-    private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(29);
+    private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(89);
 
     /// <summary>Runs a command and returns its exit code. Cancellation has the effect of Ctrl-C.</summary>
     public static async Task<int> RunAsync(string[] args, CommandEnvironment environment, CancellationToken cancellationToken)

@@ -91,7 +91,7 @@ internal sealed class ModelApiEndpoint(
         }
 
         var options = GetOptions(context);
-        using var buffer = new BufferedRequest(_bodies, options.TokenId ?? "");
+        using var buffer = new BufferedRequest(_bodies, options.Scope.Tenant ?? "");
         await buffer.ReadAsync(context, cancellationToken);
         using var document = ModelRequestBody.Parse(buffer.Bytes, mayForward: route is not null);
         if (route is null)

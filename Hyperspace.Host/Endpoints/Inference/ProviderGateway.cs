@@ -63,6 +63,10 @@ internal sealed partial class ProviderGateway(
             if (hasCrashed && error is not null)
             {
                 LogBroken(model.Offer.Name, ResponseRelay.Conceal($"{context.GetForwarderErrorFeature()?.Exception?.Message}", model.Backend.ApiKey));
+            }
+
+            if (context.GetForwarderErrorFeature()?.Exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError })
+            {
                 providers.OnUnreachable(model);
             }
         }

@@ -93,26 +93,28 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
     }
 
     [ThoroughTheory]
-[MemberData(nameof(Adapters))]
-public async Task Large_playbook_keeps_one_system_prompt_and_each_task_has_its_lesson(string adapter)
-{
-var peer = await Network.StartAsync("peer");
-for (var n = 10; n < 70; n++) {
-var filler = string.Join(' ', Enumerable.Range(0, 25).Select(word => $"item{n}x{word}"));
-await peer.CallAsync(new LessonsAdd($"Greet firm{n}z about {filler} as account{n}z.", "support")); }
+    [MemberData(nameof(Adapters))]
+    public async Task Large_playbook_keeps_one_system_prompt_and_each_task_has_its_lesson(string adapter)
+    {
+        var peer = await Network.StartAsync("peer");
+        for (var n = 10; n < 70; n++)
+        {
+            var filler = string.Join(' ', Enumerable.Range(0, 25).Select(word => $"item{n}x{word}"));
+            await peer.CallAsync(new LessonsAdd($"Greet firm{n}z about {filler} as account{n}z.", "support"));
+        }
 
-var firms = (int[])[10, 40, 69];
-var report = await (await CreateAgentAsync(adapter, peer, [.. firms.Select(n => $"hello firm{n}z")])).RunAsync();
+        var firms = (int[])[10, 40, 69];
+        var report = await (await CreateAgentAsync(adapter, peer, [.. firms.Select(n => $"hello firm{n}z")])).RunAsync();
 
-Assert.Null(report.Code);
-Assert.All(firms, n => Assert.Contains($"account{n}z", $"{Assert.Single(_model.Requests, request => $"{request}".Contains($"hello firm{n}z"))}"));
-Assert.DoesNotContain(await peer.CallAsync(new RunsList()), run => $"{run.Input}".Contains("account"));
+        Assert.Null(report.Code);
+        Assert.All(firms, n => Assert.Contains($"account{n}z", $"{Assert.Single(_model.Requests, request => $"{request}".Contains($"hello firm{n}z"))}"));
+        Assert.DoesNotContain(await peer.CallAsync(new RunsList()), run => $"{run.Input}".Contains("account"));
 
-// Claude Code adds all lessons as a hook's context.
-Assert.True(adapter == Claude || _model.Requests.DistinctBy(request => string.Concat(SupportModel.GetTexts(request, "system"))).Count() == 1);
-}
+        // Claude Code adds all lessons as a hook's context.
+        Assert.True(adapter == Claude || _model.Requests.DistinctBy(request => string.Concat(SupportModel.GetTexts(request, "system"))).Count() == 1);
+    }
 
-[ThoroughTheory]
+    [ThoroughTheory]
     [MemberData(nameof(AdaptersWithBudgets))]
     public async Task Small_budget_limits_all_output_including_reasoning(string adapter)
     {

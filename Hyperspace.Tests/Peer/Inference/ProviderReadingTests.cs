@@ -60,14 +60,33 @@ public sealed class ProviderReadingTests
         Assert.True(events is [ChatEvent.Text { Value: "No" }]);
     }
 
+    [Theory]
+    [InlineData("""{"client_metadata":{"thread_id":"x"},"tools":[{"headers":{"conversation_id":"x"}}]}""", false)]
+    [InlineData("""{"messages":[{"content":[{"type":"tool_use","name":"open","input":{"file_id":"x"}}]}]}""", false)]
+    [InlineData("""{"prompt":{"variables":{"variables":{"file_id":"x"}}}}""", true)]
+    [InlineData("""{"prompt":{"variables":{"schema":{"file_id":"x"}}}}""", true)]
+    [InlineData("""{"input":[{"type":"reasoning","id":"x","content":[ ]}]}""", true)]
+    public void Only_a_field_that_the_provider_reads_names_a_stored_object(string request, bool isStored) =>
+        Assert.Equal(isStored, new RequestScan(JsonElement.Parse(request)).Ids.GetValueOrDefault("x"));
+
     [Fact]
-    public async Task Body_beyond_a_tokens_bytes_waits_without_blocking_another_token()
+    public void Canceled_background_request_costs_no_more_than_its_limit_had_to_cover()
     {
-        var budget = new BodyBudget(maxBytes: 10, maxTokenBytes: 6);
+        var scan = new RequestScan(JsonElement.Parse("""{"background":true,"max_output_tokens":2e9,"tools":[{"type":"mcp"}]}"""));
+        var estimate = scan.Estimate(ModelRoute.Parse("/v1/responses")!, storedTokens: 0);
+
+        Assert.Equal(estimate.Required, estimate.After(TimeSpan.Zero, seen: default));
+        Assert.True(estimate.Held is { Input: > 100_000, Output: 128_000 });
+    }
+
+    [Fact]
+    public async Task Body_beyond_a_tenants_share_waits_without_blocking_another_tenant()
+    {
+        var budget = new BodyBudget(maxBytes: 12);
         await budget.AcquireAsync("a", 6, default);
         var waiting = budget.AcquireAsync("a", 1, default);
 
-        Assert.True(budget.AcquireAsync("b", 4, default).IsCompletedSuccessfully);
+        Assert.True(budget.AcquireAsync("b", 3, default).IsCompletedSuccessfully);
         Assert.False(waiting.IsCompleted);
         budget.Release("a", 6);
         await waiting;

@@ -28,6 +28,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
                     AutomaticDecompression = DecompressionMethods.All,
                     PooledConnectionLifetime = BackendLimits.IdleTimeout,
                     AllowAutoRedirect = false,
+                    RequestHeaderEncodingSelector = (_, _) => System.Text.Encoding.UTF8,
                     UseCookies = false,
                     ConnectCallback = connect is null ? null : new(connect),
                     MaxResponseDrainSize = 0,

@@ -14,6 +14,7 @@ internal static class ModelBackends
     // The statuses that HttpModelBackend.QueryAsync returns.
     private const int Unreachable = 0;
     private const int Ok = 200;
+    private const int BadRequest = 400;
     private const int Unauthorized = 401;
     private const int Forbidden = 403;
     private const int NotImplemented = 501;
@@ -79,7 +80,7 @@ internal static class ModelBackends
         }
 
         var unlisted = new Uri(url.AbsolutePath == "/" ? $"{given}{VersionPath}/" : $"{given}/");
-        return namesModels && status is not (Unreachable or Unauthorized or Loading)
+        return namesModels && status is not (Unreachable or BadRequest or Unauthorized or Loading)
             ? new BackendAddress(unlisted, BackendKind.OpenAiCompatible, apiKey)
             : Unusable(given, status);
     }
@@ -214,7 +215,10 @@ internal static class ModelBackends
                 $"The model server at {url} rejected the request with status {status}. Pass a valid backend key."
             ),
             Loading => new(ErrorCodes.PeerUnreachable, $"The model server at {url} is still loading. Try again when it is ready."),
-            _ => new(ErrorCodes.InvalidParams, $"The server at {url} lists no models (status {status}). Check the URL, or name a model with --model."),
+            _ => new(
+                ErrorCodes.InvalidParams,
+                $"The server at {url} lists no models (status {status}). Check the URL and the key, or name a model with --model."
+            ),
         };
 
     /// <summary>A request that identifies a kind of server if the response has the given field.</summary>

@@ -3,13 +3,16 @@ namespace Hyperspace.Actors.Tools.Inference.Common;
 /// <summary>Limits and estimates for requests to the operator's own model provider.</summary>
 public static class ProviderLimits
 {
-    /// <summary>The default number of concurrent requests to a provider that has an API key. The provider enforces its own rate limits.</summary>
-    public const int DefaultConcurrency = 1024;
+    /// <summary>The default number of concurrent requests to a provider that has an API key. One token can use a quarter of them.</summary>
+    public const int DefaultConcurrency = 4096;
+
+    /// <summary>The input tokens that are held for the results of tools that the provider runs. They accrue over about a minute.</summary>
+    public const int HostedToolTokens = 100_000;
 
     /// <summary>The output tokens that are held at first for a request without an output limit. The hold then grows with the request's duration.</summary>
     public const int InitialOutputTokens = 8192;
 
-    /// <summary>The output tokens that a request without an output limit is assumed never to exceed.</summary>
+    /// <summary>The output tokens that one answer is assumed never to exceed.</summary>
     public const int MaxOutputTokens = 128_000;
 
     /// <summary>The speed at which a provider is assumed to generate, if it reports no usage. Reasoning is not visible in a response.</summary>

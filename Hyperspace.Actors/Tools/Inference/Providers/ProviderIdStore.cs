@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Tools.Inference.Providers;
 /// <param name="TaskType">The request's task type, or an empty string for the peer's owner.</param>
 /// <param name="RunId">The request's run, or null.</param>
 /// <param name="User">The request's end user, or null.</param>
-/// <param name="Tokens">The input tokens that a reference to the object adds to a later request.</param>
+/// <param name="Tokens">The input tokens that a reference to the object adds to a later request. It is 0 for a file, whose row never expires.</param>
 public sealed record ProviderIdOwner(Audience Audience, string TaskType, string? RunId, string? User, long Tokens)
 {
     /// <summary>Returns whether a scope may use the object.</summary>
@@ -77,7 +77,7 @@ public sealed class ProviderIdStore : IDisposable
     /// <summary>Returns the owners of an ID, newest first.</summary>
     public IReadOnlyList<ProviderIdOwner> Find(string id)
     {
-        const string Select = "SELECT audience, task_type, run, user, tokens FROM ids WHERE id = $0 AND at_ms >= $1 ORDER BY at_ms DESC";
+        const string Select = "SELECT audience, task_type, run, user, tokens FROM ids WHERE id = $0 AND (at_ms >= $1 OR tokens = 0) ORDER BY at_ms DESC";
         return MayHaveRows ? _database.Read(file => file.Query(Select, ToOwner, Hash("id", id), Cutoff)) : [];
 
         ProviderIdOwner ToOwner(SqliteDataReader row) =>
@@ -125,23 +125,26 @@ public sealed class ProviderIdStore : IDisposable
         }
     }
 
-    /// <summary>Forgets the IDs of an end user or of a run, so that no token can continue their responses.</summary>
+    /// <summary>Unlinks the IDs of an end user or of a run, so that no token can continue their responses.</summary>
     public Task EraseAsync(byte[]? userHash, string? runId, Func<Audience, string, bool> covers)
     {
         return MayHaveRows ? _database.WriteAsync(Delete) : Task.CompletedTask;
 
         void Delete(SqliteStatements file)
         {
-            const string Named = "FROM ids WHERE (user_hash = $0 OR run = $1)";
+            const string Named = "WHERE (user_hash = $0 OR run = $1)";
+
+            // The rows stay, so that no other tenant can claim their objects. A file remains its tenant's.
+            const string Disown = "UPDATE OR REPLACE ids SET run = NULL, user_hash = NULL, user = NULL, task_type = iif(tokens = 0, task_type, '')";
             var owners = file.Query(
-                $"SELECT DISTINCT audience, task_type {Named}",
+                $"SELECT DISTINCT audience, task_type FROM ids {Named}",
                 row => (Audience: row.GetString(0), TaskType: row.GetString(1)),
                 userHash,
                 runId
             );
             foreach (var (audience, taskType) in owners.Where(owner => covers(new(owner.Audience), owner.TaskType)))
             {
-                file.Execute($"DELETE {Named} AND audience = $2 AND task_type = $3", userHash, runId, audience, taskType);
+                file.Execute($"{Disown} {Named} AND audience = $2 AND task_type = $3", userHash, runId, audience, taskType);
                 _database.Erase();
             }
         }
@@ -170,7 +173,7 @@ public sealed class ProviderIdStore : IDisposable
     {
         _writesUntilTrim = WritesPerTrim;
         _trimmedAt = now;
-        file.Execute("DELETE FROM ids WHERE at_ms < $0", Cutoff);
+        file.Execute("DELETE FROM ids WHERE at_ms < $0 AND tokens > 0", Cutoff);
         if ((long)file.Scalar("SELECT count(*) FROM ids")! > ProviderLimits.MaxStoredIds)
         {
             var evicted = file.Execute(Evict, ProviderLimits.MaxStoredIds / 10);

@@ -12,13 +12,18 @@ public sealed record UsageEstimate(long Input, long? OutputLimit, long Answers =
     /// <summary>Whether the provider finishes the request after its connection has closed.</summary>
     public bool IgnoresCancellation { get; init; }
 
+    /// <summary>Whether the provider runs tools, whose results become further input.</summary>
+    public bool HasHostedTools { get; init; }
+
     /// <summary>The usage that a limit must cover. It leaves out one answer, so that the last of a limit can be spent.</summary>
-    internal TokenUsage Required => new(Input, CachedInput: 0, Math.Max(0, Answers - 1) * HeldPerAnswer);
+    internal TokenUsage Required => IgnoresCancellation ? Held : new(Input, CachedInput: 0, Math.Max(0, Answers - 1) * HeldPerAnswer);
 
     /// <summary>The usage that is held while the request runs.</summary>
-    internal TokenUsage Held => new(Input, CachedInput: 0, Answers * HeldPerAnswer);
+    internal TokenUsage Held => new(Input + ToolInput, CachedInput: 0, Answers * HeldPerAnswer);
 
-    private long MaxPerAnswer => OutputLimit ?? ProviderLimits.MaxOutputTokens;
+    private long ToolInput => HasHostedTools ? ProviderLimits.HostedToolTokens : 0;
+
+    private long MaxPerAnswer => Math.Min(OutputLimit ?? long.MaxValue, ProviderLimits.MaxOutputTokens);
 
     private long HeldPerAnswer => OutputLimit is null && Answers == 1 && !IgnoresCancellation ? ProviderLimits.InitialOutputTokens : MaxPerAnswer;
 
@@ -26,6 +31,10 @@ public sealed record UsageEstimate(long Input, long? OutputLimit, long Answers =
     internal TokenUsage After(TimeSpan duration, TokenUsage seen)
     {
         var possible = IgnoresCancellation ? MaxPerAnswer : (long)(duration.TotalSeconds * ProviderLimits.AssumedTokensPerSecond);
-        return seen with { Input = seen.Input > 0 ? seen.Input : Input, Output = Math.Min(Math.Max(seen.Output, Answers * possible), Answers * MaxPerAnswer) };
+        return seen with
+        {
+            Input = (seen.Input > 0 ? seen.Input : Input) + Math.Min(ToolInput, ToolInput * possible / ProviderLimits.InitialOutputTokens),
+            Output = Math.Min(Math.Max(seen.Output, Answers * possible), Answers * MaxPerAnswer),
+        };
     }
 }

@@ -1,20 +1,20 @@
 namespace Hyperspace.Host.Endpoints.Inference.Common;
 
-/// <summary>Bounds the bytes of the request bodies in memory, in total and for each token. Further requests wait unread. This type is thread-safe.</summary>
-internal sealed class BodyBudget(long maxBytes = ModelApiLimits.MaxBytesInFlight, long maxTokenBytes = ModelApiLimits.MaxTokenBytesInFlight)
+/// <summary>Bounds the bytes of the request bodies in memory. A tenant gets half of what the others leave, and then waits. This type is thread-safe.</summary>
+internal sealed class BodyBudget(long maxBytes = ModelApiLimits.MaxBytesInFlight)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, long> _byToken = [];
-    private readonly List<(string Token, long Bytes, TaskCompletionSource Admitted)> _waiting = [];
+    private readonly Dictionary<string, long> _byTenant = [];
+    private readonly List<(string Tenant, long Bytes, TaskCompletionSource Admitted)> _waiting = [];
     private long _total;
 
     /// <exception cref="OperationCanceledException">The wait was canceled, and nothing was acquired.</exception>
-    public async Task AcquireAsync(string token, long bytes, CancellationToken cancellationToken)
+    public async Task AcquireAsync(string tenant, long bytes, CancellationToken cancellationToken)
     {
         var admitted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
-            _waiting.Add((token, bytes, admitted));
+            _waiting.Add((tenant, bytes, admitted));
             Admit();
         }
 
@@ -22,35 +22,35 @@ internal sealed class BodyBudget(long maxBytes = ModelApiLimits.MaxBytesInFlight
         await admitted.Task;
     }
 
-    public void Release(string token, long bytes)
+    public void Release(string tenant, long bytes)
     {
         lock (_gate)
         {
-            Add(token, -bytes);
+            Add(tenant, -bytes);
             Admit();
         }
     }
 
     private void Admit()
     {
-        foreach (var (token, bytes, admitted) in _waiting)
+        foreach (var (tenant, bytes, admitted) in _waiting)
         {
-            if (_total + bytes <= maxBytes && _byToken.GetValueOrDefault(token) + bytes <= maxTokenBytes && admitted.TrySetResult())
+            if (_byTenant.GetValueOrDefault(tenant) + bytes <= maxBytes - _total - bytes && admitted.TrySetResult())
             {
-                Add(token, bytes);
+                Add(tenant, bytes);
             }
         }
 
         _waiting.RemoveAll(request => request.Admitted.Task.IsCompleted);
     }
 
-    private void Add(string token, long bytes)
+    private void Add(string tenant, long bytes)
     {
         _total += bytes;
-        _byToken.Remove(token, out var used);
+        _byTenant.Remove(tenant, out var used);
         if (used + bytes != 0)
         {
-            _byToken[token] = used + bytes;
+            _byTenant[tenant] = used + bytes;
         }
     }
 }

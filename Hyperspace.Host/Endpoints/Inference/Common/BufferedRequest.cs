@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Hyperspace.Host.Endpoints.Inference.Common;
 
 /// <summary>The body of a model request, in pooled memory that counts against a <see cref="BodyBudget"/>. It can be disposed repeatedly.</summary>
-internal sealed class BufferedRequest(BodyBudget budget, string token) : IDisposable
+internal sealed class BufferedRequest(BodyBudget budget, string tenant) : IDisposable
 {
     private readonly PooledBuffer _buffer = new();
     private long _acquired;
@@ -21,7 +21,7 @@ internal sealed class BufferedRequest(BodyBudget budget, string token) : IDispos
         var declared = context.Request.ContentLength;
         context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = MaxBytes + RequestBody.MaxDiscardedBytes;
         RequireAllowed(declared ?? 0);
-        await budget.AcquireAsync(token, declared ?? MaxBytes, cancellationToken);
+        await budget.AcquireAsync(tenant, declared ?? MaxBytes, cancellationToken);
         _acquired = declared ?? MaxBytes;
         try
         {
@@ -56,7 +56,7 @@ internal sealed class BufferedRequest(BodyBudget budget, string token) : IDispos
 
     private void ShrinkTo(long bytes)
     {
-        budget.Release(token, _acquired - bytes);
+        budget.Release(tenant, _acquired - bytes);
         _acquired = bytes;
     }
 }

@@ -9,9 +9,6 @@ internal static class ModelApiLimits
     /// <summary>The maximum size of the requests whose responses have not started, in bytes. Further requests wait.</summary>
     public const int MaxBytesInFlight = 1024 * 1024 * 1024;
 
-    /// <summary>The part of that size that one token can use, in bytes.</summary>
-    public const int MaxTokenBytesInFlight = 384 * 1024 * 1024;
-
     /// <summary>The maximum size of a provider's unstreamed response, or of one event, in bytes.</summary>
     public const int MaxResponseBytes = 256 * 1024 * 1024;
 

@@ -83,9 +83,9 @@ internal sealed class AnswerObserver(string api)
             var root = document.RootElement;
             var response = root.At("response").Or(root.At("message")).Or(root);
             HasFailed |= response.At("error").IsSet() || root.At("type").Text() == "error";
-            
-// Some servers give each chunk a new ID, and clients keep the first or the last.
-Id ??= AddId(response.At("id"));
+
+            // Some servers give each chunk a new ID, and clients keep the first or the last.
+            Id ??= AddId(response.At("id"));
             switch (api)
             {
                 case ModelRoute.Responses:
@@ -100,7 +100,7 @@ Id ??= AddId(response.At("id"));
             }
 
             AddId(IsComplete ? response.At("id") : default);
-var usage = response.At("usage").Or(root.At("x_groq").At("usage"));
+            var usage = response.At("usage").Or(root.At("x_groq").At("usage"));
             ReadUsage(usage);
             return usage.IsSet() && !root.At("choices").Items().Any() && !HasFailed;
         }

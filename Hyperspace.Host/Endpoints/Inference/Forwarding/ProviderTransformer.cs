@@ -41,6 +41,14 @@ internal sealed partial class ProviderTransformer(Uri url, string? key, Func<Pro
     {
         var headers = context.Response.Headers;
         headers.CacheControl = response.Headers.NonValidated.Contains("Cache-Control") ? default : headers.CacheControl;
+
+        // Kestrel rejects other characters, and the paid answer would be lost.
+        foreach (var (name, values) in response.Headers.NonValidated.Where(header => !System.Text.Ascii.IsValid($"{header.Value}")).ToList())
+        {
+            response.Headers.Remove(name);
+            headers[name] = Uri.EscapeDataString($"{values}");
+        }
+
         await base.TransformResponseAsync(context, response, CancellationToken.None);
         context.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpResponseFeature>()!.ReasonPhrase = null;
         headers.SetCookie = default;
@@ -53,7 +61,7 @@ internal sealed partial class ProviderTransformer(Uri url, string? key, Func<Pro
 
     // These headers carry the client's credentials, or select an account, a model, an earlier response, or a destination that would receive the key.
     [GeneratedRegex(
-        "auth|api.?key|cookie|organization|project|idempotency|model|deployment|host|ur[li]|method|forwarded|real-ip"
+        "auth|api.?key|cookie|organization|project|idempotency|workspace|profile|model|host|ur[li]|method|forwarded|real-ip"
             + "|^(hyperspace|x-portkey|helicone-(target|fallbacks|openai)|accept-encoding|expect|origin$)",
         RegexOptions.IgnoreCase
     )]

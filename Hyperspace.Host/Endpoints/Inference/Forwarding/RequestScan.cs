@@ -28,7 +28,8 @@ internal sealed class RequestScan
         "parsed",
         "parsed_arguments",
         "parsed_output",
-        "metadata",
+        "headers",
+        "attributes",
         "tool_calls",
     ];
 
@@ -42,6 +43,7 @@ internal sealed class RequestScan
         "file",
         "vector_store",
         "cached_content",
+        "tunnel",
         "prompt",
         "audio",
     ];
@@ -64,6 +66,12 @@ internal sealed class RequestScan
         }
 
         Visit(body, key: "", parent: default, parentKey: "");
+
+        // Azure reads a search index with the account's own identity.
+        foreach (var source in body.At("data_sources").Or(body.At("dataSources")).Items())
+        {
+            Ids[source.At("parameters").At("index_name").Or(source.At("type")).Text()] = true;
+        }
     }
 
     /// <summary>The request's IDs. A value is true if the provider will read a stored object, and false if the ID may be only a label.</summary>
@@ -85,7 +93,14 @@ internal sealed class RequestScan
         var answers = Math.Min(prompts * Math.Max(_body.At("n").Count() ?? 1, _body.At("best_of").Count() ?? 1), MaxAnswers);
         var input = (_textBytes / ModelJson.BytesPerToken) + _mediaTokens + storedTokens;
         var isBackground = _body.At("background") is { ValueKind: not JsonValueKind.False } background && background.IsSet();
-        return route.IsCount ? new(Input: 0, OutputLimit: 0) : new(input, limit, answers) { IgnoresCancellation = isBackground };
+        var hasHostedTools = _body
+            .At("mcp_servers")
+            .Items()
+            .Concat(_body.At("tools").Items())
+            .Any(tool => tool.At("type").Text() is not ("" or "function" or "custom" or "namespace"));
+        return route.IsCount
+            ? new(Input: 0, OutputLimit: 0)
+            : new(input, limit, answers) { IgnoresCancellation = isBackground, HasHostedTools = hasHostedTools };
     }
 
     private static bool IsMiscased(string name) =>
@@ -97,10 +112,21 @@ internal sealed class RequestScan
 
     // An item without content is loaded from the provider's storage.
     private static bool IsItemReference(JsonElement item) =>
-        item.At("type").Or(item.At("role")).Text() is "" or "item_reference" || !Array.Exists(ContentFields, name => item.At(name).Size() > "[]".Length);
+        item.At("type").Or(item.At("role")).Text() is "" or "item_reference" || !Array.Exists(ContentFields, name => HasContent(item.At(name)));
+
+    private static bool HasContent(JsonElement value) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Array => value.GetArrayLength() > 0,
+            JsonValueKind.Object => true,
+            JsonValueKind.String => value.Size() > "\"\"".Length,
+            _ => false,
+        };
 
     private static bool IsFreeForm(string name, JsonElement parent, string parentKey) =>
-        parentKey != "variables" && (FreeForm.Contains(name) || (name == "input" && parentKey == "content" && parent.At("name").IsSet()));
+        FreeForm.Contains(name)
+        || name.EndsWith("metadata", StringComparison.Ordinal)
+        || (name == "input" && parentKey == "content" && parent.At("name").IsSet());
 
     private void Visit(JsonElement value, string key, JsonElement parent, string parentKey)
     {
@@ -109,7 +135,9 @@ internal sealed class RequestScan
             case JsonValueKind.Object:
                 foreach (var field in value.EnumerateObject())
                 {
-                    if (Fold(field.Name) is var name && !IsFreeForm(name, value, key))
+                    // The application names a stored prompt's variables, and each can be a file.
+                    var name = (key, parentKey) is ("variables", "prompt") ? "variable" : Fold(field.Name);
+                    if (!IsFreeForm(name, value, key))
                     {
                         Visit(field.Value, name, value, key);
                     }
@@ -123,7 +151,7 @@ internal sealed class RequestScan
                 }
 
                 break;
-            case JsonValueKind.String when parentKey != "variables" && value.Size() > "\"\"".Length:
+            case JsonValueKind.String when value.Size() > "\"\"".Length:
                 ReadReference(value, key, parent, parentKey);
                 ReadMedia(value, key, parent, parentKey);
                 if (key is "models" or "fallbacks" || (key == "model" && parentKey is "tools" or "fallbacks"))
@@ -142,7 +170,7 @@ internal sealed class RequestScan
             "call_id" or "tool_call_id" or "tool_use_id" => null,
             "id" => StoredKinds.Contains(parentKey) || (parentKey == "input" && IsItemReference(parent)),
             "skill_id" => parent.At("type").Text() != "anthropic",
-            "conversation" or "thread" or "container" or "cached_content" or "file_uri" => true,
+            "conversation" or "thread" or "container" or "cached_content" or "cachedcontent" or "file_uri" => true,
             _ when key.EndsWith("_id", StringComparison.Ordinal) || key.EndsWith("_ids", StringComparison.Ordinal) => StoredKinds.Contains(
                 key[..key.LastIndexOf('_')]
             ),
