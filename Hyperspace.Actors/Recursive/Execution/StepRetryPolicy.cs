@@ -82,7 +82,9 @@ internal static class StepRetryPolicy
     public static TurnOutcome GetTurnOutcome(Reply<InvocationResult> reply) =>
         reply switch
         {
-            { Refusal.Code: var code } => IsOutdated(code) ? TurnOutcome.Absent : CallQueue.Classify(code) ?? TurnOutcome.Unused,
+            // The worker will refuse the next steps too, so they should try the other workers first.
+{ Refusal.Code: ErrorCodes.StrangerQuotaExceeded or ErrorCodes.ChannelRefused } => TurnOutcome.Failed,
+{ Refusal.Code: var code } => IsOutdated(code) ? TurnOutcome.Absent : CallQueue.Classify(code) ?? TurnOutcome.Unused,
             { Value.IsLost: true } => TurnOutcome.Unused,
             { Value.Ok: true } => TurnOutcome.Served,
             _ => TurnOutcome.Failed,

@@ -38,7 +38,7 @@ internal enum TurnOutcome
     /// <summary>The provider ran the work.</summary>
     Served,
 
-    /// <summary>The provider ran the work, and returned an error.</summary>
+    /// <summary>The provider returned an error, or gives this peer no more credit.</summary>
     Failed,
 
     /// <summary>The provider had no slot.</summary>
