@@ -181,6 +181,7 @@ internal sealed record UserService(
               <key>StandardOutPath</key>{Text(log)}
               <key>StandardErrorPath</key>{Text(log)}
               <key>RunAtLoad</key><true/>
+              <key>ExitTimeOut</key><integer>90</integer>
               <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
             </dict></plist>
             """;
