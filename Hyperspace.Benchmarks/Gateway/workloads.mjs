@@ -148,6 +148,8 @@ export const workloads = {
 
   async tenants(gateway) {
     const ask = await prepare(gateway)
+    // The runtime is still optimizing its code after the usual warm-up.
+    await measure(gateway, 4, 500, () => ask(question()))
     const few = await measure(gateway, 4, 200, () => ask(question()))
     const tokens = []
     for (let n = 0; n < 2000; n++) await ask(question(), (tokens[n] = await gateway.createToken(`tenant-${n}`)))
