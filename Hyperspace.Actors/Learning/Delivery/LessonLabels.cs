@@ -28,7 +28,7 @@ public static class LessonLabels
         var caveats = DeliveryRule.GetCaveats(lesson, scope: null);
         return lesson switch
         {
-            { Before.Count: 0 } => "It stops nothing, because it has no trigger.",
+            { Before.Count: 0 } => "It is advice, and stops nothing, because it has no trigger.",
             { IsGenerated: true } => $"It stops nothing, because it was derived from runs. It is advice about {actions}.",
             _ when (caveats & (Caveats.Held | Caveats.Web)) != 0 => $"It stops nothing until a person approves it. Its trigger is {actions}.",
             _ when !lesson.IsDelivered || lesson.Stage.Has(StageReasons.Disputed) =>

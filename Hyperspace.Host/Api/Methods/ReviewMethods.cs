@@ -95,8 +95,8 @@ internal sealed class ReviewMethods(
         var known = Circles.SelectMany(circle => moderation.ListReviewable(circle.Id), (circle, record) => new Target(circle, record.Slot, record.Id)).ToList();
         var all = await inventory.ListAsync(actors.Scope, taskType: null, cancellationToken);
 
-        // A lesson that no circle has is decided on this peer, so that its ID stays here.
-        var unshared = all.Where(_ => !isApproval).ExceptBy(known.Select(target => target.Slot), lesson => lesson.Id).ToList();
+        // A lesson that no circle has is decided on this peer, so that its ID stays here. Approving it again changes nothing.
+        var unshared = all.Where(entry => !isApproval || entry.Lesson.IsDelivered).ExceptBy(known.Select(target => target.Slot), lesson => lesson.Id).ToList();
         known.AddRange(unshared.Select(lesson => new Target(Circle: null, lesson.Id, Id: null)));
         var resolved = request.Ids.Except(outside.Select(match => match.Id)).SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant())).ToList();
         var circles = resolved.Where(target => target.Circle is not null).ToLookup(target => target.Circle!);

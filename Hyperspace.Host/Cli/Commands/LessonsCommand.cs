@@ -68,7 +68,7 @@ internal static class LessonsCommand
             new ApiCommand<LessonsPending>("pending", "List the lessons, notes, runs and tools that await approval.")
                 .With(r => r.Limit)
                 .Shows(LessonFormatter.FormatPending),
-            Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them. Review requires an admin.", "Approved"),
+            Review("approve", "Approve pending lessons, notes or runs, so that agents receive them. A circle's review requires an admin.", "Approved"),
             Review("takedown", "Erase lessons, notes or runs at every member, as an admin, or retire a private lesson.", "Taken down"),
             Review("restore", "Undo a takedown, or deliver a lesson that votes or failures retired. Requires an admin.", "Restored"),
         };

@@ -127,6 +127,9 @@ public sealed class SellerLessonTests : VirtualTimeTest
             () => user.CallAsync(new AgentStep("support", Tools: [])),
             step => step.Instructions.Contains(lesson.Text, StringComparison.Ordinal)
         );
+
+// A repeated approval is no error.
+await publisher.CallAsPersonAsync(new LessonsReview([lesson.Id], "approve"));
     }
 
     [Fact]
