@@ -1427,7 +1427,7 @@ export interface ModelsSellParams {
   priceCached?: number | string | null | undefined
   /** "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
-  /** The maximum number of concurrent requests. Defaults to the server's own number, or to 1,024 with a key, or to 4. */
+  /** The maximum number of concurrent requests. Defaults to the server's own number, or to 4,096 with a key, or to 4. */
   concurrency?: number | null | undefined
 }
 

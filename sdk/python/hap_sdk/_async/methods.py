@@ -1452,7 +1452,7 @@ class ModelsMethods(Methods):
         price_cached: The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it.
         audience: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its
             audience, but stays public only if you pass "public" again.
-        concurrency: The maximum number of concurrent requests. Defaults to the server's own number, or to 1,024 with a key, or to 4.
+        concurrency: The maximum number of concurrent requests. Defaults to the server's own number, or to 4,096 with a key, or to 4.
         """
         params = {
             "backend": backend,
