@@ -39,7 +39,8 @@ internal sealed class LeaderLink : IDisposable
         try
         {
             var asking = _cluster.Outbound.AskAsync<object>(_cluster.Leader, request, CancellationToken.None);
-            var reply = await asking.WaitAsync(ClusterLimits.HeartbeatTimeout, _cluster.Time).ConfigureAwait(false);
+            var timeout = request is AgentMessages.BeginReflection ? LocalLeader.ReflectorTimeout : ClusterLimits.HeartbeatTimeout;
+            var reply = await asking.WaitAsync(timeout, _cluster.Time).ConfigureAwait(false);
             return ToReply<T>(reply);
         }
         catch (Exception e) when (e is RpcException or TimeoutException)

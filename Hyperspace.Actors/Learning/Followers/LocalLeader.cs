@@ -33,7 +33,7 @@ internal sealed class LocalLeader(
     IReadOnlyActorRegistry registry
 ) : ILeader
 {
-    private static readonly TimeSpan ReflectorTimeout = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan ReflectorTimeout = TimeSpan.FromSeconds(20);
     private static readonly Refusal NoResponse = new(ErrorCodes.Timeout, "The reflector did not respond in time. Try again, or check the peer's log.");
 
     public LearningAccess Access => services.Access;

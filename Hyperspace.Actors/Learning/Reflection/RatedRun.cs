@@ -44,13 +44,17 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
     /// <summary>Returns the run as one line of a prompt. Its parts share a number of tokens, and the longest are shortened first.</summary>
     public JsonObject ToJson(string[] commonPrompt, int maxTokens)
     {
-        for (var textLength = MaxTextLength; ; textLength = textLength * 3 / 4)
+        var textLength = MaxTextLength;
+        while (true)
         {
             var line = ToJson(GetOwnPrompt(commonPrompt), textLength);
-            if (FeedbackPrompts.Measure(line) <= maxTokens || textLength <= MinTextLength)
+            var tokens = FeedbackPrompts.Measure(line);
+            if (tokens <= maxTokens || textLength <= MinTextLength)
             {
                 return line;
             }
+
+            textLength = Math.Max(MinTextLength, (int)(textLength * Math.Min(0.75, (double)maxTokens / tokens)));
         }
     }
 
