@@ -83,8 +83,8 @@ internal static class StepRetryPolicy
         reply switch
         {
             // The worker will refuse the next steps too, so they should try the other workers first.
-{ Refusal.Code: ErrorCodes.StrangerQuotaExceeded or ErrorCodes.ChannelRefused } => TurnOutcome.Failed,
-{ Refusal.Code: var code } => IsOutdated(code) ? TurnOutcome.Absent : CallQueue.Classify(code) ?? TurnOutcome.Unused,
+            { Refusal.Code: ErrorCodes.StrangerQuotaExceeded or ErrorCodes.ChannelRefused } => TurnOutcome.Failed,
+            { Refusal.Code: var code } => IsOutdated(code) ? TurnOutcome.Absent : CallQueue.Classify(code) ?? TurnOutcome.Unused,
             { Value.IsLost: true } => TurnOutcome.Unused,
             { Value.Ok: true } => TurnOutcome.Served,
             _ => TurnOutcome.Failed,

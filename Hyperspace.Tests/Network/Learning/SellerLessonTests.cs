@@ -128,8 +128,8 @@ public sealed class SellerLessonTests : VirtualTimeTest
             step => step.Instructions.Contains(lesson.Text, StringComparison.Ordinal)
         );
 
-// A repeated approval is no error.
-await publisher.CallAsPersonAsync(new LessonsReview([lesson.Id], "approve"));
+        // A repeated approval is no error.
+        await publisher.CallAsPersonAsync(new LessonsReview([lesson.Id], "approve"));
     }
 
     [Fact]
