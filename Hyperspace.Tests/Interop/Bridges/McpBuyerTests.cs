@@ -64,7 +64,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
     }
 
     [ThoroughFact]
-    public async Task Buyer_without_a_free_instance_is_refused_before_it_pays_and_the_owner_is_served()
+    public async Task Buyer_without_a_free_instance_waits_unpaid_until_its_timeout_and_the_owner_is_served()
     {
         var (url, sessionId, results) = (fixture.At("open").Url, await BeginAsync(fixture.Buyer), new List<string>());
         var names = Enumerable.Range(0, ToolLimits.MaxMcpInstancesPerStranger + 1).Select(i => $"paid{i}").ToList();
@@ -96,7 +96,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
             await CallAsync(fixture.Seller, "tool.unregister", new { name = $"{name}.count" });
         }
 
-        Assert.Equal("1 1 1 1 RATE_LIMITED 1 1 1 1 1", string.Join(' ', results));
+        Assert.Equal("1 1 1 1 TIMEOUT 1 1 1 1 1", string.Join(' ', results));
         var budget = (await CallAsync(fixture.Buyer, "state.get", new { sessionId }))["budget"]!;
         Assert.Equal(0.996m, budget["remaining"]!.GetValue<decimal>());
     }
