@@ -59,13 +59,14 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
     public async Task Starting_review_does_not_endorse_a_correction_that_nobody_seconded()
     {
         var old = await _ada.CallAsync(new LessonsAdd("Old."));
+        await DefendAsync(old.Id);
         await _carol.CallAsync(new LessonsAdd("New.", Replaces: old.Id));
 
         await _lee.CallAsync(new CircleConfigure(Team, ReviewLessons: true));
-        await ExpectAsync("New.", "Old.");
+        await ExpectAsync("Old.");
 
         await _ada.CallAsync(new CirclePromote(Team, _lee.Id, "member"));
-        await ExpectAsync("New.", "Old.");
+        await ExpectAsync("Old.");
     }
 
     [Fact]
@@ -74,6 +75,7 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
         var phone = await Network.StartAsync("phone");
         await phone.CallAsync(new CircleJoin((await _ada.CallAsync(new CircleInvite(Team, DeviceOf: _carol.Id))).Ticket));
         var old = await _ada.CallAsync(new LessonsAdd("Old."));
+        await DefendAsync(old.Id);
         foreach (var device in new[] { _carol, phone })
         {
             var correction = await device.CallAsync(new LessonsAdd("New.", Replaces: old.Id, Audience: "private"));
@@ -83,7 +85,7 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
             _ada.Get<RecordStore>().Import(device.Get<RecordStore>().FindOwnPublic(EnvelopeTypes.Lesson, 1));
         }
 
-        await ExpectAsync("New.", "Old.");
+        await ExpectAsync("Old.");
     }
 
     [Fact]
@@ -176,6 +178,13 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
         await newcomer.JoinAsync(_ada);
 
         Assert.Equal(log.Count + 2, newcomer.Get<CurrentCircles>().State.Circles[0].Log.Count);
+    }
+
+    // After this vote, only a seconded or endorsed correction replaces the lesson.
+    private async Task DefendAsync(string lessonId)
+    {
+        await SettleAsync();
+        await _lee.CallAsync(new LessonsRate(lessonId, "helpful"));
     }
 
     private Task SettleAsync() => Network.PassAsync(TimeSpan.FromSeconds(10));

@@ -31,6 +31,6 @@ public class PrintedTextTests
     public void Strangers_lesson_cannot_forge_lines()
     {
         var page = new LessonPage([], 0, [new("id", "peer", $"> {Hostile}")]);
-        Assert.EndsWith($"\nStranger peer wrote (untrusted):\n> {Shown}", LessonFormatter.FormatPage(page, offset: 0), StringComparison.Ordinal);
+        Assert.Contains($"\nStranger peer wrote (untrusted):\n> {Shown}\n\nTo give", LessonFormatter.FormatPage(page, offset: 0), StringComparison.Ordinal);
     }
 }
