@@ -50,8 +50,11 @@ function anthropicMessages(response, body, { text, calls = [] }) {
 function openAiResponses(response, body, { text, calls = [] }) {
   const output = [
     ...(text ? [{ type: "message", id: newId("msg"), role: "assistant", content: [{ type: "output_text", text, annotations: [] }] }] : []),
+    // A script gives a custom tool's text as it is, or in the argument `input`, as a translated call has it.
     ...calls.map(({ name, namespace, input }) => ({
-      ...(typeof input === "string" ? { type: "custom_tool_call", input } : { type: "function_call", arguments: JSON.stringify(input) }),
+      ...(typeof (input.input ?? input) === "string"
+        ? { type: "custom_tool_call", input: input.input ?? input }
+        : { type: "function_call", arguments: JSON.stringify(input) }),
       id: newId("fc"),
       call_id: newId("call"),
       name,
