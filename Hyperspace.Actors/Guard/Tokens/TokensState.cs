@@ -21,7 +21,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     /// <summary>The revoked and expired tokens that spent recently. They still count, so that a new token does not renew a tenant's share.</summary>
     public ImmutableList<ScopedToken> Ended { get; private init; } = [];
 
-    private DailyUsage Usage { get; init; } = DailyUsage.Count(day: 0, []);
+    private TenantSpending Usage { get; init; } = TenantSpending.Count(day: 0, []);
 
     /// <summary>Returns the state without the tokens that have expired.</summary>
     public TokensState WithoutExpired(DateTimeOffset now) =>
@@ -130,9 +130,9 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
 
-    private DailyUsage GetUsage(int day) => day > Usage.Day ? DailyUsage.Count(day, Tokens.Values.Concat(Ended)) : Usage;
+    private TenantSpending GetUsage(int day) => day > Usage.Day ? TenantSpending.Count(day, Tokens.Values.Concat(Ended)) : Usage;
 
-    private DailyUsage Recount(ScopedToken changed) => GetUsage(changed.Day).Replace(Tokens.GetValueOrDefault(changed.Id), changed);
+    private TenantSpending Recount(ScopedToken changed) => GetUsage(changed.Day).Replace(Tokens.GetValueOrDefault(changed.Id), changed);
 
     private Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve, DailyLimit daily)
     {

@@ -29,13 +29,13 @@ internal readonly record struct LimitUsage(decimal Limit, decimal Used, decimal 
 }
 
 /// <summary>The running totals of the tenants for one UTC day, so that a reservation need not visit every token. This type is immutable.</summary>
-internal sealed record DailyUsage(int Day, LimitUsage Total, ImmutableDictionary<string, LimitUsage> ByTenant)
+internal sealed record TenantSpending(int Day, LimitUsage Total, ImmutableDictionary<string, LimitUsage> ByTenant)
 {
-    public static DailyUsage Count(int day, IEnumerable<ScopedToken> tokens) =>
-        tokens.Aggregate(new DailyUsage(day, Total: default, ByTenant: []), (usage, token) => usage.Add(token, 1));
+    public static TenantSpending Count(int day, IEnumerable<ScopedToken> tokens) =>
+        tokens.Aggregate(new TenantSpending(day, Total: default, ByTenant: []), (usage, token) => usage.Add(token, 1));
 
     /// <summary>Returns the totals after a change of a token, which is null before its creation.</summary>
-    public DailyUsage Replace(ScopedToken? before, ScopedToken after) => Add(before, -1).Add(after, 1);
+    public TenantSpending Replace(ScopedToken? before, ScopedToken after) => Add(before, -1).Add(after, 1);
 
     /// <summary>Returns a tenant's share of the daily limit: half of what the others have left. Equal shares would waste most of it on idle tokens.</summary>
     public LimitUsage GetShare(ScopedToken token, ulong limitMicro, ulong peerSpentMicro)
@@ -47,7 +47,7 @@ internal sealed record DailyUsage(int Day, LimitUsage Total, ImmutableDictionary
 
     private static string GetTenant(ScopedToken token) => string.Join(',', token.GetGrant()!.TaskTypes.Order(StringComparer.Ordinal));
 
-    private DailyUsage Add(ScopedToken? token, int sign)
+    private TenantSpending Add(ScopedToken? token, int sign)
     {
         if (token is not { UsedMicro: > 0 })
         {
