@@ -18,7 +18,8 @@ export function Overview() {
   const waiting = tasks.data?.filter(task => task.status === 'input-required') ?? []
   const playbooks = stats.data?.playbooks ?? []
   const paused = playbooks.filter(playbook => playbook.verdict === 'harm' || playbook.frozenAt)
-  const findings = diagnosis.data?.findings ?? []
+  // Playbooks have their own items below, with links.
+  const findings = diagnosis.data?.findings.filter(finding => finding.part !== 'playbook') ?? []
   return (
     <>
       {findings.length + waiting.length + paused.length + held + conflicting > 0 && (

@@ -280,7 +280,10 @@ try {
   await page.getByRole('dialog').getByRole('button', { name: 'Freeze' }).click()
   await page.getByRole('button', { name: 'Resume' }).waitFor()
   await page.getByRole('link', { name: 'Overview' }).click()
-  await page.getByRole('region', { name: 'Needs attention' }).getByText('frozen').waitFor()
+  const attention = page.getByRole('region', { name: 'Needs attention' })
+  await attention.getByRole('link', { name: 'The playbook of triage' }).waitFor()
+  await attention.getByText('base-sepolia').first().waitFor()
+  assert.equal(await attention.getByText('frozen').count(), 1)
   await page.getByRole('region', { name: 'Learning' }).getByRole('img', { name: /with lessons/ }).waitFor()
 
   // Search the teammate's tools.
