@@ -106,8 +106,11 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The hashes of the task types, joined, which mark the request's lessons and notes. Empty without a token.</summary>
     public string TenantId => string.Concat((TaskTypes ?? []).Order(StringComparer.Ordinal).Select(Hash));
 
-    /// <summary>A hash of <see cref="Tenant"/> that separates the keys which tenants choose, or an empty string without a token.</summary>
-    public string TenantKey => Tenant is { } tenant ? Hash(tenant) : "";
+    /// <summary>The namespace of the tenant's idempotency keys and item names, or null for its own name. It passes to a token's replacement.</summary>
+    public string? KeySpace { get; init; }
+
+    /// <summary>A hash of <see cref="KeySpace"/> that separates the keys which tenants choose, or an empty string without a token.</summary>
+    public string TenantKey => Tenant is { } tenant ? Hash(KeySpace ?? tenant) : "";
 
     /// <summary>Whether a tenant also reads the team's lessons without a task type. A remote token does not, because it serves customers.</summary>
     public bool ReadsGeneralLessons { get; init; }
@@ -136,7 +139,7 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     public string Partition =>
         this switch
         {
-            { Tenant: { } tenant } => $"{Audience.Value}({tenant})",
+            { Tenant: { } tenant } => $"{Audience.Value}({KeySpace ?? tenant})",
             { IsUnrestricted: true } or { IsOnlyScope: true } => "",
             _ => Audience.Value,
         };

@@ -45,6 +45,9 @@ public sealed record TokenGrant(IReadOnlyList<string> TaskTypes, IReadOnlyList<s
     /// <summary>The prefix of an entry of <see cref="Tools"/> that grants an object at the model provider, such as a vector store.</summary>
     public const string ProviderPrefix = "provider:";
 
+    /// <inheritdoc cref="ProjectScope.KeySpace"/>
+    public string? KeySpace { get; init; }
+
     /// <summary>Returns whether an entry of <see cref="Tools"/> starts with <see cref="ProviderPrefix"/>.</summary>
     public static bool IsProviderObject(string entry) => entry.StartsWith(ProviderPrefix, StringComparison.Ordinal);
 }
@@ -113,6 +116,14 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
 
     /// <summary>Returns the token's grant, or null for a scope that owns no data. By default, a token's only task type is named after it.</summary>
     public TokenGrant? GetGrant() => Grant ?? (CanSpend ? new([GetDefaultTaskType(Name)], []) : null);
+
+    /// <summary>Returns whether this token is an agent's, and has another token's scope and task types, and further task types.</summary>
+    public bool Widens(ScopedToken other) =>
+        CanSpend && Scope == other.Scope && other.GetGrant()!.TaskTypes.ToHashSet().IsProperSubsetOf(GetGrant()!.TaskTypes);
+
+    internal string GetTenant() => string.Join(',', (GetGrant()?.TaskTypes ?? []).Order(StringComparer.Ordinal));
+
+    internal string GetKeySpace() => Grant?.KeySpace ?? GetTenant();
 
     internal ulong GetUsedMicroOn(int day) => day > Day ? 0 : UsedMicro - Math.Min(UsedMicro, EarlierMicro);
 

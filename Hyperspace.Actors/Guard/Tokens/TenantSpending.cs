@@ -40,12 +40,10 @@ internal sealed record TenantSpending(int Day, LimitUsage Total, ImmutableDictio
     /// <summary>Returns a tenant's share of the daily limit: half of what the others have left. Equal shares would waste most of it on idle tokens.</summary>
     public LimitUsage GetShare(ScopedToken token, ulong limitMicro, ulong peerSpentMicro)
     {
-        var own = ByTenant.GetValueOrDefault(GetTenant(token));
+        var own = ByTenant.GetValueOrDefault(token.GetTenant());
         var all = Total with { Used = Math.Max(Total.Used, peerSpentMicro) };
         return own.Add(all.Add(own, -1), 0.5m) with { Limit = limitMicro / 2m };
     }
-
-    private static string GetTenant(ScopedToken token) => string.Join(',', token.GetGrant()!.TaskTypes.Order(StringComparer.Ordinal));
 
     private TenantSpending Add(ScopedToken? token, int sign)
     {
@@ -54,7 +52,7 @@ internal sealed record TenantSpending(int Day, LimitUsage Total, ImmutableDictio
             return this;
         }
 
-        var tenant = GetTenant(token);
+        var tenant = token.GetTenant();
         var usage = LimitUsage.Of(token) with { Used = token.GetUsedMicroOn(Day) };
         return new(Day, Total.Add(usage, sign), ByTenant.SetItem(tenant, ByTenant.GetValueOrDefault(tenant).Add(usage, sign)));
     }

@@ -18,7 +18,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     public static TokensState Empty { get; } = new(ImmutableDictionary<string, ScopedToken>.Empty);
 
-    /// <summary>The revoked and expired tokens that spent recently. They still count, so that a new token does not renew a tenant's share.</summary>
+    /// <summary>The latest revoked and expired tokens, oldest first. A replacement continues their daily share and their keys.</summary>
     public ImmutableList<ScopedToken> Ended { get; private init; } = [];
 
     private TenantSpending Usage { get; init; } = TenantSpending.Count(day: 0, []);
@@ -31,7 +31,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     public Reply<ScopedToken> Decide(ScopedTokenCommand command, DailyLimit? daily = null) =>
         command switch
         {
-            ScopedTokenCommand.Create create => WithoutExpired(create.Token.CreatedAt).Create(create.Token),
+            ScopedTokenCommand.Create create => WithoutExpired(create.Token.CreatedAt).Create(WithKeySpace(create.Token)),
             ScopedTokenCommand.Revoke revoke when FindByName(revoke.Name) is { } token => token with { IsRevoked = true },
             ScopedTokenCommand.Revoke revoke => NotFound(revoke.Name),
             ScopedTokenCommand.Update update => WithoutExpired(update.Now).Update(update),
@@ -69,11 +69,33 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     private TokensState End(ScopedToken token)
     {
         token = token with { IsRevoked = true, Reservations = [], Holds = [] };
-        var spenders = Ended.Add(token).Where(other => other.GetUsedMicroOn(token.Day) > 0);
+        var spenders = token.CanSpend ? Ended.Add(token) : Ended;
         return new(Tokens.Remove(token.Id)) { Ended = [.. spenders.TakeLast(TokenLimits.MaxTokens)], Usage = Recount(token) };
     }
 
     private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
+
+    // A key space passes to a successor with more task types, but two tenants never share one. Either could choose the other's keys in advance.
+    private ScopedToken WithKeySpace(ScopedToken token)
+    {
+        if (token is not { CanSpend: true, Grant: { } grant })
+        {
+            return token;
+        }
+
+        var tenant = token.GetTenant();
+        var known = Ended.Concat(Tokens.Values).Where(other => other.CanSpend).ToList();
+        var spaces = known
+            .Where(other => other.GetTenant() == tenant || (other.Name == token.Name && IsSuperseded(other)))
+            .OrderByDescending(other => (IsValid(other), other.Name == token.Name, other.CreatedAt))
+            .Select(other => other.GetKeySpace());
+        var taken = known.Where(other => other.GetTenant() != tenant && !IsSuperseded(other)).Select(other => other.GetKeySpace());
+        var space = spaces.Append(tenant).Except(taken).FirstOrDefault($"#{token.Id}");
+        return space == tenant ? token : token with { Grant = grant with { KeySpace = space } };
+
+        bool IsValid(ScopedToken other) => !other.IsRevoked && !other.IsExpired(token.CreatedAt);
+        bool IsSuperseded(ScopedToken other) => !IsValid(other) && other.GetGrant()!.TaskTypes.All(grant.TaskTypes.Contains);
+    }
 
     private Reply<ScopedToken> Create(ScopedToken token)
     {

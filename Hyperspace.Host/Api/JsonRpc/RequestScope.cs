@@ -183,6 +183,7 @@ internal static class RequestScope
             // A model request reserves its token's limit step by step, with or without a session.
             TokenId = caller.Scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Search or TokenScope.Remote ? caller.TokenId : null,
             TaskTypes = caller.Grant?.TaskTypes,
+            KeySpace = caller.Grant?.KeySpace,
             Tools = caller.Tools,
             ReadsGeneralLessons = !caller.IsRemote,
         };

@@ -152,6 +152,23 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Replacement_with_another_task_type_continues_the_keys_and_shares_them_with_no_other_tenant()
+    {
+        var session = await BeginAsync("desk", "desk");
+        Assert.NotEqual(session, await BeginAsync("beside", "desk", "legal"));
+        await _peer.CallAsync(new TokenRevoke("desk"));
+        await _peer.RestartAsync();
+
+        Assert.Equal(session, await BeginAsync("desk", "desk", "billing"));
+        await _peer.RestartAsync();
+        Assert.Equal(session, await BeginAsync("rotated", "billing", "desk"));
+        Assert.NotEqual(session, await BeginAsync("narrow", "desk"));
+
+        async Task<string> BeginAsync(string name, params string[] taskTypes) =>
+            (await CallAsync(await ConnectAsync(new(name, TaskTypes: taskTypes)), new StateBegin(1m) { IdempotencyKey = "order-1" })).Id;
+    }
+
+    [Fact]
     public async Task Token_with_the_task_type_reads_no_held_text_or_conversation_of_the_owner_and_replaces_no_rating()
     {
         await _peer.CallAsync(Converse(RunId) with { TaskType = Acme });

@@ -97,6 +97,23 @@ public class TokensStateTests
         Assert.Null(state.Decide(reserve, new(Day: 2, 200)).Refusal);
     }
 
+    [Property(MaxTest = 300)]
+    public void Valid_tokens_share_their_keys_exactly_if_they_have_the_same_task_types((byte Name, byte TaskTypes)[] steps)
+    {
+        var state = TokensState.Empty;
+        foreach (var (number, (name, mask)) in steps.Index())
+        {
+            string[] taskTypes = [.. Enumerable.Range(0, 3).Where(bit => (((mask % 7) + 1) & (1 << bit)) != 0).Select(bit => $"type{bit}")];
+            var token = CreateKey($"app{name % 4}", (byte)number) with { Grant = new(taskTypes, []) };
+            var change = state.Decide(new ScopedTokenCommand.Create(token)).Value ?? state.Decide(new ScopedTokenCommand.Revoke(token.Name)).Value!;
+            state = RoundTrip(state.Apply(change));
+
+            var pairs = state.Tokens.Values.Select(valid => (Tenant: valid.GetTenant(), Space: valid.GetKeySpace())).Distinct().ToList();
+            Assert.Distinct(pairs.Select(pair => pair.Tenant));
+            Assert.Distinct(pairs.Select(pair => pair.Space));
+        }
+    }
+
     [Fact]
     public void Expired_token_frees_its_name_and_slot()
     {
