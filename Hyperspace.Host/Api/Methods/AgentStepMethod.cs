@@ -21,6 +21,7 @@ internal sealed class AgentStepMethod(AgentBackend backend)
     private const int MaxCachedLength = 250_000;
 
     private readonly ConcurrentDictionary<string, string> _signatures = [];
+    private readonly DuplicateRuns _duplicates = new();
     private int _cachedLength;
 
     public ApiMethod Create() => ApiMethod.Create((Dto.AgentStep request, CancellationToken ct) => StepAsync(request, ct));
@@ -225,7 +226,9 @@ internal sealed class AgentStepMethod(AgentBackend backend)
         try
         {
             var (recorded, warning) = await RunShortener.SendAsync(record, backend.RecordAsync);
-            return Warn(guidance with { RunId = recorded.TrajectoryId }, warning);
+            var isFromGateway = RequestScope.Caller.GatewaySettings is not null;
+            var duplicate = _duplicates.Check(record.Scope.Audience, request.TaskType, request.Task, run.Answer, isFromGateway);
+            return Warn(Warn(guidance with { RunId = recorded.TrajectoryId }, warning), duplicate);
         }
         catch (JsonRpcException e)
         {

@@ -37,7 +37,7 @@ internal sealed class ChatGateway(
     {
         var scope = request.Options.Scope;
         var origin = new RequestOrigin(scope.Audience, ReadTaskType(request.Context), request.ReadUser());
-        var agent = request.Route.IsTurn && FindToken() is { } token ? agents.Get(token, scope, origin.TaskType, request.Buffer.Bytes.Length) : null;
+        var agent = request.IsRecorded && FindToken() is { } token ? agents.Get(token, scope, origin.TaskType, request.Buffer.Bytes.Length) : null;
         memory.InFlight[origin] = true;
         try
         {

@@ -53,6 +53,28 @@ public sealed class GatewayTests : VirtualTimeTest
         Assert.Equal(_provider.Bill, await GetSpentAsync());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Middleware_behind_the_gateway_records_a_run_once_or_is_told_how(bool hasHeader)
+    {
+        const string Question = "My voucher fails.";
+        await StartAsync();
+        await _peer.CallAsync(new TokenRevoke("shop"));
+        await UseTokenAsync("sdk", "remote");
+        if (hasHeader)
+        {
+            _headers["Hyperspace-Record"] = "false";
+        }
+
+        var answer = $"{(await AskAsync(Question))["output"]![0]!["content"]![0]!["text"]}";
+        Assert.Equal(hasHeader ? 0 : 1, (await ListRunsAsync()).Count);
+        var guidance = await CallWithTokenAsync(new AgentStep("sdk", "m", [], Question, Run: new([], Answer: answer)));
+
+        Assert.Equal(!hasHeader, guidance.Warnings.Any(warning => warning.Contains("Hyperspace-Record: false")));
+        Assert.Equal(_provider.Bill, await GetSpentAsync());
+    }
+
     [Fact]
     public async Task Run_of_a_middleware_never_reaches_the_gateways_model_of_the_same_name()
     {

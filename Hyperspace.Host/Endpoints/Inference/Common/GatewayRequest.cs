@@ -14,6 +14,11 @@ internal sealed record GatewayRequest(HttpContext Context, ModelRoute Route, Buf
 
     private const string ConversationHeader = "Hyperspace-Conversation";
     private const string LessonsHeader = "Hyperspace-Lessons";
+    private const string RecordHeader = "Hyperspace-Record";
+
+    /// <summary>Whether the request is part of a run. A client whose middleware records its runs says that it is not.</summary>
+    /// <exception cref="ModelRequestException">A header is invalid.</exception>
+    public bool IsRecorded => Route.IsTurn && ReadFlag(RecordHeader) != false;
 
     public JsonElement Json => Document.RootElement;
 
@@ -27,17 +32,8 @@ internal sealed record GatewayRequest(HttpContext Context, ModelRoute Route, Buf
     }
 
     /// <exception cref="ModelRequestException">A header is invalid.</exception>
-    public RunOptions ReadRunOptions(string? user)
-    {
-        var headers = Context.Request.Headers;
-        bool? lessons = headers[LessonsHeader].ToString() switch
-        {
-            "" => null,
-            var text when bool.TryParse(text, out var value) => value,
-            _ => throw ModelRequestException.Invalid($"Invalid {LessonsHeader}: expected true or false."),
-        };
-        return new(user, ValidateId(headers[ConversationHeader].ToString(), ConversationHeader), lessons);
-    }
+    public RunOptions ReadRunOptions(string? user) =>
+        new(user, ValidateId(Context.Request.Headers[ConversationHeader].ToString(), ConversationHeader), ReadFlag(LessonsHeader));
 
     /// <summary>Returns an ID, or null if it is empty.</summary>
     /// <exception cref="ModelRequestException">The ID is too long.</exception>
@@ -47,5 +43,13 @@ internal sealed record GatewayRequest(HttpContext Context, ModelRoute Route, Buf
             0 => null,
             <= MaxIdLength => id,
             _ => throw ModelRequestException.Invalid($"Invalid {name}: expected at most {MaxIdLength} characters."),
+        };
+
+    private bool? ReadFlag(string header) =>
+        Context.Request.Headers[header].ToString() switch
+        {
+            "" => null,
+            var text when bool.TryParse(text, out var value) => value,
+            _ => throw ModelRequestException.Invalid($"Invalid {header}: expected true or false."),
         };
 }
