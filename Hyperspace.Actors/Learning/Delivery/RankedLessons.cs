@@ -34,9 +34,13 @@ internal sealed class RankedLessons(List<LessonEntry> conventions, List<LessonEn
     // The best supported lessons take turns with the matches, because a rule for every task shares no word with it.
     public IEnumerable<LessonEntry> RankConventions(Occasion.Run run)
     {
-        return _allConventionsFit
-            ? conventions
-            : Rankings.Interleave([run.Messages is null ? Match(run.Task, IsConvention) : [], conventions, Match(run.SystemPrompt, IsConvention)]);
+        if (_allConventionsFit)
+        {
+            return conventions;
+        }
+
+        var matches = run.Messages is null ? Match(run.Task, IsConvention) : [];
+        return Rankings.Interleave([matches, conventions, Match(run.SystemPrompt, IsConvention)]);
 
         bool IsConvention(LessonEntry entry) => _ids.Contains(entry.Id) && PlaybookSections.IsFromFeedback(entry.Lesson);
     }
