@@ -130,8 +130,8 @@ internal sealed class FollowerListener : IDisposable
     {
         var name = FindString(call.Span, "method"u8, depth: 1);
 
-        // Only the leader knows the run of a model provider's response.
-        var namesResponse = name == "learning.feedback" && !Guid.TryParse(FindString(call.Span, "runId"u8, depth: 2), out _);
+        // Only the leader knows the run of a model provider's response. An ID in a run's format reaches it if the store has no such run.
+        var namesResponse = name == "learning.feedback" && !RunMethods.RunIdFormat.IsValid(FindString(call.Span, "runId"u8, depth: 2));
         if (namesResponse || pass.Scope is null || !_dispatcher.Methods.Any(method => method.Name == name))
         {
             await ForwardAsync(context);

@@ -12,6 +12,7 @@ using Hyperspace.Actors.Runtime.Cluster.Membership;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Sales;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Client;
@@ -368,6 +369,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         services.AddSingleton<InterruptedCalls>().AddSingleton<AgentAudiences>();
         services.AddSingleton<GatewayMemory>().AddSingleton<IErasureParticipant>(s => s.GetRequiredService<GatewayMemory>());
         services.AddSingleton<PassIssuer>(s => s.GetRequiredService<AgentAudiences>().IssuePass);
+        services.AddSingleton<ResponseResolver>(s => s.GetRequiredService<ProviderIdStore>().FindRun);
         services.AddSingleton<SharingFindings>();
         services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
         services.AddSingleton<LessonMethods>().AddSingleton<SellerLessonMethods>().AddSingleton<TaskTypeMethods>().AddSingleton<LessonStats>();

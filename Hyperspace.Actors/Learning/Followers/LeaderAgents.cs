@@ -8,6 +8,8 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Followers;
@@ -15,10 +17,14 @@ namespace Hyperspace.Actors.Learning.Followers;
 /// <summary>Returns the pass of a valid token, with the scope and the warnings that the API gives its requests.</summary>
 public delegate AgentPass PassIssuer(ScopedToken token);
 
+/// <summary>Returns the run ID of a model provider's response, or null for any other ID.</summary>
+public delegate string? ResponseResolver(string id, ProjectScope scope);
+
 /// <summary>Answers the <see cref="FollowerAgents"/> of a cluster. This type is thread-safe.</summary>
 internal sealed class LeaderAgents(
     ScopedTokens tokens,
     PassIssuer issue,
+    ResponseResolver findRun,
     LessonProjection view,
     LessonSelector selector,
     ContextBuilder builder,
@@ -39,12 +45,15 @@ internal sealed class LeaderAgents(
         calls.HandleUnary<AgentMessages.Batch, object>(async (batch, _) => await ServeAsync(batch).ConfigureAwait(false));
         calls.HandleUnary<AgentMessages.GetLessons, object>(async (get, _) => await GetLessonsAsync(get).ConfigureAwait(false));
         calls.HandleUnary<AgentMessages.SubmitFeedback, object>(
-            async (submit, _) => (await agents.RateAsync(submit.Feedback, submit.Scope).ConfigureAwait(false)).ToMessage()
+            async (submit, _) => (await RateAsync(submit.Feedback, submit.Scope).ConfigureAwait(false)).ToMessage()
         );
         calls.HandleUnary<AgentMessages.BeginReflection, object>(
             async (begin, _) => (await agents.BeginReflectionAsync(begin.Command, CancellationToken.None).ConfigureAwait(false)).ToMessage()
         );
     }
+
+    private Task<Reply<FeedbackSaved>> RateAsync(RunFeedback feedback, ProjectScope scope) =>
+        agents.RateAsync(feedback with { RunId = findRun(feedback.RunId, scope) ?? feedback.RunId }, scope);
 
     private async Task<AgentMessages.Batch> ServeAsync(AgentMessages.Batch batch)
     {

@@ -30,7 +30,7 @@ internal sealed class RunMethods(
     private const int MaxSearchedRuns = 200;
     private const string Reviewer = "reviewer";
 
-    private static readonly Dto.RunIdAttribute RunIdFormat = new();
+    public static readonly Dto.RunIdAttribute RunIdFormat = new();
 
     private RunReader Reader => new(actors.Scope, IsReviewer: RequestScope.Caller.MayCall(Dto.Allow.Dashboard)) { IsBlind = RequestScope.Caller.IsPerson };
 

@@ -2,8 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -32,6 +34,14 @@ public sealed class FollowerAgentTests(PostgresServer server)
         await AssertLessonsFollowAsync(owner, agent);
         await AssertRunsTeachAsync(owner, agent);
         await AssertRunsAreConfinedAsync(owner, agent);
+
+        var responses = cluster.Leader.Process.Services.GetRequiredService<ProviderIdStore>();
+        foreach (var id in (string[])["chatcmpl-7", $"{Guid.NewGuid()}"])
+        {
+            var runId = (await agent.CallAsync(Advice with { Run = new([], "Done.") })).RunId;
+            await responses.AddAsync([(id, new(Audience.Private, "acme", runId, User: null, Tokens: 0))], userHash: null);
+            Assert.Equal("recorded", (await agent.CallAsync(new LearningFeedback(id, JsonElement.Parse("true")))).Status);
+        }
     }
 
     [ThoroughFact]
