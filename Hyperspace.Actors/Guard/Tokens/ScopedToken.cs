@@ -117,10 +117,6 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
     /// <summary>Returns the token's grant, or null for a scope that owns no data. By default, a token's only task type is named after it.</summary>
     public TokenGrant? GetGrant() => Grant ?? (CanSpend ? new([GetDefaultTaskType(Name)], []) : null);
 
-    /// <summary>Returns whether this token is an agent's, and has another token's scope and task types, and further task types.</summary>
-    public bool Widens(ScopedToken other) =>
-        CanSpend && Scope == other.Scope && other.GetGrant()!.TaskTypes.ToHashSet().IsProperSubsetOf(GetGrant()!.TaskTypes);
-
     internal string GetTenant() => string.Join(',', (GetGrant()?.TaskTypes ?? []).Order(StringComparer.Ordinal));
 
     internal string GetKeySpace() => Grant?.KeySpace ?? GetTenant();

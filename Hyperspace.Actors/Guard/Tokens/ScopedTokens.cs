@@ -131,6 +131,9 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     /// <summary>Revokes and deletes a token. Of several concurrent calls, only one succeeds.</summary>
     public Task<Reply<ScopedToken>> RevokeAsync(string name) => AskAsync<ScopedToken>(registry, new ScopedTokenCommand.Revoke(name));
 
+    /// <summary>Returns a warning if a new token looks like a replacement but does not continue its predecessor's keys, or else null.</summary>
+    public string? FindSuccessionWarning(ScopedToken token) => new TokenSuccession(_state, token).FindWarning();
+
     /// <summary>Raises a request's reservation to <paramref name="total"/>. Returns a refusal if the token is revoked or its limit is too low.</summary>
     public Task<Refusal?> ReserveAsync(string tokenId, string requestId, Amount total) => ReserveAsync(registry, new(tokenId, requestId, total));
 

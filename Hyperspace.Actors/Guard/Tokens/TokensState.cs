@@ -31,7 +31,7 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
     public Reply<ScopedToken> Decide(ScopedTokenCommand command, DailyLimit? daily = null) =>
         command switch
         {
-            ScopedTokenCommand.Create create => WithoutExpired(create.Token.CreatedAt).Create(WithKeySpace(create.Token)),
+            ScopedTokenCommand.Create create => Create(create.Token),
             ScopedTokenCommand.Revoke revoke when FindByName(revoke.Name) is { } token => token with { IsRevoked = true },
             ScopedTokenCommand.Revoke revoke => NotFound(revoke.Name),
             ScopedTokenCommand.Update update => WithoutExpired(update.Now).Update(update),
@@ -75,28 +75,6 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
 
-    // A key space passes to a successor with more task types, but two tenants never share one. Either could choose the other's keys in advance.
-    private ScopedToken WithKeySpace(ScopedToken token)
-    {
-        if (token is not { CanSpend: true, Grant: { } grant })
-        {
-            return token;
-        }
-
-        var tenant = token.GetTenant();
-        var known = Ended.Concat(Tokens.Values).Where(other => other.CanSpend).ToList();
-        var spaces = known
-            .Where(other => other.GetTenant() == tenant || (other.Name == token.Name && IsSuperseded(other)))
-            .OrderByDescending(other => (IsValid(other), other.Name == token.Name, other.CreatedAt))
-            .Select(other => other.GetKeySpace());
-        var taken = known.Where(other => other.GetTenant() != tenant && !IsSuperseded(other)).Select(other => other.GetKeySpace());
-        var space = spaces.Append(tenant).Except(taken).FirstOrDefault($"#{token.Id}");
-        return space == tenant ? token : token with { Grant = grant with { KeySpace = space } };
-
-        bool IsValid(ScopedToken other) => !other.IsRevoked && !other.IsExpired(token.CreatedAt);
-        bool IsSuperseded(ScopedToken other) => !IsValid(other) && other.GetGrant()!.TaskTypes.All(grant.TaskTypes.Contains);
-    }
-
     private Reply<ScopedToken> Create(ScopedToken token)
     {
         if (!IsValidName(token.Name))
@@ -107,17 +85,18 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
             );
         }
 
-        if (FindByName(token.Name) is not null)
+        var valid = WithoutExpired(token.CreatedAt);
+        if (valid.FindByName(token.Name) is not null)
         {
             return new Refusal(ErrorCodes.Conflict, $"A token named '{token.Name}' already exists. Choose another name, or revoke that token first.");
         }
 
-        if (Tokens.Count >= TokenLimits.MaxTokens)
+        if (valid.Tokens.Count >= TokenLimits.MaxTokens)
         {
             return new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {TokenLimits.MaxTokens} scoped tokens. Revoke a token first.");
         }
 
-        return token;
+        return new TokenSuccession(this, token).AssignKeySpace();
     }
 
     private Reply<ScopedToken> Update(ScopedTokenCommand.Update update)

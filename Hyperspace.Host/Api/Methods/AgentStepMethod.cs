@@ -155,7 +155,9 @@ internal sealed class AgentStepMethod(AgentBackend backend)
     {
         var isShared = backend.Scope.Tenant is not null && (usage.Budget is not null || usage.MaxTokens is not null);
         var key = isShared ? $"limits/{usage.Budget?.ToAmount(Currency.Usdc.Code).MicroUnits}/{usage.MaxTokens}" : $"meter/{usage.MeterId}";
-        return StateMethods.DeriveSessionId(backend.Scope.Partition + key);
+
+        // After a rollback, a narrower token could not use the session of a wider one, and would have no budget.
+        return StateMethods.DeriveSessionId((backend.Scope with { KeySpace = null }).Partition + key);
     }
 
     private async Task<MeterAllowance> ReportAsync(SessionCommands.ReportUsage report, Dto.AgentUsage usage, CancellationToken cancellationToken)

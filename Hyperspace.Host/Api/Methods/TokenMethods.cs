@@ -158,9 +158,8 @@ internal sealed class TokenMethods(
         var limit = (request.Limit ?? DefaultLimitUsdc).ToAmount(Currency.Usdc);
         var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience, grant);
         var created = await WarnAsync(ToApi(token));
-        var narrower = (await tokens.ListAsync()).FirstOrDefault(other => token.Value!.Widens(other));
-        var advice = $"To replace '{narrower?.Name}' and keep its idempotency keys and stored items, revoke both tokens, and create this one under that name.";
-        return new(narrower is null ? created : created with { Warnings = [.. created.Warnings!, advice] }, secret);
+        var warning = tokens.FindSuccessionWarning(token.Value!);
+        return new(warning is null ? created : created with { Warnings = [.. created.Warnings!, warning] }, secret);
     }
 
     // A name alone must not grant existing data.

@@ -105,13 +105,44 @@ public class TokensStateTests
         {
             string[] taskTypes = [.. Enumerable.Range(0, 3).Where(bit => (((mask % 7) + 1) & (1 << bit)) != 0).Select(bit => $"type{bit}")];
             var token = CreateKey($"app{name % 4}", (byte)number) with { Grant = new(taskTypes, []) };
-            var change = state.Decide(new ScopedTokenCommand.Create(token)).Value ?? state.Decide(new ScopedTokenCommand.Revoke(token.Name)).Value!;
-            state = RoundTrip(state.Apply(change));
+            var change = state.Decide(new ScopedTokenCommand.Create(token)).Value ?? state.Decide(new ScopedTokenCommand.Revoke(token.Name)).Value;
+            state = change is null ? state : RoundTrip(state.Apply(change));
 
             var pairs = state.Tokens.Values.Select(valid => (Tenant: valid.GetTenant(), Space: valid.GetKeySpace())).Distinct().ToList();
             Assert.Distinct(pairs.Select(pair => pair.Tenant));
             Assert.Distinct(pairs.Select(pair => pair.Space));
         }
+    }
+
+    // A step is a name with its task types, or a name alone to revoke it.
+    [Theory]
+    [InlineData("a:x a a:x,typo a a:x,y", "kept")]
+    [InlineData("a:x a a:x,y a a:x", "kept")]
+    [InlineData("a:x b:x a a:x,y", "refused")]
+    [InlineData("a:x b:x a a:x,y b a:x,y", "kept")]
+    [InlineData("a:x b:x,y", "warned")]
+    [InlineData("a:x b:x,y a b a:x,y", "kept")]
+    [InlineData("a:x b:x,y a a:x,y", "warned")]
+    [InlineData("a:x,y a a:x", "warned")]
+    [InlineData("a:x,y b:x c:x,y", "kept")]
+    public void Replacement_never_loses_the_first_tokens_keys_silently(string steps, string expected)
+    {
+        var state = TokensState.Empty;
+        List<ScopedToken?> changes = [];
+        foreach (var step in steps.Split(' ').Select(step => step.Split(':')))
+        {
+            var token = CreateKey(step[0], (byte)changes.Count) with { Grant = new(step[^1].Split(','), []) };
+            changes.Add(state.Decide(step is [var name] ? new ScopedTokenCommand.Revoke(name) : new ScopedTokenCommand.Create(token)).Value);
+            state = changes[^1] is { } change ? RoundTrip(state.Apply(change)) : state;
+        }
+
+        var outcome = changes[^1] switch
+        {
+            null => "refused",
+            var last when new TokenSuccession(state, last).FindWarning() is not null => "warned",
+            var last => last.GetKeySpace() == changes[0]!.GetKeySpace() ? "kept" : "lost",
+        };
+        Assert.Equal(expected, outcome);
     }
 
     [Fact]
