@@ -19,7 +19,8 @@ internal sealed class DuplicateRuns
     /// <summary>Remembers a run, and returns a warning if the other recorder has just sent it.</summary>
     public string? Check(Audience audience, string taskType, string? task, string? answer, bool isFromGateway)
     {
-        var hash = HashCode.Combine(audience, taskType, task, answer);
+        // The gateway also sees the lessons that the middleware has added to a message.
+        var hash = HashCode.Combine(audience, taskType, task?.Split("<lessons ", 2)[0].TrimEnd(), answer);
         var earlier = Interlocked.Exchange(ref _recent[(uint)hash % Slots], new(hash, isFromGateway));
         return earlier == new Sighting(hash, !isFromGateway) ? Warning : null;
     }
