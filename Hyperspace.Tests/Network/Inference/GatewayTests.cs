@@ -59,6 +59,7 @@ public sealed class GatewayTests : VirtualTimeTest
     public async Task Middleware_behind_the_gateway_records_a_run_once_or_is_told_how(bool hasHeader)
     {
         const string Question = "My voucher fails.";
+        const string Matches = "\n\n<lessons note=\"Added\">Be brief.</lessons>";
         await StartAsync();
         await _peer.CallAsync(new TokenRevoke("shop"));
         await UseTokenAsync("sdk", "remote");
@@ -67,7 +68,7 @@ public sealed class GatewayTests : VirtualTimeTest
             _headers["Hyperspace-Record"] = "false";
         }
 
-        var answer = $"{(await AskAsync(Question))["output"]![0]!["content"]![0]!["text"]}";
+        var answer = $"{(await AskAsync(Question + Matches))["output"]![0]!["content"]![0]!["text"]}";
         Assert.Equal(hasHeader ? 0 : 1, (await ListRunsAsync()).Count);
         var guidance = await CallWithTokenAsync(new AgentStep("sdk", "m", [], Question, Run: new([], Answer: answer)));
 
@@ -230,6 +231,8 @@ public sealed class GatewayTests : VirtualTimeTest
         Assert.InRange(await GetSpentAsync(), 0.0005m, 0.001m);
 
         await SellAsync(_peer, Audience.Private, price: 0);
+        Assert.Equal("operation_denied", GetError(await AskAsync("Hello")));
+        _key = (await _peer.CallAsync(new TokenCreate("plain", "models"))).Secret;
         Assert.Equal("operation_denied", GetError(await AskAsync("Hello")));
     }
 

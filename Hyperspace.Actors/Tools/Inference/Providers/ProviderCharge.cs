@@ -112,7 +112,7 @@ public sealed class ProviderCharge : IAsyncDisposable
     /// <summary>Waits until the limits cover the request. Returns a refusal if they never will, or if the wait is canceled.</summary>
     internal async Task<Refusal?> OpenAsync(CancellationToken cancellationToken)
     {
-        if (Price.IsZero && _model.Backend.ApiKey is not null && _options.TokenId is { } id && _services.Tokens.Find(id) is { Grant: not null })
+        if (Price.IsZero && _model.Backend.ApiKey is not null && _options.TokenId is not null)
         {
             var cause = $"Model '{_model.Offer.Name}' has an API key but no price, so the token's limit cannot apply. Nothing was sent.";
             return new(ErrorCodes.OperationDenied, $"{cause} The operator can repeat 'hyperspace models sell' with --price-in and --price-out.");
@@ -153,6 +153,11 @@ public sealed class ProviderCharge : IAsyncDisposable
         {
             var changed = _services.Tokens.NextUpdate;
             var refusal = await HoldAsync(token, _estimate.Held).ConfigureAwait(false);
+            if (refusal?.Code == ErrorCodes.BudgetExceeded && _estimate.Required.Output > 0)
+            {
+                return refusal with { Message = $"{refusal.Message} A request with a lower output limit reserves less." };
+            }
+
             if (refusal?.Code != ErrorCodes.RateLimited)
             {
                 return refusal;
