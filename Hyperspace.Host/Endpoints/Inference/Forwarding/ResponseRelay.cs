@@ -17,13 +17,14 @@ internal sealed class ResponseRelay(HttpResponse client, string? key, AnswerObse
     private const int MinSecretLength = 8;
     private const string Mask = "***";
 
-    private readonly byte[] _key = key is { Length: >= MinSecretLength } ? Encoding.UTF8.GetBytes(key) : [];
+    private readonly byte[][] _spellings = [.. Spell(key).Select(Encoding.UTF8.GetBytes)];
     private bool _isInHiddenEvent;
 
     /// <summary>Whether the chunk with the usage is withheld. A client that has not asked for it expects a choice in every chunk.</summary>
     public bool HidesUsage { get; init; }
 
-    public static string Conceal(string text, string? key) => key is { Length: >= MinSecretLength } ? text.Replace(key, Mask, StringComparison.Ordinal) : text;
+    public static string Conceal(string text, string? key) =>
+        Spell(key).Aggregate(text, (masked, secret) => masked.Replace(secret, Mask, StringComparison.Ordinal));
 
     /// <summary>Copies server-sent events line by line, and any other body as a whole.</summary>
     /// <exception cref="IOException">The response broke off, or is too large.</exception>
@@ -44,7 +45,7 @@ internal sealed class ResponseRelay(HttpResponse client, string? key, AnswerObse
 
         answer.ReadBody(buffer.Written);
         await onRead();
-        if (!client.HasStarted && FindKey(buffer.Written.Span) < 0)
+        if (!client.HasStarted && FindKey(buffer.Written.Span) is null)
         {
             client.ContentLength = buffer.Written.Length;
         }
@@ -52,6 +53,14 @@ internal sealed class ResponseRelay(HttpResponse client, string? key, AnswerObse
         await client.StartAsync(cancellationToken);
         Write(buffer.Written.Span);
     }
+
+    // JSON writers differ in which of a Base64 key's symbols they escape.
+    private static IEnumerable<string> Spell(string? key) =>
+        "/+=".Aggregate<char, IEnumerable<string>>(key is { Length: >= MinSecretLength } ? [key] : [], (spellings, symbol) =>
+            spellings.SelectMany(_ => Escape(symbol), (spelling, form) => spelling.Replace($"{symbol}", form, StringComparison.Ordinal)).Distinct()
+        );
+
+    private static string[] Escape(char symbol) => [$"{symbol}", symbol == '/' ? @"\/" : $@"\u{(int)symbol:x4}", $@"\u{(int)symbol:X4}"];
 
     // Some providers keep a connection alive with white space before their JSON.
     private static int CountReady(ReadOnlySpan<byte> pending, int added, bool isStream)
@@ -86,15 +95,27 @@ internal sealed class ResponseRelay(HttpResponse client, string? key, AnswerObse
         await client.BodyWriter.FlushAsync(cancellationToken);
     }
 
-    private int FindKey(ReadOnlySpan<byte> bytes) => _key.Length > 0 ? bytes.IndexOf(_key) : -1;
+    private Range? FindKey(ReadOnlySpan<byte> bytes)
+    {
+        Range? first = null;
+        foreach (var spelling in _spellings)
+        {
+            if (bytes[..(first?.Start ?? ^0)].IndexOf(spelling) is >= 0 and var start)
+            {
+                first = start..(start + spelling.Length);
+            }
+        }
+
+        return first;
+    }
 
     private void Write(ReadOnlySpan<byte> bytes)
     {
-        while (FindKey(bytes) is >= 0 and var start)
+        while (FindKey(bytes) is { } secret)
         {
-            client.BodyWriter.Write(bytes[..start]);
+            client.BodyWriter.Write(bytes[..secret.Start]);
             Encoding.UTF8.GetBytes(Mask, client.BodyWriter);
-            bytes = bytes[(start + _key.Length)..];
+            bytes = bytes[secret.End..];
         }
 
         client.BodyWriter.Write(bytes);
