@@ -1,10 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Forwarding;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Http;
 
@@ -180,6 +183,43 @@ public sealed class ForwardingTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Only_one_of_two_concurrent_tenants_claims_an_object()
+    {
+        await StartAsync();
+        var claims = Array.ConvertAll(["shop", "rival"], (string tenant) =>
+        {
+            var scope = new ProjectScope(Audience.Private) { TaskTypes = [tenant] };
+            var objects = new ProviderObjects(_peer.Get<ProviderIdStore>(), scope, new([tenant], ["provider:*"]), new(scope.Audience, tenant, user: null));
+            objects.Authorize(new() { ["file-1"] = true }, conversationId: null, previousId: "");
+            return objects;
+        });
+
+        await Network.RunAsync(claims[0].ClaimAsync());
+        await Assert.ThrowsAsync<ModelRequestException>(() => Network.RunAsync(claims[1].ClaimAsync()));
+    }
+
+    [Fact]
+    public async Task Conversation_continues_only_under_its_own_task_type()
+    {
+        await StartAsync();
+        var previous = $"\"previous_response_id\":\"{GetId(await AskAsync("responses", Input))}\"";
+
+        _key = (await _peer.CallAsPersonAsync(new TokenCreate("other-first", "models", TaskTypes: ["desk", "shop"]))).Secret;
+        Assert.Contains("Hyperspace-Task-Type: shop", await AskAsync("responses", previous));
+        _key = (await _peer.CallAsPersonAsync(new TokenCreate("shop-first", "models", TaskTypes: ["shop", "desk"]))).Secret;
+        GetId(await AskAsync("responses", previous));
+    }
+
+    [Fact]
+    public async Task Key_is_masked_with_the_escapes_of_JSON()
+    {
+        await StartAsync("made/up+key=");
+        _provider.Respond = (http, _) => http.Response.WriteAsync("""["made\/up+key=","made/up\u002Bkey=","made/up+key=","made/up+key\u003d"]""");
+
+        Assert.Equal("""["***","***","***","***"]""", await AskAsync(Chat, Question));
+    }
+
+    [Fact]
     public async Task Continued_response_keeps_its_user_and_an_erasure_ends_it()
     {
         await StartAsync();
@@ -281,11 +321,11 @@ public sealed class ForwardingTests : VirtualTimeTest
 
     private static string GetId(string response) => (string?)JsonNode.Parse(response)!["id"] ?? throw new InvalidOperationException(response);
 
-    private async Task StartAsync()
+    private async Task StartAsync(string providerKey = HostedProvider.Key)
     {
         _peer = await Network.StartAsync("peer");
         var url = new Uri((await Network.StartSiteAsync(_provider.Map)).Urls.First());
-        var model = new SoldModel(new("m", default, ModelFeatures.Chat, 0), new(url, BackendKind.OpenAiCompatible, HostedProvider.Key), 64);
+        var model = new SoldModel(new("m", default, ModelFeatures.Chat, 0), new(url, BackendKind.OpenAiCompatible, providerKey), 64);
         await _peer.AskModelsAsync(new AddModels(new(url, [], new ModelPrice(1_000_000, 1_000_000, 1_000_000), new(Audience.Private)), [model]));
         await UseTokenAsync("shop");
     }

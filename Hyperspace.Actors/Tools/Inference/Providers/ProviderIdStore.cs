@@ -34,6 +34,7 @@ public sealed class ProviderIdStore : IDisposable
 
     private const int HashBytes = 16;
     private const int WritesPerTrim = 10_000;
+    private const string OwnersOfId = "WHERE id = $0 AND (at_ms >= $1 OR tokens = 0)";
 
     // Some servers repeat their IDs, so an ID can have several owners.
     private const string Schema = """
@@ -77,7 +78,7 @@ public sealed class ProviderIdStore : IDisposable
     /// <summary>Returns the owners of an ID, newest first.</summary>
     public IReadOnlyList<ProviderIdOwner> Find(string id)
     {
-        const string Select = "SELECT audience, task_type, run, user, tokens FROM ids WHERE id = $0 AND (at_ms >= $1 OR tokens = 0) ORDER BY at_ms DESC";
+        const string Select = $"SELECT audience, task_type, run, user, tokens FROM ids {OwnersOfId} ORDER BY at_ms DESC";
         return MayHaveRows ? _database.Read(file => file.Query(Select, ToOwner, Hash("id", id), Cutoff)) : [];
 
         ProviderIdOwner ToOwner(SqliteDataReader row) =>
@@ -88,7 +89,7 @@ public sealed class ProviderIdStore : IDisposable
     public string? FindRun(string responseId, ProjectScope scope) => Find(responseId).FirstOrDefault(owner => owner.IsIn(scope))?.RunId;
 
     /// <summary>Stores IDs. A failure is logged instead of thrown, because the answer that holds them has been paid for.</summary>
-    public async Task AddAsync(IReadOnlyList<(string Id, ProviderIdOwner Owner)> ids, byte[]? userHash)
+    public async Task AddAsync(IReadOnlyList<(string Id, ProviderIdOwner Owner)> ids, byte[]? userHash, bool onlyUnowned = false)
     {
         try
         {
@@ -104,6 +105,11 @@ public sealed class ProviderIdStore : IDisposable
             var now = _time.GetUtcNow();
             foreach (var (id, owner) in ids)
             {
+                if (onlyUnowned && (long)file.Scalar($"SELECT count(*) FROM ids {OwnersOfId}", Hash("id", id), Cutoff)! > 0)
+                {
+                    continue;
+                }
+
                 file.Execute(
                     "INSERT OR REPLACE INTO ids VALUES ($0, $1, $2, $3, $4, $5, $6, $7)",
                     Hash("id", id),

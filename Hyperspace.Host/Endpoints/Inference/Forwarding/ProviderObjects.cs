@@ -27,15 +27,23 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
         {
             _named.Add(id);
             var owners = store.Find(id);
-            if (owners.FirstOrDefault(owner => owner.IsIn(scope)) is { } own)
+            if (owners.Where(owner => owner.IsIn(scope)).MaxBy(owner => owner.TaskType == origin.TaskType) is { } own)
             {
+                // Its history would become readable by the tokens that have only the other task type.
+                if (NeedsOwnership(id) && own.TaskType != origin.TaskType && (id == conversationId || (isStored && own.Tokens > 0)))
+                {
+                    throw ModelRequestException.Invalid(
+                        $"The request continues a conversation of another task type. Nothing was sent. Pass the header 'Hyperspace-Task-Type: {own.TaskType}'."
+                    );
+                }
+
                 tokens += isStored ? own.Tokens : 0;
                 if (isStored && own.Tokens > 0)
                 {
                     origin.Include(own);
                 }
             }
-            else if (grant is not null && !grant.Tools.Contains(TokenGrant.ProviderPrefix + id) && (isStored || owners.Count > 0))
+            else if (NeedsOwnership(id) && (isStored || owners.Count > 0))
             {
                 _claimed.Add(owners.Count == 0 && MayClaim(id) ? id : throw Deny(id, id == previousId));
             }
@@ -45,8 +53,21 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
     }
 
     /// <summary>Makes the request's tenant the owner of the granted objects that nobody has used yet.</summary>
-    public Task ClaimAsync() =>
-        _claimed.Count == 0 ? Task.CompletedTask : store.AddAsync([.. _claimed.Select(id => (id, CreateOwner(null, null, 0)))], userHash: null);
+    /// <exception cref="ModelRequestException">A concurrent request has claimed an object first.</exception>
+    public async Task ClaimAsync()
+    {
+        if (_claimed.Count == 0)
+        {
+            return;
+        }
+
+        var claimant = CreateOwner(null, null, 0);
+        await store.AddAsync([.. _claimed.Select(id => (id, claimant))], userHash: null, onlyUnowned: true);
+        if (_claimed.Find(id => !store.Find(id).Any(owner => owner.IsIn(scope) && owner.TaskType == claimant.TaskType)) is { } lost)
+        {
+            throw Deny(lost, isPrevious: false);
+        }
+    }
 
     /// <summary>Records a response's IDs. A response can repeat its request's IDs, which gives no ownership.</summary>
     public Task AddAsync(AnswerObserver answer, string? runId, long estimatedInput)
@@ -76,6 +97,8 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
                     + $"Send the content itself, or ask the operator for a token that was created with --tool {TokenGrant.ProviderPrefix}ID."
             )
         );
+
+    private bool NeedsOwnership(string id) => grant is not null && !grant.Tools.Contains(TokenGrant.ProviderPrefix + id);
 
     private bool MayClaim(string id) =>
         grant!.Tools.Any(entry =>
