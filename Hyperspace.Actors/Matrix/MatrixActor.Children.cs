@@ -78,7 +78,7 @@ internal sealed partial class MatrixActor
                 {
                     var again = new QueryEmbedded(search with { AwaitsEvidence = false });
                     FetchEvidenceAsync([.. hits.Where(hit => hit.Relation == PeerRelation.Stranger).Select(hit => hit.Capability.Id)])
-                        .PipeTo(Self, replyTo, _ => again);
+                        .PipeTo(Self, replyTo, () => again);
                     break;
                 }
 

@@ -81,9 +81,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixMessages.Offered>(OnOffered);
         Receive<MatrixCommands.SetSkills>(OnSetSkills);
         Receive<MatrixMessages.Fetch>(fetch => Fetch(fetch.Capabilities));
-        Receive<MatrixMessages.FetchEvidence>(fetch =>
-            FetchEvidenceAsync(fetch.Capabilities).PipeTo(Sender, Self, hasChanged => new MatrixMessages.EvidenceFetched(hasChanged))
-        );
+        Receive<MatrixMessages.FetchEvidence>(fetch => FetchEvidenceAsync(fetch.Capabilities).PipeTo(Sender, Self, () => new MatrixMessages.EvidenceFetched()));
         Receive<PublicSums>(OnPublicSums);
         Receive<RecordChanges>(changes =>
         {
@@ -265,14 +263,13 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         _services.Exchange.WantAsync(MatrixRecords.Kind, [.. capabilities.Where(capability => _state.Index.GetAudience(capability).IsPublic)]);
 
     // Both reads share one round trip. After the timeout they continue, and serve the next search.
-    private async Task<bool> FetchEvidenceAsync(IReadOnlyList<string> bestFirst)
+    private async Task FetchEvidenceAsync(IReadOnlyList<string> bestFirst)
     {
         var sums = ReadSumsAsync(bestFirst.Take(MatrixExchangeLimits.CandidatesPerSearch));
         var ratings = _services.Trust?.FetchRatingsAsync(bestFirst.Select(CapabilityIndexEviction.GetProvider)) ?? Task.FromResult(false);
         ratings.LogFailure(_log, "fetch ratings");
         var reads = Task.WhenAll(sums, ratings);
         await reads.WaitAsync(MatrixExchangeLimits.ComparisonWait, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return !reads.IsCompletedSuccessfully || (await sums.ConfigureAwait(false)).Count > 0 || await ratings.ConfigureAwait(false);
     }
 
     private void OnPublicSums(PublicSums received)

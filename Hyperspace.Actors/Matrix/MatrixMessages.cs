@@ -25,8 +25,8 @@ internal static class MatrixMessages
     /// <param name="Capabilities">The capability IDs, best first.</param>
     public sealed record FetchEvidence(IReadOnlyList<string> Capabilities);
 
-    /// <summary>A reply that states whether the order of the capabilities may have changed.</summary>
-    public sealed record EvidenceFetched(bool HasChanged);
+    /// <summary>The reply to <see cref="FetchEvidence"/>.</summary>
+    public sealed record EvidenceFetched;
 
     /// <summary>
     /// Requests a search on behalf of a circle member, limited to the capabilities that the member may see. The search must already be validated. The reply

@@ -102,8 +102,10 @@ internal sealed class ToolDiscovery(
             EndTier(DiscoveryTiers.Dht);
         }
 
-        if (best is [{ IsTrusted: false }, ..] && (await Task.WhenAll(early, FetchContendersAsync()).ConfigureAwait(false)).Contains(true))
+        if (best is [{ IsTrusted: false }, ..] && plan.GetContenders(matches).Count > 0)
         {
+            // Another read may have brought the evidence since the last ranking, so an empty read does not confirm that ranking.
+            await Task.WhenAll(early, FetchContendersAsync()).ConfigureAwait(false);
             plan.UpdateReputations();
             matches = await GetMatrixScoresAsync(plan.Query, command.Scope, cancellationToken).ConfigureAwait(false);
             best = plan.GetBestMatches(matches);
@@ -117,7 +119,7 @@ internal sealed class ToolDiscovery(
         var hasNoPeers = peer.Switch.ConnectedPeers.Count + peer.Switch.LimitedPeers.Count == 0;
         return new DiscoveryResult(best, tiers, plan.ExplainEmptyResult(matches, hasNoPeers));
 
-        Task<bool> FetchContendersAsync() =>
+        Task FetchContendersAsync() =>
             FetchEvidenceAsync(plan.GetContenders(matches), command.Timeout - peer.Time.GetElapsedTime(startedAt), cancellationToken);
 
         async Task WaitForToolsAsync(Task responses)
@@ -237,21 +239,20 @@ internal sealed class ToolDiscovery(
     private bool IsEstablished(string provider) =>
         provider == catalog.Self.ToString() || peer.Directory.IsTrusted(provider) || peer.Trust.GetReputation(provider) >= MinEstablishedReputation;
 
-    private async Task<bool> FetchEvidenceAsync(IReadOnlyList<string> contenders, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task FetchEvidenceAsync(IReadOnlyList<string> contenders, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (matrix is null || contenders.Count == 0 || timeout <= TimeSpan.Zero)
         {
-            return false;
+            return;
         }
 
         try
         {
-            var reply = await matrix.AskAsync<object>(new MatrixMessages.FetchEvidence(contenders), timeout, cancellationToken).ConfigureAwait(false);
-            return reply is MatrixMessages.EvidenceFetched { HasChanged: true };
+            await matrix.AskAsync<object>(new MatrixMessages.FetchEvidence(contenders), timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {
-            return false;
+            // The search ranks with the evidence that has arrived.
         }
     }
 
