@@ -22,7 +22,7 @@ internal readonly record struct LimitUsage(decimal Limit, decimal Used, decimal 
     public decimal Payable => Math.Min(Limit - Used, FreeWithOverrun);
 
     public static LimitUsage Of(ScopedToken token) =>
-        new(token.Limit.MicroUnits, token.UsedMicro, token.Reserved.MicroUnits, token.Holds.Sum(hold => (decimal)hold.Value));
+        new(token.CanSpend ? token.Limit.MicroUnits : 0, token.UsedMicro, token.Reserved.MicroUnits, token.Holds.Sum(hold => (decimal)hold.Value));
 
     public LimitUsage Add(LimitUsage other, decimal weight) =>
         new(Limit, Used + (weight * other.Used), Reserved + (weight * other.Reserved), Held + (weight * other.Held));

@@ -145,6 +145,15 @@ public class TokensStateTests
         Assert.Equal(expected, outcome);
     }
 
+    [Theory]
+    [InlineData(TokenScope.Search)]
+    [InlineData(TokenScope.Review)]
+    public void Scope_that_cannot_spend_reserves_nothing(TokenScope scope)
+    {
+        var state = TokensState.Empty.Apply(Key with { Scope = scope });
+        Assert.Equal(ErrorCodes.BudgetExceeded, state.Decide(new ScopedTokenCommand.Reserve(Key.Id, "r", Amount.MicroUsdc(1))).Refusal?.Code);
+    }
+
     [Fact]
     public void Expired_token_frees_its_name_and_slot()
     {
