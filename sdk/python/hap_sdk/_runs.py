@@ -122,7 +122,7 @@ class Run:
     started_at: str = field(default_factory=format_now)
     instructions: Optional[str] = None
     # The further lessons to append to the user's messages, by each message's text.
-    matches: Dict[str, str] = field(default_factory=dict)
+    matches: Dict[str, str] = field(default_factory=lambda: {})
     exposure: Optional[Dict[str, Any]] = None
     is_watched: bool = False
     first_key: int = 0
