@@ -104,11 +104,12 @@ internal sealed partial class SupportModel
         return new { role = "assistant", tool_calls = calls };
     }
 
-    private static string Format(object choice, object? usage = null) =>
+    private static string Format(object choice, object? usage = null, string kind = "chat.completion.chunk") =>
         JsonSerializer.Serialize(
             new
             {
                 id = $"{Guid.NewGuid()}",
+                @object = kind,
                 created = 1,
                 model = "support",
                 choices = new[] { choice },
@@ -158,7 +159,8 @@ internal sealed partial class SupportModel
                         message,
                         finish_reason = finish,
                     },
-                    usage
+                    usage,
+                    "chat.completion"
                 )
             );
             return;
