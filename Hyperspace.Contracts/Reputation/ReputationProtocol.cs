@@ -67,6 +67,9 @@ public static class ReputationCommands
     {
         /// <summary>Whether the provider rejected the call's arguments. A few such calls in a row count neither for nor against the provider.</summary>
         public bool IsRejected { get; init; }
+
+        /// <summary>Whether the call was a task for a worker. Its answer counts only when the caller has rated it.</summary>
+        public bool IsTask { get; init; }
     }
 
     /// <summary>Reports that the caller has judged a run or a task in which it used a provider. Only strangers are affected. No reply is sent.</summary>

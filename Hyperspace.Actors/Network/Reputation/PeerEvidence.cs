@@ -34,6 +34,9 @@ internal sealed record PeerEvidence
     /// </summary>
     public Tally Calls { get; init; }
 
+    /// <summary>The number of <see cref="Calls"/> that are workers' answers to tasks. They lose weight like <see cref="Calls"/>.</summary>
+    public double Answers { get; init; }
+
     /// <summary>The failures in <see cref="Calls"/> that only one audience may learn of, by that audience. They lose weight like <see cref="Calls"/>.</summary>
     public ImmutableSortedDictionary<string, double> ConfidentialFailures { get; init; } =
         ImmutableSortedDictionary.Create<string, double>(StringComparer.Ordinal);
@@ -98,6 +101,20 @@ internal sealed record PeerEvidence
 
         var key = audience.CircleId ?? Audience.Private.Value;
         return next with { ConfidentialFailures = ConfidentialFailures.SetItem(key, ConfidentialFailures.GetValueOrDefault(key) + Math.Min(count, Calls.For)) };
+    }
+
+    /// <summary>Returns a view in which a worker's answer counts as it was rated. An unrated answer says nothing about quality, and only offsets an error.</summary>
+    /// <param name="outcomes">The answers that were rated right, and the attempts that failed or were rated wrong.</param>
+    /// <param name="recentlyWrong">The number of wrong answers among the latest ratings.</param>
+    public PeerEvidence WithRatedAnswers(Tally outcomes, double recentlyWrong)
+    {
+        const double RoundingError = 1e-6;
+        var against = Math.Max(Calls.Against, Math.Min(outcomes.Against, Calls.Count));
+        var wrong = Math.Max(recentlyWrong, outcomes.Against - Calls.Against + ConfidentialFailures.Values.Sum());
+        var unrated = Math.Max(0, Answers - outcomes.For - wrong);
+        var right = Calls.Count - against - unrated;
+        var offset = Math.Clamp(outcomes.Against - wrong, 0, unrated);
+        return this with { Calls = new Tally(right > RoundingError ? right : 0, Math.Max(0, against - offset)) };
     }
 
     /// <summary>Returns <see cref="Calls"/> without the calls whose judgement an audience must not learn of.</summary>

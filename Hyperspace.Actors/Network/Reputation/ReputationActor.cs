@@ -233,7 +233,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         _exchange.Follow(Ratings.Kind, provider);
         _currentTrust.FetchRatingsAsync([provider]).LogFailure(Log, "fetch ratings");
-        var counted = calls.Where(call => !call.IsRejected || _state.GetEvidence(provider).ExcessRejections > 0);
+        var counted = calls.Where(call => !call.IsTask && (!call.IsRejected || _state.GetEvidence(provider).ExcessRejections > 0));
         var shareable = counted.Where(call => call.Receipt is { } held && (_share != ShareMode.None || !held.Audience.IsPublic)).ToList();
         if (shareable.Count == 0 || !_autoRatingLimiter.TryTake(provider, shareable[0].At))
         {

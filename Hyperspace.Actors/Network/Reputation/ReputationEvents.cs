@@ -27,6 +27,9 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
 {
     /// <summary>Whether the provider rejected the call's arguments.</summary>
     public bool IsRejected { get; init; }
+
+    /// <inheritdoc cref="ReputationCommands.CallCompleted.IsTask"/>
+    public bool IsTask { get; init; }
 }
 
 /// <summary>An event that turns some of a provider's answered calls into failures, because their run failed. A count of 0 ends a series of such runs.</summary>

@@ -56,10 +56,12 @@ internal static class ReputationJournal
                     SessionId = e.Receipt?.SessionId ?? "",
                     Audience = e.Receipt?.Audience.Value ?? "",
                     Rejected = e.IsRejected,
+                    IsTask = e.IsTask,
                 },
                 m => new CallRecorded(m.PeerId, m.Ok, m.Paid, FromTicks(m.AtTicks), m.Receipt.IsEmpty ? null : ReadReceipt(m.Receipt, m.SessionId, m.Audience))
                 {
                     IsRejected = m.Rejected,
+                    IsTask = m.IsTask,
                 }
             )
             .Map<AnswersJudgedWrong, AnswersJudgedWrongV1>("reputation-wrong-answers:1")

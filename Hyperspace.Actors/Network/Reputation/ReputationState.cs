@@ -141,6 +141,7 @@ internal sealed class ReputationState
         )
         {
             IsRejected = command.IsRejected,
+            IsTask = command.IsTask,
         };
     }
 
@@ -283,29 +284,22 @@ internal sealed class ReputationState
     /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
     public ReputationState WithRestoredPeer(string peerId, PeerEvidence record) => With(peerId, _ => record);
 
-    /// <summary>Returns a view of the state in which the answers that this peer judged wrong count as failed calls.</summary>
+    /// <summary>Returns a view of the state in which workers' answers count only as this peer has rated them.</summary>
     public ReputationState WithJudgements(OutcomeLog outcomes)
     {
-        var failuresByPeer =
-            from history in outcomes.List(OutcomeKind.Worker)
-            from day in history.Days
-            where history.Reporter == Self && day.Result == OutcomeResult.Failed
-            let peerId = history.Subject.Split('/')[0]
-            let age = TimeSpan.FromDays(outcomes.Today.DayNumber - day.Day.DayNumber)
-            group day.Count * EvidenceDecay.GetFactor(age) by peerId;
-
+        var byPeer = outcomes.List(OutcomeKind.Worker).Where(history => history.Reporter == Self).ToLookup(history => history.Subject.Split('/')[0]);
         var state = this;
-        foreach (var failures in failuresByPeer)
+        foreach (var peerId in _peers.Where(peer => peer.Value.Answers > 0 || byPeer.Contains(peer.Key)).Select(peer => peer.Key))
         {
-            var calls = GetEvidence(failures.Key).Calls;
-            var against = Math.Min(failures.Sum(), calls.Count);
-            if (against > calls.Against)
-            {
-                state = state.With(failures.Key, evidence => evidence with { Calls = new Tally(calls.Count - against, against) });
-            }
+            var days = byPeer[peerId].SelectMany(history => history.Days).ToLookup(day => day.Result, day => day.Count * GetWeight(day.Day));
+            var wrong = byPeer[peerId].SelectMany(history => history.Judgements).Where(rating => Outcome.ResultOf(rating.Score) == OutcomeResult.Failed);
+            var rated = new Tally(days[OutcomeResult.Succeeded].Sum(), days[OutcomeResult.Failed].Sum());
+            state = state.With(peerId, evidence => evidence.WithRatedAnswers(rated, wrong.Sum(rating => GetWeight(rating.Day))));
         }
 
         return state;
+
+        double GetWeight(DateOnly day) => EvidenceDecay.GetFactor(TimeSpan.FromDays(outcomes.Today.DayNumber - day.DayNumber));
     }
 
     /// <summary>Returns the state without the ratings from the circle records whose IDs match a predicate.</summary>
@@ -336,6 +330,7 @@ internal sealed class ReputationState
                 Calls = (p.Calls * decay) + (call.IsRejected ? default : Tally.FromOutcome(call.Ok)),
                 ConfidentialFailures = p.ConfidentialFailures.SetItems(p.ConfidentialFailures.Select(f => KeyValuePair.Create(f.Key, f.Value * decay))),
                 Rejections = Math.Max(0, (p.Rejections * decay) + rejection - offset),
+                Answers = (p.Answers * decay) + (call is { IsTask: true, Ok: true } ? 1 : 0),
                 CallsUpdatedAt = call.At,
                 PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
             }

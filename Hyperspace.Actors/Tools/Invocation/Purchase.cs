@@ -38,6 +38,9 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     /// <summary>Whether a call may go to another process of the seller's cluster. A granted slot is held by the leader.</summary>
     public bool FollowsReferrals { get; init; }
 
+    /// <inheritdoc cref="ReputationCommands.CallCompleted.IsTask"/>
+    public bool IsTask { get; init; }
+
     /// <summary>The voucher and the channel opening to send with the request, or null if the purchase is free.</summary>
     public VoucherSigned? First { get; private set; }
 
@@ -271,7 +274,9 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         }
 
         var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
-        services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId) { IsRejected = isRejected });
+        services.ReportToReputation(
+            new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId) { IsRejected = isRejected, IsTask = IsTask }
+        );
     }
 
     /// <summary>Returns whether an error counts against the seller's reputation.</summary>

@@ -10,6 +10,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -92,6 +93,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             var purchase = new Purchase(Services, provider, price.Amount.Currency, Reservation, isStream: tool is { Streams: true })
             {
                 FollowsReferrals = Turn is { IsGranted: false },
+                IsTask = Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) || tool?.Capabilities.Contains(WorkerTags.Agent) == true,
             };
             var opening = price.Amount.IsZero ? Reservation.OpenAsync() : Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString());
             var refusal = await opening.ConfigureAwait(false);
