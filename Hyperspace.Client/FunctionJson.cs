@@ -48,7 +48,7 @@ internal static class FunctionJson
     public static Api.ToolRespond ToFailure(string callId, Exception? error) =>
         error is HyperspaceException
             ? new(callId, Error: error.Message[..Math.Min(error.Message.Length, MaxErrorLength)], Rejected: true)
-            : new(callId, Error: UnexpectedError);
+            : new(callId, Error: UnexpectedError, Exception: error is null ? null : Api.HandlerFault.From(error));
 
     /// <summary>Returns a result that consists of files as MCP content blocks, or null for any other result.</summary>
     private static JsonArray? ToBlocks(object? result) =>

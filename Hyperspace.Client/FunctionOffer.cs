@@ -209,8 +209,7 @@ public sealed class FunctionOffer : IAsyncDisposable
         }
         catch (Exception e) when (!canceled.IsCancellationRequested)
         {
-            // An unexpected exception can contain secrets, so it stays on this machine.
-            await Console.Error.WriteLineAsync($"Tool {ToolId} failed: {e}").ConfigureAwait(false);
+            await Console.Error.WriteLineAsync($"Tool {ToolId} failed in call {call.CallId}: {e}").ConfigureAwait(false);
             return FunctionJson.ToFailure(call.CallId, e);
         }
     }

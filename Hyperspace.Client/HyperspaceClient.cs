@@ -221,6 +221,12 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     {
         var terms = new ToolServe(name, description, InputSchema: default, price, AtOnce: atOnce, Audience: audience);
         var offer = await FunctionOffer.StartAsync(this, function, terms, cancellationToken).ConfigureAwait(false);
+        foreach (var replaced in _offers.Keys.Where(earlier => earlier.ToolId == offer.ToolId))
+        {
+            // Its running calls finish in the background.
+            _ = replaced.DisposeAsync().AsTask();
+        }
+
         _offers.TryAdd(offer, true);
         _ = offer.Completion.ContinueWith(ended => _offers.TryRemove(offer, out _), TaskScheduler.Default);
         return offer;

@@ -411,7 +411,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         )
         {
             _isAwaited = isAwaited;
-            workers.Tell(new TaskMessages.Awaited(session, _id, isAwaited), ActorRefs.NoSender);
+            workers.Tell(new WorkerCommands.Awaited(session, _id, isAwaited), ActorRefs.NoSender);
         }
     }
 

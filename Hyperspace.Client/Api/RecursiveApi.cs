@@ -34,6 +34,10 @@ namespace Hyperspace.Client.Api;
 /// </param>
 /// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
+/// <param name="HandlerSessionId">
+/// The sessionId of the task whose handler waits for this call. The SDKs set it. The handler's slot is free meanwhile, and that session pays if the call names
+/// neither a session nor a budget.
+/// </param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
     [MaxLength(1_048_576)] JsonElement Task,
@@ -47,7 +51,8 @@ public sealed record RecursiveRun(
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
     [MaxLength(64)] string? Audience = null,
     [Range(0.0, 1.0)] double? Reward = null,
-    [MaxLength(4096)] string? Folder = null
+    [MaxLength(4096)] string? Folder = null,
+    [MaxLength(128)] string? HandlerSessionId = null
 ) : IRequest<TaskResult>;
 
 /// <summary>
@@ -100,14 +105,18 @@ public sealed record RecursiveAnswer(
 /// </param>
 /// <param name="TimeoutMs">The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.</param>
 /// <param name="Wait">Whether to wait until the new task ends or has an open question.</param>
-[Method("recursive.resume", Allow.Agent, ResultText.HasOrigin)]
+[Method("recursive.resume", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveResume(
     [MaxLength(64)] string TaskId,
     [MaxLength(128)] string? SessionId = null,
     BudgetTerms? Budget = null,
     [Range(1, 604_800_000)] int? TimeoutMs = null,
     bool Wait = true
-) : IRequest<TaskResult>;
+) : IRequest<TaskResult>
+{
+    // The dashboard spends only what the task was already allowed.
+    Allow? IRequest.Restriction => Budget is null && SessionId is null ? null : Allow.Agent;
+}
 
 /// <summary>Lists this peer's tasks, newest first.</summary>
 /// <param name="SessionId">Returns only tasks from this session.</param>
@@ -182,8 +191,25 @@ public sealed record RecursiveComplete(
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Error">The reason for the failure. The task's caller receives this text.</param>
 /// <param name="Rejected">Whether the task's input is at fault. The caller then does not try the step again.</param>
+/// <param name="Exception">The unexpected exception that ended the handler, if any.</param>
 [Method("recursive.fail", Allow.Provider, ResultText.Trusted)]
-public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error, bool Rejected = false) : IRequest<NotedTask>;
+public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error, bool Rejected = false, HandlerFault? Exception = null)
+    : IRequest<NotedTask>;
+
+/// <summary>
+/// An unexpected exception in a handler. The peer logs it. A trusted caller receives its redacted type and message, and a stranger receives nothing of it.
+/// </summary>
+/// <param name="Type">The exception's type, such as KeyError.</param>
+/// <param name="Message">The exception's message.</param>
+/// <param name="Stack">The stack trace, which only the peer's log receives.</param>
+public sealed record HandlerFault([MaxLength(256)] string Type, [MaxLength(2_048)] string Message, [MaxLength(16_384)] string? Stack = null)
+{
+    /// <summary>Describes an exception within the limits of the API.</summary>
+    public static HandlerFault From(Exception error) =>
+        new(Truncate(error.GetType().Name, 256), Truncate(error.Message, 2_048), Truncate(error.ToString(), 16_384));
+
+    private static string Truncate(string text, int length) => text[..Math.Min(text.Length, length)];
+}
 
 /// <summary>A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents.</summary>
 /// <param name="Steps">The steps of the plan.</param>

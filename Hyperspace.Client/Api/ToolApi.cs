@@ -113,13 +113,15 @@ public sealed record DrainedConnection(int Unfinished);
 /// <param name="Error">The reason for a failure, which the caller receives. Omit it if the call succeeded.</param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
 /// <param name="Rejected">Whether the error is the fault of the request, such as an unknown order number, and no failure of the tool.</param>
+/// <param name="Exception">The unexpected exception that ended the function, if any.</param>
 [Method("tool.respond", Allow.Provider, ResultText.Trusted)]
 public sealed record ToolRespond(
     [MaxLength(64)] string CallId,
     [MaxLength(4_194_304)] JsonElement? Output = null,
     [MaxLength(2_048)] string? Error = null,
     [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null,
-    bool Rejected = false
+    bool Rejected = false,
+    HandlerFault? Exception = null
 ) : IRequest<AnsweredCall>;
 
 /// <summary>Confirms the receipt of a call's result.</summary>

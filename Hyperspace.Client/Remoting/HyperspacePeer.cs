@@ -9,12 +9,20 @@ namespace Hyperspace.Client.Remoting;
 /// <param name="connection">The actor in the connection's own actor system.</param>
 public sealed class HyperspacePeer(IActorRef connection) : UntypedActor
 {
+    private readonly Dictionary<string, ActorOffer> _offers = [];
+
     /// <inheritdoc/>
     protected override void OnReceive(object message)
     {
         if (message is OfferActor.Start offer)
         {
             Context.ActorOf(Props.Create(() => new OfferActor(connection, offer)));
+        }
+        else if (message is OfferActor.Registered { Offer: var registered })
+        {
+            // The running work of a replaced actor finishes in the background.
+            _ = _offers.GetValueOrDefault(registered.ToolId)?.DisposeAsync().AsTask();
+            _offers[registered.ToolId] = registered;
         }
         else if (message is OfferActor.Drain)
         {

@@ -69,7 +69,12 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
                 Cancel(id: null);
                 var offer = item.Read<ToolOffer>();
                 _connectionId = offer.ConnectionId;
-                _offer.Started.TrySetResult(new ActorOffer(offer, Self, _ended.Task));
+                var handle = new ActorOffer(offer, Self, _ended.Task);
+                if (_offer.Started.TrySetResult(handle))
+                {
+                    Context.Parent.Tell(new Registered(handle));
+                }
+
                 break;
             case "tool.request":
                 var call = item.Read<AssignedCall>();
@@ -157,6 +162,9 @@ internal sealed class OfferActor : ReceiveActor, IWithTimers
 
     /// <summary>Ends an offer after its running work. The <see cref="HyperspacePeer"/> actor passes it to all offers, and replies when they end.</summary>
     public sealed record Drain(TimeSpan Timeout) : INoSerializationVerificationNeeded;
+
+    /// <summary>Reports an offer's first registration, which replaces this node's earlier offer of the name.</summary>
+    public sealed record Registered(ActorOffer Offer) : INoSerializationVerificationNeeded;
 
     private sealed record CheckDrain : INoSerializationVerificationNeeded;
 

@@ -39,7 +39,7 @@ public static class PeerExtensions
     /// </summary>
     /// <remarks>
     /// Each call is one <typeparamref name="TMessage"/>. Reply to its sender with a string, a <see cref="ResultFile"/> or data. A <see cref="Status.Failure"/>
-    /// refunds the caller, who sees the exception's message only for a <see cref="HyperspaceException"/>. The sender terminates when the call ends, so
+    /// refunds the caller. A stranger sees the exception's message only for a <see cref="HyperspaceException"/>. The sender terminates when the call ends, so
     /// watch it to learn of a cancellation or a deadline.
     /// </remarks>
     /// <typeparam name="TMessage">The actor's message type, whose properties become the tool's parameters.</typeparam>

@@ -69,14 +69,21 @@ internal sealed class ReplyActor(IActorRef connection, IActorRef actor, ReplyAct
     {
         if (error is not HyperspaceException)
         {
-            _log.Error(error, "The offered actor {0} failed.", actor.Path);
+            _log.Error(error, "The offered actor {0} failed in {1}.", actor.Path, job.Id);
         }
 
         _hasFailed = true;
         var failure = FunctionJson.ToFailure(job.Id, error);
 
         // A result that could not be delivered is no fault of the request.
-        Respond(job.IsTask ? new RecursiveFail(job.Id, failure.Error!) : failure with { Rejected = failure.Rejected && _response is null });
+        Respond(
+            job.IsTask
+                ? new RecursiveFail(job.Id, failure.Error!, failure.Rejected && _response is null, failure.Exception)
+                : failure with
+                {
+                    Rejected = failure.Rejected && _response is null,
+                }
+        );
     }
 
     // The constructor of a message and the properties of a result are the application's code.

@@ -74,6 +74,9 @@ public static class WorkerCommands
         public bool IsReplaced { get; init; }
     }
 
+    /// <summary>Reports whether the handler with a session waits for a task, and therefore frees its slot. A token reports only for its own handlers.</summary>
+    public sealed record Awaited(SessionId Session, TaskId Task, bool IsRunning, string? TokenId = null);
+
     /// <summary>Lists the sessions of the tasks on which a provider token is working. Replies with <see cref="LentSessions"/>.</summary>
     public sealed record ListSessions(string TokenId);
 
@@ -90,6 +93,12 @@ public static class WorkerCommands
     /// <param name="Error">The error message, or null if the task succeeded.</param>
     public sealed record Complete(string WorkId, string? Output, string? Error)
     {
+        /// <summary>The type and message of the handler's unexpected exception, or null. Strangers never receive them.</summary>
+        public string? Exception { get; init; }
+
+        /// <summary>The exception's stack trace, which is only logged.</summary>
+        public string? Stack { get; init; }
+
         /// <summary>Whether the error is the fault of the request.</summary>
         public bool IsRejected { get; init; }
 

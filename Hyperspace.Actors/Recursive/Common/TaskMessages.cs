@@ -1,4 +1,3 @@
-using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Common;
@@ -20,7 +19,4 @@ internal static class TaskMessages
     /// <param name="Peer">The id of the worker's peer.</param>
     /// <param name="Progress">A short description of the progress.</param>
     public sealed record Progressed(TaskId TaskId, string StepId, string Peer, string Progress) : ITaskMessage;
-
-    /// <summary>Reports whether a task is running in a session, so that a handler with that session frees its slot. No reply is sent.</summary>
-    public sealed record Awaited(SessionId Session, TaskId Task, bool IsRunning);
 }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Listing;
@@ -55,7 +56,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         _random = random;
         Receive<WorkerCommands.Serve>(Serve);
         Receive<Registered>(OnRegistered);
-        Receive<TaskMessages.Awaited>(OnAwaited);
+        Receive<WorkerCommands.Awaited>(OnAwaited);
         Receive<ProgressDue>(_ => ReportAwaiting());
         Receive<WorkerCommands.Assign>(Assign);
         Receive<WorkerCommands.ListSessions>(list => Sender.Tell(new LentSessions(_state.ListSessions(list.TokenId))));
@@ -254,7 +255,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    private void OnAwaited(TaskMessages.Awaited task)
+    private void OnAwaited(WorkerCommands.Awaited task)
     {
         var earlier = _state.Subtasks;
         _state = _state.Apply(task);
@@ -391,7 +392,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         if (_state.Find(complete.WorkId, complete.TokenId) is { } work)
         {
             // A result that cannot be delivered fails the call, so that the caller is refunded immediately.
-            var done = new TaskDone(complete.Output, complete.Error) { Blocks = complete.Blocks, IsRejected = complete.IsRejected };
+            var done = new TaskDone(complete.Output, ReportFailure(work, complete)) { Blocks = complete.Blocks, IsRejected = complete.IsRejected };
             var undeliverable = done.Error is null ? AgentRunner.ToResult(done).Error : null;
             Sender.Tell(undeliverable is null ? new WorkAcknowledged(complete.WorkId) : ErrorText.Parse(undeliverable));
             _state = _state.Complete(work.Id);
@@ -401,6 +402,26 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         {
             Sender.Tell(NotFound(complete.WorkId));
         }
+    }
+
+    /// <summary>Logs a handler's exception, and returns the error that the caller may read.</summary>
+    private string? ReportFailure(Work work, WorkerCommands.Complete complete)
+    {
+        if (complete is not { Error: { } error, Exception: { } thrown })
+        {
+            return complete.Error;
+        }
+
+        const int MaxIdLength = 200;
+        var origin = WorkerInput.ParseOrigin(work.Request.Origin);
+        var subject = origin is { Task: { } task } ? UntrustedText.ToLine($"{task}, step {origin.Step}", MaxIdLength) : "a call";
+
+        // The indentation keeps a caller's text in the message from forging a log entry.
+        var details = Redactor.Apply($"{thrown}\n{complete.Stack}".TrimEnd(), Audience.Private).ReplaceLineEndings("\n    ");
+        _log.Warning("The handler of '{0}' failed in {1} ({2}): {3}", WorkerQueues.GetToolName(work.Request.TaskType), subject, work.Id, details);
+        return _services.Directory.IsTrusted(work.Request.Peer)
+            ? $"{error} {Redactor.Apply(thrown, Audience.Public)} (For the stack, run 'hyperspace logs' at the provider.)"
+            : error;
     }
 
     /// <summary>Cancels a work item. The caller is charged if an agent has already started the work, unless a trusted caller replaced it.</summary>

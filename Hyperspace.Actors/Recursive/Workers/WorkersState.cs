@@ -80,10 +80,11 @@ internal sealed record WorkersState
         select work;
 
     /// <summary>Records the start or end of a task. A task outside the sessions of work items is ignored.</summary>
-    public WorkersState Apply(TaskMessages.Awaited task)
+    public WorkersState Apply(WorkerCommands.Awaited task)
     {
         var known = Subtasks.GetValueOrDefault(task.Session, []);
-        var isSubtask = task.IsRunning && WorkItems.Values.Any(work => work.Session?.SessionId == task.Session);
+        var isSubtask =
+            task.IsRunning && WorkItems.Values.Any(work => work.Session?.SessionId == task.Session && (task.TokenId ?? work.TokenId) == work.TokenId);
         var running = isSubtask ? known.Add(task.Task) : known.Remove(task.Task);
         return this with { Subtasks = running.IsEmpty ? Subtasks.Remove(task.Session) : Subtasks.SetItem(task.Session, running) };
     }

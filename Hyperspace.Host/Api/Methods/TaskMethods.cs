@@ -186,6 +186,11 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private async Task<Dto.TaskResult> RunAsync(Dto.RecursiveRun request, INotificationSink? client, CancellationToken cancellationToken)
     {
+        if (request is { HandlerSessionId: { } handler, SessionId: null, Budget: null })
+        {
+            request = request with { SessionId = handler };
+        }
+
         string? currency = null;
         if (request.SessionId is { } id)
         {
@@ -212,12 +217,28 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         };
         var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key, actors.Scope)) : system.NewTaskId();
         var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
-        if (request.Wait)
+        return ToApi(request.Wait ? await WaitInHandlerAsync(request, task, client, cancellationToken) : task);
+    }
+
+    // A task in the handler's own session frees the slot by itself.
+    private async Task<TaskView> WaitInHandlerAsync(Dto.RecursiveRun request, TaskView task, INotificationSink? client, CancellationToken cancellationToken)
+    {
+        if (request.HandlerSessionId is not { } handler || handler == request.SessionId)
         {
-            task = await WaitAsync(task, client, cancellationToken);
+            return await WaitAsync(task, client, cancellationToken);
         }
 
-        return ToApi(task);
+        var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);
+        var awaited = new WorkerCommands.Awaited(new(handler), task.Id, IsRunning: true, actors.Scope.TokenId);
+        workers.Tell(awaited, ActorRefs.NoSender);
+        try
+        {
+            return await WaitAsync(task, client, cancellationToken);
+        }
+        finally
+        {
+            workers.Tell(awaited with { IsRunning = false }, ActorRefs.NoSender);
+        }
     }
 
     private async Task<Dto.TaskResult> GetAsync(Dto.RecursiveGet request, INotificationSink? client, CancellationToken cancellationToken)

@@ -38,14 +38,20 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
                     new Dto.NotedTask(
-                        await ReportAsync(CreateResult(request.TaskId, output: null, request.Error, blocks: null) with { IsRejected = request.Rejected }, ct)
+                        await ReportAsync(
+                            CreateResult(request.TaskId, output: null, request.Error, blocks: null, request.Exception) with
+                            {
+                                IsRejected = request.Rejected,
+                            },
+                            ct
+                        )
                     )
             ),
             ApiMethod.Create<Dto.ToolServe, Dto.ToolOffer>(ServeToolAsync),
             ApiMethod.Create(
                 async (Dto.ToolRespond request, CancellationToken ct) =>
                 {
-                    var result = CreateResult(request.CallId, request.Output?.GetRawText() ?? "\"\"", request.Error, request.Blocks);
+                    var result = CreateResult(request.CallId, request.Output?.GetRawText() ?? "\"\"", request.Error, request.Blocks, request.Exception);
                     return new Dto.AnsweredCall(await ReportAsync(result with { IsRejected = request.Rejected }, ct));
                 }
             ),
@@ -129,8 +135,20 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         return new((await actors.AskAsync<ActorKeys.Workers, WorkerDrained>(drain, drain.Timeout + RegistrationTimeout, cancellationToken)).Unfinished);
     }
 
-    private static WorkerCommands.Complete CreateResult(string id, string? output, string? error, IReadOnlyList<JsonElement>? blocks) =>
-        new(id, output, error) { Blocks = [.. (blocks ?? []).Select(block => block.GetRawText())], TokenId = TokenId };
+    private static WorkerCommands.Complete CreateResult(
+        string id,
+        string? output,
+        string? error,
+        IReadOnlyList<JsonElement>? blocks,
+        Dto.HandlerFault? fault = null
+    ) =>
+        new(id, output, error)
+        {
+            Exception = fault is null ? null : $"{fault.Type}: {fault.Message}",
+            Stack = fault?.Stack,
+            Blocks = [.. (blocks ?? []).Select(block => block.GetRawText())],
+            TokenId = TokenId,
+        };
 
     private async Task<string> ReportAsync(object report, CancellationToken cancellationToken) =>
         (await actors.AskAsync<ActorKeys.Workers, WorkAcknowledged>(report, cancellationToken: cancellationToken)).WorkId;

@@ -15,8 +15,8 @@ namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>
 /// The <c>hyperspace task serve</c> command, which executes tasks with an external program. The program reads the task as one line of JSON from stdin and
-/// writes the result to stdout. If the exit code is not zero, the task fails. The caller receives only the exit code, because stderr can
-/// contain secrets. The program shares this command's stderr.
+/// writes the result to stdout. If the exit code is not zero, the task fails. The peer treats the end of stderr like a handler's
+/// exception. The program shares this command's stderr.
 /// </summary>
 internal static class ServeCommand
 {
@@ -64,6 +64,7 @@ internal static class ServeCommand
     {
         var start = new ProcessStartInfo(program[0], program[1..])
         {
+            RedirectStandardError = true,
             Environment = { ["HYPERSPACE_SESSION"] = task.SessionId, ["HYPERSPACE_LESSONS"] = string.Join('\n', task.Lessons ?? []) },
         };
         ProgramResult run;
@@ -89,7 +90,7 @@ internal static class ServeCommand
 
         if (run.ExitCode != 0)
         {
-            return (result, $"The program exited with code {run.ExitCode}.");
+            throw new ProgramFailedException(run);
         }
 
         if (!Utf8.IsValid(run.Output))

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -10,6 +11,9 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>A program's exit code and stdout. The output is null if the program was killed for printing too much.</summary>
 internal sealed record ProgramResult(int ExitCode, byte[]? Output)
 {
+    /// <summary>The end of stderr, if the caller redirected it.</summary>
+    public string Errors { get; init; } = "";
+
     /// <summary>The output as UTF-8 text, without trailing whitespace.</summary>
     public string Text => Encoding.UTF8.GetString(Output ?? []).TrimStart('\uFEFF').TrimEnd();
 }
@@ -19,6 +23,8 @@ internal static class ChildProgram
 {
     /// <summary>The maximum size of a program's stdout, which must fit in an API request.</summary>
     public const int MaxOutputBytes = ApiLimits.MaxRequestBytes - 1024;
+
+    private const int MaxErrorLength = 8_000;
 
     private static readonly TimeSpan OutputGracePeriod = TimeSpan.FromSeconds(2);
 
@@ -32,6 +38,8 @@ internal static class ChildProgram
         using var killOnCancel = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
         using var stdout = process.StandardOutput;
         var output = ReadOutputAsync(process);
+        var errors = new StringBuilder();
+        var copying = start.RedirectStandardError ? CopyErrorsAsync(process.StandardError, errors) : Task.CompletedTask;
         try
         {
             await process.StandardInput.WriteLineAsync(input);
@@ -43,7 +51,31 @@ internal static class ChildProgram
         }
 
         await process.WaitForExitAsync(CancellationToken.None);
-        return new ProgramResult(process.ExitCode, await output);
+        var result = new ProgramResult(process.ExitCode, await output);
+        if (result.ExitCode != 0)
+        {
+            await copying.WaitAsync(OutputGracePeriod, RealTime.Clock, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        lock (errors)
+        {
+            return result with { Errors = errors.ToString().Trim() };
+        }
+    }
+
+    private static async Task CopyErrorsAsync(StreamReader stderr, StringBuilder end)
+    {
+        using var reader = stderr;
+        var buffer = new char[MaxErrorLength];
+        while (await reader.ReadAsync(buffer) is > 0 and var count)
+        {
+            lock (end)
+            {
+                end.Append(buffer, 0, count).Remove(0, Math.Max(0, end.Length - MaxErrorLength));
+            }
+
+            await Terminal.Error.WriteAsync(buffer, 0, count);
+        }
     }
 
     /// <summary>
@@ -85,6 +117,25 @@ internal static class ChildProgram
         {
             await process.WaitForExitAsync(CancellationToken.None);
             await Task.Delay(OutputGracePeriod, RealTime.Clock, CancellationToken.None);
+        }
+    }
+}
+
+/// <summary>Reports a worker program's nonzero exit code.</summary>
+internal sealed class ProgramFailedException(ProgramResult run) : Exception($"The program exited with code {run.ExitCode}.")
+{
+    private const int MaxLineLength = 1_000;
+
+    /// <summary>The end of stderr, or null if it is empty. The message is the last line that names an error, or else the last line.</summary>
+    public HandlerFault? Fault
+    {
+        get
+        {
+            var lines = run.Errors.Split('\n');
+            var line = lines.LastOrDefault(line =>
+                line.Contains("Error: ", StringComparison.Ordinal) || line.Contains("Exception: ", StringComparison.Ordinal)
+            );
+            return run.Errors.Length == 0 ? null : new("stderr", Truncation.ToLength((line ?? lines[^1]).Trim(), MaxLineLength), run.Errors);
         }
     }
 }

@@ -126,11 +126,11 @@ internal sealed class TaskWorker(
 
         try
         {
-            var (output, error) = await RunProgramAsync(task, cancellation.Token);
+            var (output, error, fault) = await RunProgramAsync(task, cancellation.Token);
             if (!cancellation.IsCancellationRequested)
             {
                 await log.WriteLineAsync($"{id}: {(error is null ? "done" : Print.EscapeLine(error))}");
-                await SubmitResultAsync(id, output, error, cancellationToken);
+                await SubmitResultAsync(id, output, error, fault, cancellationToken);
             }
         }
         catch (Exception e) when (e is CommandException or OperationCanceledException)
@@ -143,23 +143,27 @@ internal sealed class TaskWorker(
         }
     }
 
-    private async Task<(JsonNode? Output, string? Error)> RunProgramAsync(AssignedTask task, CancellationToken cancellationToken)
+    private async Task<(JsonNode? Output, string? Error, HandlerFault? Fault)> RunProgramAsync(AssignedTask task, CancellationToken cancellationToken)
     {
         try
         {
-            return await execute(task, cancellationToken);
+            var (output, error) = await execute(task, cancellationToken);
+            return (output, error, null);
+        }
+        catch (ProgramFailedException e)
+        {
+            return (null, e.Message, e.Fault);
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
-            // The message can contain local paths, so the caller receives only the exception's type.
             await log.WriteLineAsync($"{task.TaskId}: {Print.EscapeLine(e.Message)}");
-            return (null, $"The worker failed to run the task ({e.GetType().Name}).");
+            return (null, "The worker failed with an unexpected error.", HandlerFault.From(e));
         }
     }
 
-    private async Task SubmitResultAsync(string id, JsonNode? output, string? error, CancellationToken cancellationToken)
+    private async Task SubmitResultAsync(string id, JsonNode? output, string? error, HandlerFault? fault, CancellationToken cancellationToken)
     {
-        IRequest<NotedTask> result = error is null ? new RecursiveComplete(id, Values.ToElement(output)) : new RecursiveFail(id, error);
+        IRequest<NotedTask> result = error is null ? new RecursiveComplete(id, Values.ToElement(output)) : new RecursiveFail(id, error, Exception: fault);
         while (true)
         {
             try
@@ -176,7 +180,7 @@ internal sealed class TaskWorker(
             {
                 // Otherwise the caller would wait for the task's timeout.
                 await log.WriteLineAsync($"{id}: {Print.EscapeLine(e.Message)}");
-                await SubmitResultAsync(id, null, "The program's output was rejected as invalid.", cancellationToken);
+                await SubmitResultAsync(id, null, "The program's output was rejected as invalid.", fault: null, cancellationToken);
                 return;
             }
         }

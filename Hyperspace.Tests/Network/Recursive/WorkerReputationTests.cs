@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Recursive;
 

@@ -27,15 +27,26 @@ public sealed class ProxyTests : IClassFixture<PeerProcessFixture>, IDisposable
     public void Dispose() => _proxy.Dispose();
 
     [Fact]
-    public async Task Task_serve_bypasses_the_proxy_and_keeps_the_stderr_of_its_program_from_the_caller()
+    public async Task Task_serve_bypasses_the_proxy_and_reports_only_the_error_line_of_its_programs_stderr()
     {
-        using var serve = Cli.Start(_environment, "task", "serve", "crash", "--data", _peer.DataDirectory, "--", "sh", "-c", "echo hunter2 >&2; exit 3");
+        using var serve = Cli.Start(
+            _environment,
+            "task",
+            "serve",
+            "crash",
+            "--data",
+            _peer.DataDirectory,
+            "--",
+            "sh",
+            "-c",
+            "(echo hunter2; echo KeyError: total; echo bye) >&2; exit 3"
+        );
         try
         {
             Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
             using var api = ApiClient.ForDataDirectory(_peer.DataDirectory);
             var task = (await api.CallAsync("recursive.run", new JsonObject { ["task"] = "x", ["taskType"] = "crash" }))!;
-            Assert.Contains("exited with code 3", task["error"]!.GetValue<string>(), StringComparison.Ordinal);
+            Assert.Contains("exited with code 3. stderr: KeyError: total", task["error"]!.GetValue<string>(), StringComparison.Ordinal);
             Assert.DoesNotContain("hunter2", task.ToJsonString(), StringComparison.Ordinal);
             Assert.Equal("hunter2", await serve.StandardError.ReadLineAsync());
             Assert.False(_proxy.Pending());

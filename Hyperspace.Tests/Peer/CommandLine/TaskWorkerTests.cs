@@ -13,9 +13,9 @@ public sealed class TaskWorkerTests(PeerProcessFixture peer) : IClassFixture<Pee
     [Theory]
     [InlineData("broken")]
     [InlineData("canceled")]
-    public async Task Exception_fails_the_task_and_only_the_workers_log_has_its_message(string taskType)
+    public async Task Exception_fails_the_task_and_the_caller_reads_it_without_credentials(string taskType)
     {
-        const string Secret = "hunter2";
+        const string Secret = "sk-proj-4fT9xQ2mL8vB7nK1cR5dW3yZ6hJ0aS";
         Exception failure = taskType == "canceled" ? new OperationCanceledException(Secret) : new IOException(Secret);
         await using var log = new StringWriter();
         using var stop = new CancellationTokenSource();

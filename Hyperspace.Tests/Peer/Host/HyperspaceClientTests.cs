@@ -90,16 +90,18 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     }
 
     [Fact]
-    public async Task Offered_function_returns_a_file_and_reveals_only_deliberate_errors()
+    public async Task Offered_function_returns_a_file_and_distinguishes_deliberate_errors()
     {
         await using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory });
+        await using var replaced = await hyperspace.OfferAsync("print", "Prints a report.", () => "outdated");
         await using var offer = await hyperspace.OfferAsync("print", "Prints a report.", PrintAsync);
+        await replaced.Completion.WaitAsync(HangGuard.Timeout);
         var file = Assert.Single(ResultFile.FromBlocks((await hyperspace.CallToolAsync(offer.ToolId, new { name = "a b.pdf" })).Blocks));
         Assert.Equal(("a b.pdf", "application/pdf", "%PDF"), (file.Name, file.MimeType, System.Text.Encoding.UTF8.GetString(file.Data!)));
         var refused = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "" }));
         Assert.Equal(("TOOL_FAILED", "Name the file."), (refused.Code, refused.Message));
         var failed = await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallToolAsync(offer.ToolId, new { name = "crash" }));
-        Assert.EndsWith("The function failed with an unexpected error.", failed.Message, StringComparison.Ordinal);
+        Assert.Matches(@"The function failed with an unexpected error\. \w+Exception: ", failed.Message);
 
         static async Task<ResultFile> PrintAsync(string name, CancellationToken cancellationToken)
         {

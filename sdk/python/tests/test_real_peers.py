@@ -222,8 +222,17 @@ class RealPeers(TwoPeers):
             self.assertIn("'nothing' has no numbers.", failed.error or "")
             with self.assertLogs("hap_sdk") as logs:
                 crashed = self.peer.recursive.run({"numbers": ["text"]}, task_type="sum", budget=0.5)
-            self.assertIn("unexpected error", crashed.error or "")
+            self.assertIn("unexpected error. TypeError: unsupported operand", crashed.error or "")
             self.assertIn("TypeError", logs.output[0])
+
+    def test_name_served_again_gets_the_new_handler_which_can_delegate_to_its_only_slot(self) -> None:
+        def run(left: int) -> Any:
+            return self.provider.recursive.run({"left": left}, task_type="countdown", timeout_ms=60_000).output
+
+        old = self.provider.recursive.serve("countdown", lambda task: "outdated")
+        with self.provider.recursive.serve("countdown", lambda task: run(task.data.left - 1) if task.data.left else "zero"):
+            old.wait()
+            self.assertEqual("zero", run(2))
 
     def test_cancelled_call_stops_the_function_and_is_refunded(self) -> None:
         async def refunds(peer: HAPClient) -> int:

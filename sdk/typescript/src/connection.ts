@@ -56,8 +56,8 @@ export class Connection {
 
   #runTask({ taskType, sessionId, wait }: Partial<RecursiveRunParams>, { signal }: CallOptions, send: () => Promise<unknown>): Promise<unknown> {
     // A subtask must not wait behind the task whose handler awaits it.
-    if (!(this.#transport instanceof HttpsTransport)) return this.#limiter.run(`${taskType} ${sessionId} ${wait}`, signal, send)
-    return /^ses_(task|work)_/.test(sessionId ?? '') ? send() : this.#remoteTasks.run('', signal, send)
+    if (!(this.#transport instanceof HttpsTransport)) return this.#limiter.run(`${taskType} ${handlerSessionId ?? sessionId} ${wait}`, signal, send)
+    return /^ses_(task|work)_/.test(handlerSessionId ?? sessionId ?? '') ? send() : this.#remoteTasks.run('', signal, send)
   }
 
   /** Sends a task, and warns if it has no worker. One task is watched on behalf of all that need the same workers. */

@@ -1,4 +1,4 @@
-import { folderOf } from '#node'
+import { AsyncLocalStorage, folderOf, hasAsyncContext } from '#node'
 import {
   type Api,
   type BudgetTerms,
@@ -31,7 +31,7 @@ import { type OfferOptions, type ToolFunction, toolService } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
 import { type Offer, Server, type Service } from './serving.js'
 import { type LiveSession, Sessions } from './sessions.js'
-import { type RecursiveApi, taskService } from './tasks.js'
+import { type DoTask, type RecursiveApi, taskService } from './tasks.js'
 import { type PeerOptions, withEnvironment } from './transport.js'
 
 type Named<Path extends string, Node = Api> = Path extends `${infer Head}.${infer Rest}`
@@ -144,6 +144,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly #connection: Connection
   readonly #sessions: Sessions
   readonly #offers = new Set<Offer>()
+  readonly #handler = hasAsyncContext ? new AsyncLocalStorage<{ handlerSessionId?: string }>() : undefined
   #defaultSession: Promise<Session> | undefined
   // Cloudflare Workers generate no random values while a module loads.
   #sessionKey: string | undefined
@@ -175,7 +176,11 @@ export class Hyperspace implements AsyncDisposable {
     this.wallet = api.wallet
     this.gossip = { publish: api.gossip.publish, subscribe: (topic, options) => this.#subscribe(topic, options) }
     this.matrix = { ...api.matrix, ...this.#matrix() }
-    this.recursive = { ...api.recursive, serve: (taskType, work, options) => this.#serve(taskService(this.#connection, taskType, work, options), options) }
+    this.recursive = {
+      ...api.recursive,
+      run: (params, options) => api.recursive.run(params?.wait === false ? params : { ...this.#handler?.getStore(), ...params }, options),
+      serve: (taskType, work, options) => this.#serve(taskService(this.#connection, taskType, this.#inContext(work), options), options),
+    }
     this.state = { ...api.state, ...this.#state() }
     this.tool = {
       ...api.tool,
@@ -320,8 +325,22 @@ export class Hyperspace implements AsyncDisposable {
     yield* this.#connection.stream('gossip.subscribe', { topic }, options) as AsyncGenerator<GossipMessage, void>
   }
 
+  /** Lets the tasks that a handler delegates name its running task. */
+  #inContext(work: DoTask): DoTask {
+    return async task => {
+      const context: { handlerSessionId?: string } = { handlerSessionId: task.sessionId }
+      try {
+        return await (this.#handler ? this.#handler.run(context, work, task) : work(task))
+      } finally {
+        // The handler's timers can outlive its task.
+        delete context.handlerSessionId
+      }
+    }
+  }
+
   async #serve(service: Service, { signal }: CallOptions = {}): Promise<Offer> {
     signal?.throwIfAborted()
+    const earlier = [...this.#offers]
     const close = () => void server.close()
     const server: Server = new Server(this.#connection, service, () => {
       signal?.removeEventListener('abort', close)
@@ -330,6 +349,8 @@ export class Hyperspace implements AsyncDisposable {
     signal?.addEventListener('abort', close)
     this.#offers.add(server)
     await server.started
+    // The running work of a replaced handler finishes in the background.
+    for (const offer of earlier) if (offer.id === server.id) void offer.close({ timeoutMs: Infinity })
     return server
   }
 }

@@ -3,3 +3,4 @@ export { AsyncLocalStorage } from 'node:async_hooks'
 export { inspect } from 'node:util'
 export { LocalTransport } from './local.js'
 export { folderOf } from './peer.js'
+export const hasAsyncContext: boolean = true

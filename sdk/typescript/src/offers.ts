@@ -4,7 +4,7 @@ import type { Service } from './serving.js'
 
 /**
  * A function that implements a tool. Returns a string, JSON data, a file (`File`, `Blob`, `Uint8Array`), a `URL`, or an array of files and strings.
- * If the function throws, the caller is refunded and receives only the message of a `TaskError`. `signal` is aborted when the peer stops waiting.
+ * If the function throws, the caller is refunded. A stranger receives only a `TaskError`. `signal` is aborted when the peer stops waiting.
  */
 export type ToolFunction<Params> = (params: Params, call: { signal: AbortSignal }) => unknown
 

@@ -1,4 +1,5 @@
-import type { ToolOffer } from './api.js'
+import { inspect } from '#node'
+import type { HandlerFault, ToolOffer } from './api.js'
 import { type Connection, type Message, delay } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
 import { blocksOf } from './files.js'
@@ -8,12 +9,14 @@ const defaultDrainMs = 25_000
 const maxDrainMs = 600_000
 const drainMarginMs = 2000
 const maxErrorLength = 2000
+const maxTypeLength = 200
+const maxStackLength = 16_000
 const maxUnsentResults = 100
 // The peer closes the connection on a larger request, which would look like an outage.
 const maxResultBytes = 4 * 1024 * 1024 - 1024
 const finalCodes = ['UNAUTHORIZED', 'OPERATION_DENIED', 'INVALID_PARAMS', 'CONFLICT']
 
-/** An offered function or a worker. It shares the work with others of the same name, and reconnects if the peer restarts. `await using` closes it. */
+/** An offered function or a worker. It shares the work with other clients' offers of its name, and reconnects if the peer restarts. `await using` closes it. */
 export interface Offer extends AsyncDisposable {
   /** The tool ID, in the form PEER/NAME. */
   readonly id: string
@@ -41,7 +44,7 @@ export interface Service {
 interface Work {
   readonly id: string
   readonly stop: AbortController
-  result?: { output: unknown; blocks?: object[] } | { error: string; rejected?: true }
+  result?: { output: unknown; blocks?: object[] } | { error: string; rejected?: true; exception?: HandlerFault }
   sending?: Promise<void>
 }
 
@@ -144,10 +147,9 @@ export class Server implements Offer {
       const blocks = await blocksOf(output)
       work.result = blocks ? { output: '', blocks } : { output }
     } catch (error) {
-      // An unexpected error can contain secrets, so it stays on this machine.
-      if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed:`, error)
+      if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, error)
       if (error instanceof TaskError) work.result = { ...failureOf(error), rejected: true }
-      else work.result = { error: `The ${this.#servesCalls ? 'function' : 'worker'} failed with an unexpected error.` }
+      else work.result = { error: `The ${this.#servesCalls ? 'function' : 'worker'} failed with an unexpected error.`, exception: faultOf(error) }
     }
     if (!signal.aborted) work.sending = this.#send(work)
   }
@@ -185,6 +187,14 @@ export class Server implements Offer {
   #dropAll(): void {
     for (const id of this.#running.keys()) this.#drop(id)
   }
+}
+
+/** Describes an exception for the peer, which decides who may read it. */
+function faultOf(error: unknown): HandlerFault {
+  // Encoding replaces half of a surrogate pair, which the peer would reject.
+  const truncate = (text: unknown, length: number) => new TextDecoder().decode(new TextEncoder().encode(String(text).slice(0, length)))
+  const { name, message } = error instanceof Error ? error : { name: typeof error, message: inspect(error) }
+  return { type: truncate(name, maxTypeLength), message: truncate(message, maxErrorLength), stack: truncate(Object(error).stack ?? '', maxStackLength) }
 }
 
 function failureOf(error: unknown): { error: string } {

@@ -15,7 +15,7 @@ export interface Task extends AssignedTask {
 
 /**
  * A task handler. Returns a string, JSON data, a question, a file, a `URL`, or an array of files and strings. If the handler throws, the task fails and the
- * caller is refunded. A `TaskError` rejects the input: the caller receives its message, and does not try again. Other errors are printed locally.
+ * caller is refunded. A `TaskError` rejects the input: the caller receives its message, and does not try again. Other errors reach the peer's log.
  */
 export type DoTask = (task: Task) => unknown
 

@@ -4,6 +4,8 @@ import type { Transport } from './transport.js'
 
 export const inspect = String
 
+export const hasAsyncContext = false
+
 export const folderOf = (): undefined => undefined
 
 export class AsyncLocalStorage {

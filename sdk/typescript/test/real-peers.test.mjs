@@ -73,7 +73,16 @@ test('a worker is paid for a completed task, and a thrown error fails the task',
   const failed = await caller.recursive.run({ task: 'nothing', taskType: 'sum', budget: 0.5 })
   assert.deepEqual([failed.status, failed.spent], ['failed', 0])
   assert.match(failed.error, /'nothing' has no numbers/)
-  assert.match((await caller.recursive.run({ task: { numbers: [] }, taskType: 'sum', budget: 0.5 })).error, /failed with an unexpected error/)
+  assert.match((await caller.recursive.run({ task: { numbers: [] }, taskType: 'sum', budget: 0.5 })).error, /failed with an unexpected error. TypeError: Reduce/)
+  await serving.close()
+})
+
+test('a name that is served again gets the new handler, which can delegate to its only slot', { skip }, async () => {
+  const old = await worker.recursive.serve('countdown', () => 'outdated')
+  const run = async (left, budget) => (await worker.recursive.run({ task: { left }, taskType: 'countdown', budget, timeoutMs: 60_000 })).output
+  const serving = await worker.recursive.serve('countdown', ({ data: { left } }) => (left ? run(left - 1, left === 1 ? 0.1 : undefined) : 'zero'))
+  await old.closed
+  assert.equal(await run(2), 'zero')
   await serving.close()
 })
 
