@@ -104,7 +104,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     loop,
     CompareCommand.Create(json, seconds),
     FleetCommand.Create(json),
-    ScriptCommand.Create("Jobs", "Time jobs with more work than workers, beside BullMQ.", json),
+    ServiceCommands.CreateJobs(json),
     ScriptCommand.Create("Gateway", "Measure the model gateway, and replay recorded exchanges through it.", json),
     FootprintCommand.Create(json),
     SpeedCommand.Create(json),

@@ -104,7 +104,7 @@ public static class MicropaymentsExtensions
                         resolver.GetService<TimeProvider>(),
                         static () => RandomNumberGenerator.GetBytes(32),
                         quotas.Spending,
-                        payee => escrows.All.Count > 0 && options.Deposits.PerSellerMicro > 0 && quotas.IsStranger(payee),
+                        payee => escrows.All.Count > 0 && options.Deposits.PerSellerMicro != 0 && quotas.IsStranger(payee),
                         quotas.IsStranger
                     );
                     var chains = resolver.GetService<IChains>();

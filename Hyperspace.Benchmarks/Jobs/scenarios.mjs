@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { funded } from './funded.mjs'
 import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
 
 const price = 0.001
@@ -190,6 +191,8 @@ export const scenarios = {
     })
     return { ...result, note: `${large.toFixed(1)} ms at 1,000 steps, ${small.toFixed(1)} ms at 8`, target: { value: large / small, max: 1.5, unit: '×' } }
   },
+
+  funded: bed => funded(bed, { batch, connect, runTask }),
 
   'calls-500': calls(500),
   'calls-fallback': calls(200, { fallback: 'convert a document' }),

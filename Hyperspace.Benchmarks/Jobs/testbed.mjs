@@ -94,6 +94,11 @@ export class Testbed {
     peer.id = (await until(`${peer.name} to start`, () => peer.api.node.info({}, { signal: AbortSignal.timeout(500) }))).peerId
   }
 
+  /** Runs a command for a peer, as its owner at a terminal would. */
+  command({ data }, ...args) {
+    return this.#run(this.#options.program, [...args, '--data', data], { env: { HYPERSPACE_APPROVE: '1' } })
+  }
+
   /** Starts a peer of two processes on a new PostgreSQL server. */
   async startCluster() {
     const env = { HYPERSPACE_DATABASE: await this.#startPostgres(), HYPERSPACE_CLUSTER: 'jobs' }

@@ -5,14 +5,25 @@ using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Services;
 
-/// <summary>The <c>sessions</c> and <c>deployments</c> commands, which pass their arguments to the Node.js programs in this folder.</summary>
+/// <summary>The <c>jobs</c>, <c>sessions</c> and <c>deployments</c> commands, which pass their arguments to Node.js programs.</summary>
 internal static class ServiceCommands
 {
     public static Command CreateSessions(Option<bool> json) =>
-        Create("sessions", "Measure bursts, long sessions and large results beside an older build.", json, arguments => RunAsync("sessions.mjs", arguments));
+        Create("sessions", "Measure bursts, long sessions and large results beside an older build.", json, arguments =>
+            RunAsync("Services/sessions.mjs", arguments)
+        );
 
     public static Command CreateDeployments(Option<bool> json) =>
-        Create("deployments", "Buy from services that are redeployed, then pay the debts on a local chain.", json, RunOnChainAsync);
+        Create("deployments", "Buy from services that are redeployed, then pay the debts on a local chain.", json, arguments =>
+            RunOnChainAsync("Services/deployments.mjs", arguments)
+        );
+
+    public static Command CreateJobs(Option<bool> json) =>
+        Create("jobs", "Time jobs with more work than workers, beside BullMQ.", json, arguments =>
+            arguments.Contains("funded") || (arguments.Any() && !arguments.Contains("--only"))
+                ? RunOnChainAsync("Jobs/main.mjs", arguments)
+                : RunAsync("Jobs/main.mjs", arguments)
+        );
 
     private static Command Create(string name, string description, Option<bool> json, Func<IEnumerable<string>, Task<int>> run)
     {
@@ -21,7 +32,7 @@ internal static class ServiceCommands
         return command;
     }
 
-    private static async Task<int> RunOnChainAsync(IEnumerable<string> arguments)
+    private static async Task<int> RunOnChainAsync(string script, IEnumerable<string> arguments)
     {
         if (await NpmFolder.InstallAsync("mcp") is { } missing)
         {
@@ -32,18 +43,19 @@ internal static class ServiceCommands
         await using var chain = await LocalChain.StartBaseAsync();
         await using var facilitator = await Facilitator.StartAsync(chain);
         return await RunAsync(
-            "deployments.mjs",
+            script,
             arguments,
             ("CHAINS", chain.BaseChainsFile(facilitator.Url)),
             ("CHAIN_URL", chain.Options.RpcUrl.ToString()),
             ("CHAIN_TOKEN", $"0x{Convert.ToHexStringLower(chain.Options.Token.Address.Span)}"),
+            ("FACILITATOR_URL", facilitator.Url.ToString()),
             ("MCP_FOLDER", NpmFolder.PathOf("mcp"))
         );
     }
 
     private static async Task<int> RunAsync(string script, IEnumerable<string> arguments, params (string Name, string Value)[] variables)
     {
-        var start = new ProcessStartInfo("node", [Repository.PathOf($"Hyperspace.Benchmarks/Services/{script}"), .. arguments]);
+        var start = new ProcessStartInfo("node", [Repository.PathOf($"Hyperspace.Benchmarks/{script}"), .. arguments]);
         Array.ForEach(variables, variable => start.Environment[variable.Name] = variable.Value);
         using var node = Process.Start(start)!;
         await node.WaitForExitAsync();

@@ -141,7 +141,10 @@ internal static class ChannelLimits
     /// <summary>The number of a stream's vouchers that a first deposit covers. Half of them must last until a top-up is final.</summary>
     public const ulong VouchersPerDeposit = 100;
 
-    /// <summary>The unspent balance after a top-up, as a multiple of the amount that the channel has paid.</summary>
+    /// <summary>The number of sellers whose full deposits add up to the daily limit, unless --deposit-per-seller is set.</summary>
+    public const ulong SellersPerDailyLimit = 5;
+
+    /// <summary>The unspent balance after a deposit, as a multiple of the channel's earlier and waiting payments.</summary>
     public const ulong DepositGrowth = 8;
 
     /// <summary>The time after a failed deposit during which a payer uses credit instead.</summary>

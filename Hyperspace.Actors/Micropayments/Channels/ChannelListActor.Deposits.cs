@@ -7,13 +7,13 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>This peer's escrow deposits. A cluster has one channel list, so the total limit holds across its processes.</content>
 internal sealed partial class ChannelListActor
 {
-    private void RegisterDepositHandlers(ulong limitMicro)
+    private void RegisterDepositHandlers(ulong limitMicro, ulong aheadLimitMicro)
     {
         Recover<ChannelListEvents.DepositReserved>(e => _state = _state.Apply(e));
         Command<DepositCommands.Report>(report => RecordDeposit(report, new ChannelListed(report.ChannelKey.ToString())));
         Command<DepositCommands.Reserve>(reserve =>
         {
-            var (granted, refusal) = _state.Decide(reserve, limitMicro);
+            var (granted, refusal) = _state.Decide(reserve, limitMicro, aheadLimitMicro);
             if (granted is null)
             {
                 Sender.Tell(refusal);

@@ -55,7 +55,7 @@ internal sealed partial class ChannelListActor : JournaledActor
             }
         });
         RegisterCreditHandlers();
-        RegisterDepositHandlers(options.Deposits.TotalMicro);
+        RegisterDepositHandlers(options.Deposits.TotalMicro ?? (2 * options.DailyLimitMicro), options.Deposits.TotalMicro ?? options.DailyLimitMicro);
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 

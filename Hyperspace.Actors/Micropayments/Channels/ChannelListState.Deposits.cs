@@ -16,13 +16,15 @@ internal sealed partial record ChannelListState
 
     /// <summary>
     /// Reserves the largest deposit that the total deposit limit and the wallet's balance allow. Returns the reservation as a report, or a refusal.
+    /// Beyond a total of <paramref name="aheadLimitMicro"/>, a deposit covers only the payment that waits for it.
     /// </summary>
-    public (DepositCommands.Report? Granted, Refusal? Refusal) Decide(DepositCommands.Reserve reserve, ulong limitMicro)
+    public (DepositCommands.Report? Granted, Refusal? Refusal) Decide(DepositCommands.Reserve reserve, ulong limitMicro, ulong aheadLimitMicro = ulong.MaxValue)
     {
         var reserved = SumOthers(Deposits) + reserve.UnspentMicro;
         var room = limitMicro - Math.Min(reserved, limitMicro);
         var balance = reserve.BalanceMicro - Math.Min(SumOthers(PendingDeposits), reserve.BalanceMicro);
-        var amount = Math.Min(reserve.MaxMicro, Math.Min(room, balance));
+        var wanted = Math.Min(reserve.MaxMicro, Math.Max(reserve.MinMicro, aheadLimitMicro - Math.Min(reserved, aheadLimitMicro)));
+        var amount = Math.Min(wanted, Math.Min(room, balance));
         if (amount >= reserve.MinMicro)
         {
             return (new DepositCommands.Report(reserve.ChannelKey, reserve.UnspentMicro + amount, amount), null);

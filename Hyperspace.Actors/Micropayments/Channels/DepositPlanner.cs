@@ -34,7 +34,7 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
     /// <summary>Plans the automatic deposit for a payment, and reserves it within the total limit.</summary>
     public async Task<Reply<DepositPlan>> PlanAsync(PayerChannelState state, ChannelTermsReply offers, ulong priceMicro, ulong targetMicro)
     {
-        var limit = payer.Options.Deposits.PerSellerMicro;
+        var limit = payer.Options.GetSellerLimitMicro(priceMicro);
         if (priceMicro > limit)
         {
             return Refuse(

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Evm;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -67,11 +68,21 @@ internal static class PayerDepositRules
         return isUnchanged ? new PayerChannelEvents.TopUpBegun(state.DepositMicro + plan.AmountMicro, validBefore) : null;
     }
 
+    /// <summary>Returns the maximum unspent balance with one seller, for payments of a price.</summary>
+    public static ulong GetSellerLimitMicro(this PeerOptions options, ulong priceMicro) =>
+        options.Deposits.PerSellerMicro ?? Math.Max(priceMicro, options.DailyLimitMicro / ChannelLimits.SellersPerDailyLimit);
+
     /// <summary>Returns the unspent balance that an automatic deposit aims for. It starts at a multiple of the price and grows with use.</summary>
-    public static ulong GetTargetMicro(this PayerChannelState state, ulong priceMicro, bool isStream, ulong limitMicro)
+    /// <param name="state">The channel.</param>
+    /// <param name="priceMicro">The price of the payment that needs the deposit.</param>
+    /// <param name="isStream">Whether the payment is one of a stream's vouchers.</param>
+    /// <param name="limitMicro">The result of <see cref="GetSellerLimitMicro"/>.</param>
+    /// <param name="waitingMicro">The sum of the payments that wait behind this one.</param>
+    public static ulong GetTargetMicro(this PayerChannelState state, ulong priceMicro, bool isStream, ulong limitMicro, ulong waitingMicro = 0)
     {
-        var initial = Math.Max(priceMicro * (isStream ? ChannelLimits.VouchersPerDeposit : ChannelLimits.CallsPerDeposit), ChannelLimits.MinRelayedMicro);
-        return Math.Min(Math.Max(initial, (state.AcceptedMicro + state.InFlightMicro) * ChannelLimits.DepositGrowth), limitMicro);
+        var ahead = priceMicro * (isStream ? ChannelLimits.VouchersPerDeposit : ChannelLimits.CallsPerDeposit);
+        var initial = Math.Max(ahead, ChannelLimits.MinRelayedMicro);
+        return Math.Min(Math.Max(initial, (state.AcceptedMicro + state.InFlightMicro + waitingMicro) * ChannelLimits.DepositGrowth), limitMicro);
     }
 
     /// <summary>Returns whether half of an escrow deposit is used, or the rest does not cover a price, and a top-up is worth a transaction.</summary>

@@ -99,7 +99,7 @@ internal sealed class PayerDeposits(PayerMachine machine)
     /// <summary>Starts a top-up in the background if the deposit runs low, so that later payments do not wait for the chain.</summary>
     public void TopUpAhead(ulong priceMicro, bool isStream)
     {
-        if (State.IsRunningLow(priceMicro, isStream, Context.Options.Deposits.PerSellerMicro) && !IsBusy && machine.Clock >= _nextCheck && IsAutomatic)
+        if (State.IsRunningLow(priceMicro, isStream, Context.Options.GetSellerLimitMicro(priceMicro)) && !IsBusy && machine.Clock >= _nextCheck && IsAutomatic)
         {
             _ = FundAsync(priceMicro, isStream);
         }
@@ -314,7 +314,7 @@ internal sealed class PayerDeposits(PayerMachine machine)
             return null;
         }
 
-        var target = state.GetTargetMicro(priceMicro, isStream, Context.Options.Deposits.PerSellerMicro);
+        var target = state.GetTargetMicro(priceMicro, isStream, Context.Options.GetSellerLimitMicro(priceMicro), machine.Vouchers.WaitingMicro);
         var planned = await machine.RunAsync(new PayerEffect.Plan(state, offers, priceMicro, target));
         if (planned is not DepositPlan plan)
         {

@@ -13,6 +13,13 @@ internal sealed class PayerVouchers(PayerMachine machine)
     /// <summary>The number of queued payments.</summary>
     public int Count => _queue.Count;
 
+    /// <summary>The sum of the payments behind the first one that may cause a deposit, up to the daily limit.</summary>
+    public ulong WaitingMicro =>
+        _queue
+            .Skip(1)
+            .Where(payment => payment.Pay is { IsFromToken: false, IsDepositOnly: false })
+            .Aggregate(0UL, (sum, payment) => Math.Min(sum + payment.Pay.Price.MicroUnits, Context.Options.DailyLimitMicro));
+
     /// <summary>The payee's latest report, which is used only for the payments that are queued when it arrives.</summary>
     public CreditReport? Credit { get; set; }
 

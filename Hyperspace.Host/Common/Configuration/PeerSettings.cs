@@ -210,17 +210,17 @@ internal static class PeerSettings
         ),
         Define(
             "deposit-per-seller",
-            Usdc,
-            "1",
-            "The maximum unspent deposit, in USDC, with one seller. 0 disables automatic deposits",
+            UsdcOrAuto(1_000_000),
+            Auto,
+            "The maximum unspent deposit, in USDC, with one seller. 0 disables automatic deposits. 'auto' is a fifth of the daily limit, or one price",
             (o, v) => o with { Deposits = o.Deposits with { PerSellerMicro = v } },
             shared: o => o.Deposits.PerSellerMicro
         ),
         Define(
             "deposit-total",
-            Usdc,
-            "5",
-            "The maximum unspent deposits, in USDC, with all sellers together",
+            UsdcOrAuto(5_000_000),
+            Auto,
+            "The maximum unspent deposits, in USDC, with all sellers together. 'auto' is the daily limit, and as much again for waiting payments",
             (o, v) => o with { Deposits = o.Deposits with { TotalMicro = v } },
             shared: o => o.Deposits.TotalMicro
         ),

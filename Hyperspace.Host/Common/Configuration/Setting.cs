@@ -79,7 +79,7 @@ internal sealed record Setting(string Name, SettingType Type, string Default, st
 
     /// <summary>Returns whether a value is known to disclose or spend less than another.</summary>
     /// <exception cref="CommandException">A value is invalid.</exception>
-    public bool IsStricter(SettingValue value, SettingValue other) => Type.Rank is { } rank && rank(value) < rank(other);
+    public bool IsStricter(SettingValue value, SettingValue other) => value.Text != SettingTypes.Auto && Type.Rank is { } rank && rank(value) < rank(other);
 
     /// <summary>Returns whether replacing <paramref name="current"/> with a value might disclose or spend more.</summary>
     /// <exception cref="CommandException">A value is invalid.</exception>

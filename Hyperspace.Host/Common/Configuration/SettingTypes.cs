@@ -14,6 +14,7 @@ internal static class SettingTypes
 {
     public const long Megabyte = 1_000_000;
     public const string Off = "off";
+    public const string Auto = "auto";
     private const string Unlimited = "unlimited";
     private const int MaxStripeIdLength = 512;
     private const int MaxClusterNameLength = 64;
@@ -44,6 +45,12 @@ internal static class SettingTypes
             v => Amount.TryParse(v.Text, Currency.Usdc, out var amount, out var error) ? amount.MicroUnits : throw v.Error(error),
             micro => (micro / 1_000_000m).ToString(CultureInfo.InvariantCulture)
         ).RankedBy(micro => micro);
+
+    /// <summary>An amount of USDC, or null for a limit that follows another setting. Only amounts below its usual value count as stricter.</summary>
+    public static SettingType<ulong?> UsdcOrAuto(ulong usualMicro) =>
+        new SettingType<ulong?>(v => v.Text == Auto ? null : Usdc.Parse(v), micro => micro is { } set ? Usdc.Format!(set) : Auto).RankedBy(micro =>
+            micro ?? usualMicro
+        );
 
     /// <summary>A size with a unit, parsed to bytes.</summary>
     public static SettingType<long> Size { get; } = new SettingType<long>(ParseSize, FormatSize).RankedBy(bytes => bytes);

@@ -70,7 +70,7 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
         await token.CallAsync(invoke).ErrorCodeAsync();
         await token.CallAsync(invoke).ErrorCodeAsync();
         invoke = invoke with { SessionId = (await token.CallAsync(new Client.Api.StateBegin(1m))).Id };
-        await AssertNoDepositAsync(FundsMicro - Small.PerSellerMicro, "a token cannot make");
+        await AssertNoDepositAsync(FundsMicro - Small.PerSellerMicro!.Value, "a token cannot make");
         Assert.True((await GetChannelsAsync(buyer))[^1] is { OnChain: true, Phase: ChannelPhase.Open });
         Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
 

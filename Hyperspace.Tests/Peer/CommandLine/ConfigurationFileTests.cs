@@ -36,7 +36,7 @@ public sealed class ConfigurationFileTests : IDisposable
         var (peer, port) = Settings.For(parsed).Read();
         Assert.Equal((PeerProfile.Light, 2_500_000UL, true, 2, 7600), (peer.Profile, peer.MaxCreditMicro, peer.UsesMdns, peer.Listen.Count, port));
         Assert.Equal((20_000_000UL, 500_000UL, 0UL), (peer.DailyLimitMicro, peer.StrangerCreditMicro, peer.StrangerCalls));
-        Assert.Equal((250_000UL, 2_000_000UL), (peer.Deposits.PerSellerMicro, peer.Deposits.TotalMicro));
+        Assert.Equal((250_000UL, 2_000_000UL), (peer.Deposits.PerSellerMicro!.Value, peer.Deposits.TotalMicro!.Value));
         Assert.Equal((TimeSpan.FromMinutes(10), TimeSpan.FromHours(12)), (peer.Deposits.IdleTimeout, peer.Deposits.MaxWithdrawDelay));
         Assert.Equal((true, 500_000UL), (peer.Models.AllowsStrangers, peer.Models.MaxPriceMicro));
         Assert.Equal((7, 400), (peer.Retention.Traces.Days, peer.Retention.Ledger.Days));

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Chain;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
@@ -47,6 +48,33 @@ public class DepositRulesTests
             state = state.WithPending(report).Apply(state.Decide(report)!);
             return report.PendingMicro;
         }
+    }
+
+    [Theory]
+    [InlineData(null, 1_000, 0, 20_000)]
+    [InlineData(null, 1_000, 9_000, 72_000)]
+    [InlineData(null, 500_000, 0, 2_000_000)]
+    [InlineData(null, 9_000_000, 0, 9_000_000)]
+    [InlineData(700_000UL, 500_000, 500_000, 700_000)]
+    public void Deposit_follows_the_waiting_payments_within_the_sellers_limit(ulong? perSeller, ulong price, ulong waiting, ulong expected)
+    {
+        var options = new PeerOptions
+        {
+            DataDirectory = "",
+            DailyLimitMicro = 10_000_000,
+            Deposits = new() { PerSellerMicro = perSeller },
+        };
+        Assert.Equal(expected, new PayerChannelState(ChannelPair.Key).GetTargetMicro(price, isStream: false, options.GetSellerLimitMicro(price), waiting));
+    }
+
+    [Theory]
+    [InlineData(0, 100UL)]
+    [InlineData(100, 10UL)]
+    [InlineData(195, null)]
+    public void Waiting_payment_is_funded_after_other_sellers_have_used_the_limit_for_deposits_ahead(ulong locked, ulong? granted)
+    {
+        var state = new ChannelListState().Apply(new ChannelListEvents.DepositReserved(new ChannelKey("other", Currency.Usdc), locked));
+        Assert.Equal(granted, state.Decide(new(ChannelPair.Key, 0, 10, 100, 1_000), limitMicro: 200, aheadLimitMicro: 100).Granted?.PendingMicro);
     }
 
     [Fact]
