@@ -129,9 +129,6 @@ public static class RpcMethods
     /// <summary>Bids on an offered task. Unary: <c>TaskBid</c> → empty.</summary>
     public const string TaskBid = "task.bid";
 
-    /// <summary>Reports progress on a task. Unary: <c>TaskProgress</c> → empty.</summary>
-    public const string TaskProgress = "task.progress";
-
     /// <summary>Checks that a worker's peer is alive while it runs a step. Unary: empty → empty.</summary>
     public const string TaskHeartbeat = "task.heartbeat";
 

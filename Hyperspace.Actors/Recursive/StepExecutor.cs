@@ -6,6 +6,7 @@ using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -188,7 +189,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
         using var held = turn ?? await workers.ResumeAsync(worker).ConfigureAwait(false);
-        using var progressSubscription = workers.SubscribeToProgress(state.Begun.Id, worker);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), timeout)
         {
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
@@ -200,7 +200,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
         };
-        var reply = await services.AskAsync<ActorKeys.Tools, InvocationResult>(invoke, timeout + GracePeriod).ConfigureAwait(false);
+        var reply = await services
+            .AskAsync<ActorKeys.Tools, InvocationResult>(Observe(invoke, state.Begun.Id, step.Step.Id), timeout + GracePeriod)
+            .ConfigureAwait(false);
         held?.End(StepRetryPolicy.GetTurnOutcome(reply));
 
         return reply;
@@ -347,6 +349,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var parameters = step.Step.Kind == StepKind.Tool ? input : WorkerInput.CreateParameters(tool.Definition.InputSchema, input, CreateOrigin(state, step));
         return new Assignment(new StepRouted(tool.Id, parameters, tool.Definition.Price), turn);
     }
+
+    private InvokeWithProgress Observe(ToolCommands.Invoke invoke, TaskId task, string stepId) => new(invoke, progress =>
+        {
+            var text = progress.Message ?? FormattableString.Invariant($"{progress.Progress}/{progress.Total}").TrimEnd('/');
+            services
+                .Registry.Get<ActorKeys.Tasks>()
+                .Tell(new TaskMessages.Progressed(task, stepId, invoke.ToolId.Value.Split('/')[0], text), ActorRefs.NoSender);
+        });
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
 

@@ -169,7 +169,7 @@ public sealed record RecursiveServe(
 
 /// <summary>Reports progress on a task assigned to you.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
-/// <param name="Progress">A one-sentence progress message.</param>
+/// <param name="Progress">A one-sentence progress message. The caller receives its first 200 characters.</param>
 [Method("recursive.progress", Allow.Provider, ResultText.Trusted), Repeatable]
 public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Progress) : IRequest<NotedTask>;
 

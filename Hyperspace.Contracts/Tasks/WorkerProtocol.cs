@@ -61,6 +61,9 @@ public static class WorkerCommands
         /// <summary>If the message answers a worker's question, the task ID that came with that question. Otherwise null.</summary>
         public string? ReplyTo { get; init; }
 
+        /// <summary>Receives the worker's progress messages, or null. The callback must not block.</summary>
+        public Action<string>? OnProgress { get; init; }
+
         /// <summary>The task's W3C Trace Context traceparent, or null if the task is not traced.</summary>
         public string? Traceparent { get; init; }
     }

@@ -24,8 +24,7 @@ internal static class MessageSummaries
                 or RpcMethods.MemoryPut
                 or RpcMethods.ChannelOpen
                 or RpcMethods.ChannelVoucher
-                or RpcMethods.TaskBid
-                or RpcMethods.TaskProgress;
+                or RpcMethods.TaskBid;
 
     /// <summary>Returns one summary for each item in a message.</summary>
     public static IReadOnlyList<Summary> Describe(OutboundMessage message, PeerId self, bool isRecipientTrusted)
@@ -81,12 +80,9 @@ internal static class MessageSummaries
             case RpcMethods.ChannelVoucher:
                 var payment = VoucherPayment.Parser.ParseFrom(payload.Span);
                 return Summary.FromContent(SharedKinds.Payment, $"Voucher for {RecordSummaries.FormatAmount(payment.AmountMicro, payment.Memo)}");
-            case RpcMethods.TaskBid:
+            default:
                 var bid = TaskBid.Parser.ParseFrom(payload.Span);
                 return Summary.FromNames(SharedKinds.Task, $"Bid of {RecordSummaries.FormatAmount(bid.PriceMicro, bid.Currency)} by {bid.Tool}");
-            default:
-                var progress = TaskProgress.Parser.ParseFrom(payload.Span);
-                return Summary.FromContent(SharedKinds.Task, $"Progress: {progress.Progress}", progress.TaskId);
         }
     }
 

@@ -48,7 +48,7 @@ internal static class RouteSummaries
             RpcMethods.DebtPaid => new(SharedKinds.Payment, "The transaction that paid a debt to the recipient"),
             RpcMethods.ChannelClose => new(SharedKinds.Payment, "Request to close a channel"),
             RpcMethods.EscrowRelay => new(SharedKinds.Payment, "Signed escrow transactions for the recipient to send"),
-            RpcMethods.TaskBid or RpcMethods.TaskProgress => new(SharedKinds.Task, $"Bids and progress reports, {Unlisted}"),
+            RpcMethods.TaskBid => new(SharedKinds.Task, $"Bids, {Unlisted}"),
             RpcMethods.MatrixSearch => new(SharedKinds.Search, "Queries for tools, skills and agents, as text"),
             RpcMethods.IndexSearch => new(SharedKinds.Search, "Index search by 12-bit prefixes of term hashes"),
             RpcMethods.IndexGet => new(SharedKinds.Search, "Index read by the hash of a peer, public tool or public task type"),

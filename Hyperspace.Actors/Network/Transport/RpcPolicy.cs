@@ -46,7 +46,7 @@ internal sealed class RpcPolicy(ISwitch network, bool servesOnlyMembers, PublicO
             RpcMethods.CapabilitiesTool or RpcMethods.TaskBid or RpcMethods.TaskHeartbeat or RpcMethods.TaskCancel or RpcMethods.SkillsGet => Small,
             RpcMethods.IndexFind or RpcMethods.MemoryGet or RpcMethods.MemoryOwn or RpcMethods.MemoryDigest or RpcMethods.PeerEcho => Small,
             RpcMethods.IndexGet or RpcMethods.IndexSearch or RpcMethods.IndexPut or RpcMethods.IndexSync => Large,
-            RpcMethods.MemoryPut or RpcMethods.MemoryMissing or RpcMethods.MemoryRecall or RpcMethods.ChannelTerms or RpcMethods.TaskProgress => Large,
+            RpcMethods.MemoryPut or RpcMethods.MemoryMissing or RpcMethods.MemoryRecall or RpcMethods.ChannelTerms => Large,
             _ => Denied,
         };
 }

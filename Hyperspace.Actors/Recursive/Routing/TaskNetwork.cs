@@ -21,7 +21,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Recursive.Routing;
 
-/// <summary>Sends and receives the task messages other than tool calls: offers, bids, heartbeats, progress reports and cancellations.</summary>
+/// <summary>Sends and receives the task messages other than tool calls: offers, bids, heartbeats and cancellations.</summary>
 internal sealed class TaskNetwork(
     PeerIdentity identity,
     HybridClock clock,
@@ -33,11 +33,9 @@ internal sealed class TaskNetwork(
 )
 {
     private const int MaxOffers = 256;
-    private const int MaxProgressLength = 2048;
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan InitialCancelBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxCancelBackoff = TimeSpan.FromHours(1);
-    private readonly ConcurrentDictionary<(TaskId Task, string Peer), int> _progressSubscriptions = new();
     private readonly ConcurrentDictionary<string, Channel<DiscoveredTool>> _offers = new(StringComparer.Ordinal);
 
     // Limits offers per task type.
@@ -56,11 +54,10 @@ internal sealed class TaskNetwork(
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => identity.PeerId;
 
-    /// <summary>Registers the RPC handlers for bids, heartbeats, progress reports and cancellations.</summary>
+    /// <summary>Registers the RPC handlers for bids, heartbeats and cancellations.</summary>
     public void RegisterHandlers()
     {
         rpc.Handle(RpcMethods.TaskBid, HandleBidAsync);
-        rpc.Handle(RpcMethods.TaskProgress, HandleProgressAsync);
         rpc.Handle(RpcMethods.TaskHeartbeat, (_, _) => new[] { ReadOnlyMemory<byte>.Empty }.ToAsyncEnumerable());
         rpc.Handle(RpcMethods.TaskCancel, HandleCancelAsync);
     }
@@ -93,22 +90,6 @@ internal sealed class TaskNetwork(
         }
     }
 
-    /// <summary>
-    /// Starts accepting the progress reports that a peer sends for a task. Dispose the returned object to stop. Reports are ignored unless this method was
-    /// called for their sender and task.
-    /// </summary>
-    public IDisposable SubscribeToProgress(TaskId task, string peer)
-    {
-        _progressSubscriptions.AddOrUpdate((task, peer), 1, (_, count) => count + 1);
-        return new ProgressSubscription(() =>
-        {
-            if (_progressSubscriptions.AddOrUpdate((task, peer), 0, (_, count) => count - 1) == 0)
-            {
-                _progressSubscriptions.TryRemove(KeyValuePair.Create((task, peer), 0));
-            }
-        });
-    }
-
     /// <summary>Replies to a task offer with a bid, which signals that an agent on this peer is available to do the task.</summary>
     public Task BidAsync(VerifiedOffer offer, string tool, Amount price) =>
         SendAsync(
@@ -120,19 +101,6 @@ internal sealed class TaskNetwork(
                 Tool = tool,
                 PriceMicro = price.MicroUnits,
                 Currency = price.Currency.Code,
-            }
-        );
-
-    /// <summary>Sends a progress report to the task's caller.</summary>
-    public Task ReportProgressAsync(PeerId caller, string taskId, string stepId, string progress) =>
-        SendAsync(
-            caller,
-            RpcMethods.TaskProgress,
-            new TaskProgress
-            {
-                TaskId = taskId,
-                StepId = stepId,
-                Progress = progress,
             }
         );
 
@@ -206,21 +174,6 @@ internal sealed class TaskNetwork(
         yield return ReadOnlyMemory<byte>.Empty;
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleProgressAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var progress = TaskProgress.Parser.ParsePayload(call.Payload.Span);
-        var task = new TaskId(progress.TaskId);
-        var peer = call.Caller.ToString();
-        if (_progressSubscriptions.ContainsKey((task, peer)))
-        {
-            var message = new TaskMessages.Progressed(task, progress.StepId, peer, Truncation.ToLength(progress.Progress, MaxProgressLength));
-            registry.Get<ActorKeys.Tasks>().Tell(message, ActorRefs.NoSender);
-        }
-
-        await Task.CompletedTask.ConfigureAwait(false);
-        yield return ReadOnlyMemory<byte>.Empty;
-    }
-
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleCancelAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // A caller can cancel only its own work.
@@ -229,10 +182,5 @@ internal sealed class TaskNetwork(
         registry.Get<ActorKeys.Workers>().Tell(cancel, ActorRefs.NoSender);
         await Task.CompletedTask.ConfigureAwait(false);
         yield return ReadOnlyMemory<byte>.Empty;
-    }
-
-    private sealed class ProgressSubscription(Action onDispose) : IDisposable
-    {
-        public void Dispose() => onDispose();
     }
 }

@@ -115,9 +115,6 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         }
     }
 
-    /// <summary>Accepts a worker's progress reports for a task until the returned object is disposed.</summary>
-    public IDisposable SubscribeToProgress(TaskId task, ToolId worker) => network.SubscribeToProgress(task, worker.Value.Split('/')[0]);
-
     // A plan is a job, and so are the single tasks of one session.
     private static QueuedWork CreateWork(
         TaskId task,

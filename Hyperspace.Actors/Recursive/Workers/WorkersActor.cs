@@ -18,7 +18,6 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Transport;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Recursive.Workers;
 
@@ -236,23 +235,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
 
         Sender.Tell(new WorkAcknowledged(report.WorkId));
-        SendProgress(work, report.Progress);
-    }
-
-    private void SendProgress(Work work, string progress)
-    {
-        if (WorkerInput.ParseOrigin(work.Request.Origin) is { Task: { } task, Step: { } step } && PeerId.TryParse(work.Request.Peer, out var caller))
-        {
-            if (caller == _network.LocalPeerId)
-            {
-                var progressed = new TaskMessages.Progressed(new TaskId(task), step, work.Request.Peer, progress);
-                _services.Registry.Get<ActorKeys.Tasks>().Tell(progressed, ActorRefs.NoSender);
-            }
-            else
-            {
-                _network.ReportProgressAsync(caller, task, step, progress).PipeTo(Self, success: () => new IgnoredReply());
-            }
-        }
+        work.Request.OnProgress?.Invoke(report.Progress);
     }
 
     private void OnAwaited(WorkerCommands.Awaited task)
@@ -271,7 +254,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     {
         foreach (var work in _state.WorkItems.Values.Where(work => work.Session is { } session && _state.Subtasks.ContainsKey(session.SessionId)))
         {
-            SendProgress(work, "waiting for a subtask");
+            work.Request.OnProgress?.Invoke("waiting for a subtask");
         }
 
         ScheduleProgress();
@@ -299,7 +282,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
         else if ((known.Request.TaskType, known.Request.Message, known.Request.Data) == (assign.TaskType, assign.Message, assign.Data))
         {
-            _state = _state.WithWork(known with { Waiters = known.Waiters.Add(Sender) });
+            _state = _state.WithWork(known.Join(assign, [Sender]));
         }
         else
         {
@@ -359,7 +342,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         else if (_state.WorkItems.TryGetValue(_state.GetAttemptId(session.WorkId), out var same))
         {
             // The caller lost its call and resubmitted a step that is still running.
-            _state = _state.WithoutWork(work.Id).WithWork(same with { Waiters = same.Waiters.AddRange(work.Waiters) });
+            _state = _state.WithoutWork(work.Id).WithWork(same.Join(work.Request, work.Waiters));
         }
         else
         {

@@ -20,6 +20,14 @@ internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef?
 {
     /// <summary>The provider token of the agent that received the work last, or null.</summary>
     public string? TokenId { get; init; }
+
+    /// <summary>Adds the waiters of a repeated request, which receives the progress from now on.</summary>
+    public Work Join(WorkerCommands.Assign repeated, IEnumerable<IActorRef> waiters) =>
+        this with
+        {
+            Request = Request with { OnProgress = repeated.OnProgress ?? Request.OnProgress },
+            Waiters = Waiters.AddRange(waiters),
+        };
 }
 
 /// <summary>The immutable state of the local agents and their work items.</summary>

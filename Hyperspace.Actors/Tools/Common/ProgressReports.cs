@@ -27,6 +27,13 @@ internal sealed class ProgressReports(TimeProvider time)
         );
     }
 
+    /// <summary>Returns a callback that reports each message as the next unit of progress, or null if nobody listens.</summary>
+    public static Action<string>? ForMessages(Action<ToolProgress>? listener)
+    {
+        var count = 0;
+        return listener is null ? null : message => listener(Create(Interlocked.Increment(ref count), total: 0, message)!);
+    }
+
     public static ToolProgress? FromWire(ToolProgressReport wire) => Create(wire.Progress, wire.Total, wire.Message);
 
     public static ToolProgressReport ToWire(ToolProgress progress) =>

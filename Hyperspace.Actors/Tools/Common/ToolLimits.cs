@@ -15,8 +15,8 @@ internal static class ToolLimits
     /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>
     public static readonly TimeSpan MaxRunDuration = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum time that a tool may run if it is implemented by an agent connected to this peer. The caller polls for the result.</summary>
-    public static readonly TimeSpan MaxAgentRunDuration = TimeSpan.FromDays(1);
+    /// <summary>The maximum time that a worker or an A2A agent may run, which is the longest deadline of a task. The caller polls for the result.</summary>
+    public static readonly TimeSpan MaxAgentRunDuration = TimeSpan.FromDays(7);
 
     /// <summary>The maximum number of models that one peer sells. Their descriptors must fit in its capability record.</summary>
     public const int MaxModels = 64;

@@ -66,6 +66,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         var message = arguments.GetStringOrNull("message") is { Length: > 0 } text ? text : data;
         var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), message ?? "", data, task.GetRawText())
         {
+            OnProgress = ProgressReports.ForMessages(call?.OnProgress),
             Traceparent = TraceContext.Current,
             ReplyTo = arguments.GetStringOrNull("taskId"),
         };

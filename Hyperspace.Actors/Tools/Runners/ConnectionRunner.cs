@@ -1,5 +1,6 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -32,6 +33,7 @@ internal sealed class ConnectionRunner(IReadOnlyActorRegistry registry) : IToolR
         var id = Guid.CreateVersion7().ToString("N");
         var assign = new WorkerCommands.Assign(call?.Key.Caller ?? "", id, WorkerQueues.ForTool(definition.Name), Message: "", data, Origin: null)
         {
+            OnProgress = ProgressReports.ForMessages(call?.OnProgress),
             Traceparent = TraceContext.Current,
         };
         return AgentRunner.AssignAsync(registry, assign, cancellationToken);

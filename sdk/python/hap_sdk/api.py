@@ -90,6 +90,19 @@ class EndedRun(_EndedRunRequired, total=False):
     """The time at which the run began. If its user has been erased since, the run is erased too."""
 
 
+class _HandlerFaultRequired(TypedDict):
+    type: str
+    message: str
+
+
+class HandlerFault(_HandlerFaultRequired, total=False):
+    """An unexpected exception in a handler. The peer logs it. A trusted caller receives its redacted type and message, and a stranger
+    receives nothing of it."""
+
+    stack: str
+    """The stack trace, which only the peer's log receives."""
+
+
 class _JudgedResultRequired(TypedDict):
     id: str
 

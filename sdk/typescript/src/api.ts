@@ -1519,6 +1519,8 @@ export interface RecursiveFailParams {
   error: string
   /** Whether the task's input is at fault. The caller then does not try the step again. Default: false. */
   rejected?: boolean | null | undefined
+  /** The unexpected exception that ended the handler, if any. */
+  exception?: HandlerFault | null | undefined
 }
 
 /** The parameters of recursive.get. */
@@ -1557,7 +1559,7 @@ export interface RecursivePlanParams {
 export interface RecursiveProgressParams {
   /** The task ID from the recursive.task notification. */
   taskId: string
-  /** A one-sentence progress message. */
+  /** A one-sentence progress message. The caller receives its first 200 characters. */
   progress: string
 }
 
@@ -1611,6 +1613,8 @@ export interface RecursiveRunParams {
   reward?: number | null | undefined
   /** The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run. */
   folder?: string | null | undefined
+  /** The sessionId of the task whose handler waits for this call. The SDKs set it. The handler's slot is free meanwhile, and that session pays if the call names neither a session nor a budget. */
+  handlerSessionId?: string | null | undefined
 }
 
 /** The parameters of recursive.serve. */
@@ -2023,6 +2027,8 @@ export interface ToolRespondParams {
   blocks?: unknown[] | null | undefined
   /** Whether the error is the fault of the request, such as an unknown order number, and no failure of the tool. Default: false. */
   rejected?: boolean | null | undefined
+  /** The unexpected exception that ended the function, if any. */
+  exception?: HandlerFault | null | undefined
 }
 
 /** The parameters of tool.serve. */
@@ -2175,6 +2181,16 @@ export interface EndedRun {
   callKeys?: string[] | null | undefined
   /** The time at which the run began. If its user has been erased since, the run is erased too. */
   startedAt?: string | null | undefined
+}
+
+/** An unexpected exception in a handler. The peer logs it. A trusted caller receives its redacted type and message, and a stranger receives nothing of it. */
+export interface HandlerFault {
+  /** The exception's type, such as KeyError. */
+  type: string
+  /** The exception's message. */
+  message: string
+  /** The stack trace, which only the peer's log receives. */
+  stack?: string | null | undefined
 }
 
 /** The search result that a vote applies to. */

@@ -54,7 +54,7 @@ export class Connection {
     return this.#limiter.run(this.#transport instanceof HttpsTransport ? '' : (params as { toolId: string }).toolId, options.signal, send)
   }
 
-  #runTask({ taskType, sessionId, wait }: Partial<RecursiveRunParams>, { signal }: CallOptions, send: () => Promise<unknown>): Promise<unknown> {
+  #runTask({ taskType, sessionId, handlerSessionId, wait }: Partial<RecursiveRunParams>, { signal }: CallOptions, send: () => Promise<unknown>): Promise<unknown> {
     // A subtask must not wait behind the task whose handler awaits it.
     if (!(this.#transport instanceof HttpsTransport)) return this.#limiter.run(`${taskType} ${handlerSessionId ?? sessionId} ${wait}`, signal, send)
     return /^ses_(task|work)_/.test(handlerSessionId ?? sessionId ?? '') ? send() : this.#remoteTasks.run('', signal, send)

@@ -1621,14 +1621,22 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id, "output": output, "blocks": blocks}
         return await self._caller.call("recursive.complete", params, api.NotedTask)
 
-    async def fail(self, task_id: str, error: str, *, rejected: Optional[bool] = None) -> api.NotedTask:
+    async def fail(
+        self,
+        task_id: str,
+        error: str,
+        *,
+        rejected: Optional[bool] = None,
+        exception: Optional[Union[api.HandlerFault, Record]] = None,
+    ) -> api.NotedTask:
         """Reports that a task assigned to you has failed. The payment for the task is refunded.
 
         task_id: The task ID from the recursive.task notification.
         error: The reason for the failure. The task's caller receives this text.
         rejected: Whether the task's input is at fault. The caller then does not try the step again. Default: False.
+        exception: The unexpected exception that ended the handler, if any.
         """
-        params = {"taskId": task_id, "error": error, "rejected": rejected}
+        params = {"taskId": task_id, "error": error, "rejected": rejected, "exception": exception}
         return await self._caller.call("recursive.fail", params, api.NotedTask)
 
     async def get(
@@ -1681,7 +1689,7 @@ class RecursiveMethods(ServeMixin, Methods):
         """Reports progress on a task assigned to you.
 
         task_id: The task ID from the recursive.task notification.
-        progress: A one-sentence progress message.
+        progress: A one-sentence progress message. The caller receives its first 200 characters.
         """
         params = {"taskId": task_id, "progress": progress}
         return await self._caller.call("recursive.progress", params, api.NotedTask)
@@ -1734,6 +1742,7 @@ class RecursiveMethods(ServeMixin, Methods):
         audience: Optional[str] = None,
         reward: Optional[float] = None,
         folder: Optional[str] = None,
+        handler_session_id: Optional[str] = None,
     ) -> api.TaskResult:
         """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends
         or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives
@@ -1759,6 +1768,8 @@ class RecursiveMethods(ServeMixin, Methods):
         reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.
         folder: The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded
             run.
+        handler_session_id: The session_id of the task whose handler waits for this call. The SDKs set it. The handler's slot is free
+            meanwhile, and that session pays if the call names neither a session nor a budget.
         """
         params = {
             "task": task,
@@ -1773,6 +1784,7 @@ class RecursiveMethods(ServeMixin, Methods):
             "audience": audience,
             "reward": reward,
             "folder": folder,
+            "handlerSessionId": handler_session_id,
         }
         return await self._caller.call("recursive.run", params, api.TaskResult)
 

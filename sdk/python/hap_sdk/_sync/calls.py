@@ -8,6 +8,7 @@ import logging
 import re
 import threading
 import time
+from contextvars import ContextVar
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Type, TypeVar, Union, cast
 from weakref import WeakValueDictionary
 
@@ -37,6 +38,10 @@ _MIN_IDLE_TIMEOUT = 20.0
 _PROGRESS_DELAYS = (2.0, 4.0, 8.0, 16.0, 32.0, 60.0)
 _WAITS_BY_DEFAULT = {"recursive.run": True, "recursive.answer": True, "recursive.resume": True, "recursive.get": False}
 _lines_lock = threading.Lock()
+
+running_work: ContextVar[Any] = ContextVar("running_work", default=None)
+"""The call or task whose handler is running."""
+
 _log = logging.getLogger("hap_sdk")
 
 
@@ -60,6 +65,8 @@ class Caller:
         self._default_session: Optional[str] = None
         self.on_close: List[Callable[[], None]] = []
         """The close methods of the client's open offers."""
+        self.offers: Dict[str, Any] = {}
+        """The client's latest offer of each tool ID."""
 
     def call(self, method: str, params: Mapping[str, Any], kind: Type[Record] = Record, timeout: Optional[float] = None) -> Any:
         """Call a method and return its result as records of type ``kind``. Parameters that are None are omitted.
@@ -69,6 +76,9 @@ class Caller:
         sent = {name: value for name, value in params.items() if value is not None}
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
+        work = running_work.get()
+        if method == "recursive.run" and sent.get("wait") is not False and work is not None and work._is_task_of(self):
+            sent.setdefault("handlerSessionId", work.session_id)
         # Retryable methods do not modify a session.
         session = None if method in REPEATABLE else self.session(sent)
         version = next(self._versions)
@@ -96,7 +106,7 @@ class Caller:
         if method in _WAITS_BY_DEFAULT and params.get("wait", _WAITS_BY_DEFAULT[method]):
             timeout = timeout or _TASK_TIMEOUT
         # A subtask must not wait behind the task whose handler awaits it.
-        session = str(params.get("sessionId"))
+        session = str(params.get("handlerSessionId") or params.get("sessionId"))
         if method == "recursive.run" and not (self.is_remote and session.startswith(("ses_task_", "ses_work_"))):
             name = f"task {params.get('taskType')} {session} {params.get('wait')}"
             with self._line("remote tasks", _MAX_REMOTE_TASKS) if self.is_remote else self._line(name, _MAX_CALLS_PER_TOOL):

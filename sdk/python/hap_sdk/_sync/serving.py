@@ -4,13 +4,14 @@
 from __future__ import annotations
 
 import logging
+import traceback
 from typing import Any, Callable, Dict, Mapping, Optional, Type
 
 from .._rpc import encode
 from ..errors import HAPError, TaskError
 from ..files import blocks_of
 from ..records import read
-from .calls import Caller
+from .calls import Caller, running_work
 from .io import BackgroundTask, CancelledError, Startable, sleep
 from .live import Live
 from .streams import Stream
@@ -19,6 +20,7 @@ _RECONNECT_DELAY = 0.25
 _MAX_DRAIN = 600.0
 _DRAIN_MARGIN = 2.0
 _MAX_ERROR_LENGTH = 2000
+_MAX_STACK_LENGTH = 8000
 _MAX_UNSENT_RESULTS = 100
 # The peer closes the connection on a larger request, which would look like an outage.
 _MAX_RESULT_BYTES = 4 * 1024 * 1024 - 1024
@@ -34,6 +36,10 @@ class Work(Live):
     _id = ""
     _result: Optional[Mapping[str, Any]] = None
     _run: Optional[BackgroundTask] = None
+
+    def _is_task_of(self, caller: Caller) -> bool:
+        """Return whether this is a task that a client is still running."""
+        return False
 
 
 class Assignments(Stream):
@@ -51,7 +57,7 @@ class Assignments(Stream):
 class Offer(Startable):
     """An offered function or a worker. ``with`` closes it on exit.
 
-    It shares the work with others of the same name, and reconnects if the peer restarts.
+    It shares the work with other clients' offers of its name, and reconnects if the peer restarts.
     """
 
     def __init__(self, caller: Caller, method: str, params: Mapping[str, Any], kind: Type[Work], run: Callable[[Any], Any]) -> None:
@@ -96,6 +102,10 @@ class Offer(Startable):
                 pass
             self._caller.on_close.append(self.close)
             self._serving = BackgroundTask(self._serve)
+            replaced, self._caller.offers[self.id] = self._caller.offers.get(self.id), self
+            if replaced is not None and not replaced._is_closing:
+                # Its running work finishes in the background.
+                BackgroundTask(lambda: replaced.close(_MAX_DRAIN))
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -156,6 +166,7 @@ class Offer(Startable):
             known._run = BackgroundTask(lambda: self._send(known))
 
     def _execute(self, work: Work) -> None:
+        running_work.set(work)
         try:
             output = self._handler(work)
             blocks = blocks_of(output)
@@ -167,9 +178,8 @@ class Offer(Startable):
             if isinstance(error, TaskError):
                 result = {**_failure(error), "rejected": True}
             else:
-                # An unexpected exception can contain secrets, so it stays on this machine.
-                _log.exception("The handler of %s failed.", self.id)
-                result = {"error": f"The {'function' if self._serves_calls else 'worker'} failed with an unexpected error."}
+                _log.exception("The handler of %s failed in %s.", self.id, work._id)
+                result = {"error": f"The {'function' if self._serves_calls else 'worker'} failed with an unexpected error.", "exception": _fault(error)}
         if not work.is_cancelled:
             work._result = result
             self._send(work)
@@ -211,6 +221,12 @@ class Offer(Startable):
     def _drop_all(self) -> None:
         for work_id in list(self._running):
             self._drop(work_id)
+
+
+def _fault(error: BaseException) -> Mapping[str, Any]:
+    """Describe the current exception for the peer, which decides who may read it. The peer's limits count UTF-16 units."""
+    fault = {"type": type(error).__name__, "message": str(error)[: _MAX_ERROR_LENGTH // 2], "stack": traceback.format_exc()[-_MAX_STACK_LENGTH:]}
+    return {name: text.encode(errors="replace").decode() for name, text in fault.items()}
 
 
 def _failure(error: BaseException) -> Mapping[str, Any]:
