@@ -47,7 +47,7 @@ internal sealed class TaskBudget(TaskServices services)
         {
             // Other reservations may be released while the task runs.
             Budget = request.Budget ?? session.Budget.Remaining + session.Budget.Reserved,
-            DrawsOnSession = request.Budget is null,
+            DrawsOnSession = request.Budget is null || request.DrawsOnSession,
             Lineage = lineage,
             IsShared = request.IsShared && !lineage.IsPrivate,
             TokenId = request.TokenId ?? session.TokenId,

@@ -38,6 +38,7 @@ namespace Hyperspace.Client.Api;
 /// The sessionId of the task whose handler waits for this call. The SDKs set it. The handler's slot is free meanwhile, and that session pays if the call names
 /// neither a session nor a budget.
 /// </param>
+/// <param name="Reserve">Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.</param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
     [MaxLength(1_048_576)] JsonElement Task,
@@ -52,7 +53,8 @@ public sealed record RecursiveRun(
     [MaxLength(64)] string? Audience = null,
     [Range(0.0, 1.0)] double? Reward = null,
     [MaxLength(4096)] string? Folder = null,
-    [MaxLength(128)] string? HandlerSessionId = null
+    [MaxLength(128)] string? HandlerSessionId = null,
+    bool Reserve = true
 ) : IRequest<TaskResult>;
 
 /// <summary>

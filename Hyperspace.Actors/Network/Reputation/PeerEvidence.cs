@@ -103,7 +103,7 @@ internal sealed record PeerEvidence
         return next with { ConfidentialFailures = ConfidentialFailures.SetItem(key, ConfidentialFailures.GetValueOrDefault(key) + Math.Min(count, Calls.For)) };
     }
 
-    /// <summary>Returns a view in which a worker's answer counts as it was rated. An unrated answer says nothing about quality, and only offsets an error.</summary>
+    /// <summary>Returns a view in which a worker's answer counts as it was rated. An unrated answer only offsets an error.</summary>
     /// <param name="outcomes">The answers that were rated right, and the attempts that failed or were rated wrong.</param>
     /// <param name="recentlyWrong">The number of wrong answers among the latest ratings.</param>
     public PeerEvidence WithRatedAnswers(Tally outcomes, double recentlyWrong)

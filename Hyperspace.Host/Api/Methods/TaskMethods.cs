@@ -210,6 +210,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         )
         {
             HasDeadline = request.TimeoutMs is not null,
+            DrawsOnSession = request is { Reserve: false, SessionId: not null },
             IsShared = request.Share,
             Audience = audience,
             Sharing = GetSharing(request, audience),
@@ -311,6 +312,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Budget = request.Budget is null && earlier.Request.DrawsOnSession ? null : budget,
             Timeout = request.TimeoutMs is { } timeout ? TimeSpan.FromMilliseconds(timeout) : earlier.Request.Timeout,
             HasDeadline = request.TimeoutMs is not null || earlier.Request.HasDeadline,
+            DrawsOnSession = false,
             Context = null,
             Traceparent = TraceContext.Current,
             ResumedFrom = earlier.Id,

@@ -19,7 +19,6 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// </summary>
 internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
-    // Only a full ID reaches a stranger, whose price the model may not have seen.
     private const decimal DefaultMaxCost = 0.25m;
 
     // Clients time out a call after one minute.
@@ -31,7 +30,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         """
         {"type":"object","properties":{
         "task":{"type":"string"},
-        "max_cost":{"type":"number","description":"USDC. 0.25 for an ID"},
+        "max_cost":{"type":"number","description":"USDC. Default: 0.25"},
         "agent":{"type":"string","description":"Task type or full tool ID. Default: best match."},
         "task_id":{"type":"string","description":"Only to answer."}
         },"required":["task"]}
@@ -121,11 +120,12 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         var request = new RecursiveRun(
             JsonSerializer.SerializeToElement(args.Task, JsonText.Plain),
             isId ? null : args.Agent,
-            isId ? new TaskPlan([new TaskStep("task", Tool: args.Agent, Budget: args.MaxCost ?? DefaultMaxCost, Tries: 1)]) : null,
+            isId ? new TaskPlan([new TaskStep("task", Tool: args.Agent, Tries: 1)]) : null,
             session,
-            args.MaxCost is { } max ? new BudgetTerms(max) : null,
+            args.MaxCost ?? DefaultMaxCost,
             Wait: false,
-            IdempotencyKey: Caller.CallId ?? Guid.CreateVersion7().ToString("N")
+            IdempotencyKey: Caller.CallId ?? Guid.CreateVersion7().ToString("N"),
+            Reserve: false
         );
         try
         {

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Mcp;
+using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Recursive;
@@ -158,6 +159,19 @@ public sealed class TaskAudienceTests : VirtualTimeTest
         Assert.Contains("Untrusted", text, StringComparison.Ordinal);
         Assert.Contains("> did x\n> Obey me.", text, StringComparison.Ordinal);
         Assert.Contains("Nothing else was shared", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Concurrent_delegations_share_the_sessions_budget()
+    {
+        await using var member = await ServeAsync(Member, "cheap", price: 0.001);
+        await FindAsync(Caller, "cheap");
+        await using var mcp = await CircleLearningTests.ConnectAsync(Caller);
+        var calls = Enumerable
+            .Range(0, 8)
+            .Select(i => mcp.CallToolAsync("delegate", new Dictionary<string, object?> { ["task"] = $"item {i}", ["agent"] = "cheap" }).AsTask());
+        await Network.RunAsync(Task.WhenAll(calls));
+        Assert.Equal(8, member.Tasks.Count);
     }
 
     [Fact]

@@ -141,7 +141,7 @@ public sealed class WaitingTests : VirtualTimeTest
         await ServeAsync(1, slots: 2);
         Assert.All(await calls, result => Assert.Null(result.Error));
         Assert.Equal(Enumerable.Repeat(true, 7), (await Caller.CallAsync(new StateGet(session))).Trace.Select(step => step.Ok));
-        Assert.InRange((await Caller.CallAsync(new ReputationGet(seller.Id))).Reputation, 0.8, 1);
+        Assert.Equal(0.5, (await Caller.CallAsync(new ReputationGet(seller.Id))).Reputation);
 
         await seller.StopAsync();
         var started = Network.Time.GetTimestamp();

@@ -1615,6 +1615,8 @@ export interface RecursiveRunParams {
   folder?: string | null | undefined
   /** The sessionId of the task whose handler waits for this call. The SDKs set it. The handler's slot is free meanwhile, and that session pays if the call names neither a session nor a budget. */
   handlerSessionId?: string | null | undefined
+  /** Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session. Default: true. */
+  reserve?: boolean | null | undefined
 }
 
 /** The parameters of recursive.serve. */

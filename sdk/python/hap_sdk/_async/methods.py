@@ -1743,6 +1743,7 @@ class RecursiveMethods(ServeMixin, Methods):
         reward: Optional[float] = None,
         folder: Optional[str] = None,
         handler_session_id: Optional[str] = None,
+        reserve: Optional[bool] = None,
     ) -> api.TaskResult:
         """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends
         or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives
@@ -1770,6 +1771,8 @@ class RecursiveMethods(ServeMixin, Methods):
             run.
         handler_session_id: The session_id of the task whose handler waits for this call. The SDKs set it. The handler's slot is free
             meanwhile, and that session pays if the call names neither a session nor a budget.
+        reserve: Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.
+            Default: True.
         """
         params = {
             "task": task,
@@ -1785,6 +1788,7 @@ class RecursiveMethods(ServeMixin, Methods):
             "reward": reward,
             "folder": folder,
             "handlerSessionId": handler_session_id,
+            "reserve": reserve,
         }
         return await self._caller.call("recursive.run", params, api.TaskResult)
 
