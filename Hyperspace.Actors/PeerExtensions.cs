@@ -23,6 +23,7 @@ using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Retention;
@@ -63,7 +64,8 @@ public static class PeerExtensions
         services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
         services.AddSingleton(options);
         getStores ??= () => new StoreManifest();
-        services.AddSingleton(new PeerStorage(options, getStores));
+        services.AddSingleton<FileStore>();
+        services.AddSingleton(s => new PeerStorage(options, getStores) { Files = s.GetRequiredService<FileStore>() });
         services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddSingleton<ToolSales>();

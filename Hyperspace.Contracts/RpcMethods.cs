@@ -45,6 +45,12 @@ public static class RpcMethods
     /// <summary>Cancels a running call without returning its outcome. Unary: <c>ToolInvocation</c> → an empty message.</summary>
     public const string ToolStop = "tool.stop";
 
+    /// <summary>Has a provider fetch the files of a call, before any payment. Server-streaming: <c>FileOffer</c> → <c>ToolRefused</c>.</summary>
+    public const string FileOffer = "file.offer";
+
+    /// <summary>Reads a file that was sent to the caller. Server-streaming: <c>FileRequest</c> → the file's bytes.</summary>
+    public const string FileGet = "file.get";
+
     /// <summary>Waits, unpaid, for a slot of a tool, a worker or a model. Server streaming: <c>SlotRequest</c> → stream of <c>SlotStatus</c>.</summary>
     public const string ToolSlot = "tool.slot";
 

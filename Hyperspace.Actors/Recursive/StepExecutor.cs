@@ -27,7 +27,7 @@ internal sealed record Assignment(StepRouted Route, QueueTurn? Turn = null);
 /// Executes the steps of a task. For each attempt at a step, the executor selects a worker and calls it. The call has an idempotency key that is unique to the
 /// attempt, so repeating the call never runs the work twice.
 /// </summary>
-internal sealed class StepExecutor(TaskServices services, WorkerSelector workers, TaskNetwork network)
+internal sealed class StepExecutor(TaskServices services, WorkerSelector workers, TaskNetwork network, StepMessages messages)
 {
     /// <summary>
     /// The maximum duration of one tool call. If a step takes longer, the call is repeated with the same idempotency key to keep waiting for the result.
@@ -51,7 +51,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return Assign(state, step, turn: null);
         }
 
-        var query = new WorkerQuery(step, state.Begun.Request, GetCostLimit(state, step), route.Excluded) { ReadyAt = services.Time.GetTimestamp() };
+        var query = new WorkerQuery(step, state.Begun.Request, GetCostLimit(state, step), route.Excluded)
+        {
+            ReadyAt = services.Time.GetTimestamp(),
+            Only = messages.FindWorker(state, step),
+        };
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
         if (step.IsPinned && (route.Excluded.Contains(pinned) || (step.Question is null && !step.FailedWorkers.IsEmpty)))
         {
@@ -63,7 +67,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             ? workers.WaitAsync(state.Begun.Id, query, pinned, onWaiting, cancellationToken)
             : workers.WaitAsync(state.Begun.Id, query, onWaiting, cancellationToken);
         var turn = await waiting.ConfigureAwait(false);
-        return turn.IsRefused ? turn.Refusal : Assign(state, step, turn.Value);
+        return turn.IsRefused
+            ? turn.Refusal
+            : Assign(state, step, turn.Value, await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -84,7 +90,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
         var limit = GetCostLimit(state, search.Step);
         var available = session.Value.Budget.Remaining;
-        var query = new WorkerQuery(search.Step, state.Begun.Request, available < limit ? available : limit, search.Excluded);
+        var query = new WorkerQuery(search.Step, state.Begun.Request, available < limit ? available : limit, search.Excluded)
+        {
+            Only = messages.FindWorker(state, search.Step),
+        };
         var turn = await WaitForReplacementAsync(state.Begun.Id, query, cancellationToken).ConfigureAwait(false);
         if (turn.IsRefused)
         {
@@ -175,7 +184,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             end = end with { Timeout = EndCallTimeout - services.Time.GetElapsedTime(started) - EndCallRetryDelay };
             if (!reply.IsRefused || StepRetryPolicy.ClassifyError(reply.Refusal.Code) is not null || end.Timeout < EndCallRetryDelay)
             {
-                return reply;
+                return await messages.ReceiveAsync(state, step, worker, reply).ConfigureAwait(false);
             }
 
             await Task.Delay(EndCallRetryDelay, services.Time).ConfigureAwait(false);
@@ -205,7 +214,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             .ConfigureAwait(false);
         held?.End(StepRetryPolicy.GetTurnOutcome(reply));
 
-        return reply;
+        return await messages.ReceiveAsync(state, step, worker, reply).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -237,6 +246,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             Audience = state.Begun.Request.Audience,
             Owner = state.Begun.Request.Owner,
             Tenant = state.Begun.Request.Tenant,
+            ConversationId = state.Begun.Request.ConversationId,
             Lineage = state.SubtaskLineage,
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,
@@ -249,7 +259,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return started;
         }
 
-        return await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, GetTimeToDeadline(state) + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
+        var ended = await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, GetTimeToDeadline(state) + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
+        return await messages.HoldAsync(state, ended.Value?.Output).ConfigureAwait(false) ?? ended;
     }
 
     /// <summary>Sends an answer to the subtask that asked.</summary>
@@ -325,7 +336,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     // The input is resolved only now, so that waiting steps hold no copies of large outputs.
-    private Reply<Assignment> Assign(TaskState state, StepState step, QueueTurn? turn)
+    private Reply<Assignment> Assign(TaskState state, StepState step, QueueTurn? turn, ToolDefinition? named = null)
     {
         if (step.Question is not null)
         {
@@ -341,13 +352,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return refusal!;
         }
 
-        if (turn?.Provider is not WorkerCandidate { Tool: var tool })
+        if (turn is null)
         {
-            return new Assignment(turn is null ? new(null, input) : new(new ToolId(step.Step.Work), CreateParameters(state, step, input)), turn);
+            return new Assignment(new(null, input));
         }
 
-        var parameters = step.Step.Kind == StepKind.Tool ? input : WorkerInput.CreateParameters(tool.Definition.InputSchema, input, CreateOrigin(state, step));
-        return new Assignment(new StepRouted(tool.Id, parameters, tool.Definition.Price), turn);
+        var tool = (turn.Provider as WorkerCandidate)?.Tool;
+        var parameters = messages.CreateParameters(state, step, tool?.Definition ?? named, input, CreateOrigin(state, step));
+        return new Assignment(new StepRouted(tool?.Id ?? new ToolId(step.Step.Work), parameters, tool?.Definition.Price), turn);
     }
 
     private InvokeWithProgress Observe(ToolCommands.Invoke invoke, TaskId task, string stepId) => new(invoke, progress =>
@@ -379,18 +391,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         var remaining = state.Cost < state.Begun.Budget ? state.Begun.Budget - state.Cost : Amount.Zero(state.Cost.Currency);
         return step.Step.Budget is { } stepBudget && stepBudget < remaining ? stepBudget : remaining;
-    }
-
-    // Tools take objects, so text is the message for a worker. Only a worker with a task type is known to accept the other parameters.
-    private string CreateParameters(TaskState state, StepState step, string input)
-    {
-        if (!input.StartsWith('"'))
-        {
-            return input;
-        }
-
-        var schema = step.Step.Work.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal) ? WorkerInput.Schema : "{}";
-        return WorkerInput.CreateParameters(schema, input, CreateOrigin(state, step));
     }
 
     private WorkOrigin CreateOrigin(TaskState state, StepState step) =>

@@ -12,6 +12,7 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
@@ -49,7 +50,7 @@ public static class TasksExtensions
             .WithEntities<TaskActorKeys.TaskRegion>(
                 Component.Tasks,
                 "tasks",
-                (_, registry, resolver) =>
+                (system, registry, resolver) =>
                 {
                     var services = new TaskServices(
                         registry,
@@ -68,10 +69,13 @@ public static class TasksExtensions
                     );
                     var budget = new TaskBudget(services);
                     var tools = resolver.GetService<ToolsRuntime>();
+                    var conversations = new Conversations(resolver.GetService<PeerOptions>(), resolver.GetService<PeerIdentity>(), services.Time, system.Log);
+                    system.CloseAfterTermination(conversations.Dispose);
                     var calls = new StepExecutor(
                         services,
                         new WorkerSelector(services, network, () => tools.Components.Services.Queue, Random.Shared),
-                        network
+                        network,
+                        new StepMessages(tools, resolver.GetService<FileStore>(), conversations)
                     );
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence;
@@ -18,7 +19,7 @@ public static class TasksStores
 
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new()
+        new(Conversations.File)
         {
             JournalFormats = [("tasks", () => TasksJournal.Format)],
             GetRetentionRules = () =>

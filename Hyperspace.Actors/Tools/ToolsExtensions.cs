@@ -19,6 +19,7 @@ using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Followers;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
@@ -209,6 +210,7 @@ public static class ToolsExtensions
         var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster)
         {
             Observed = resolver.GetService<ObservedCalls>(),
+            Files = new FileTransfers(peer, seller.Files!),
             Queue = queue,
             Slots = seller.Slots,
         };
@@ -245,6 +247,8 @@ public static class ToolsExtensions
         var handler = new ToolRpc(seller);
         var router = cluster is null ? null : new InvocationRouter(system, cluster, handler, seller, peer.Switch);
         peer.Rpc.Handle(RpcMethods.ToolInvoke, router is null ? handler.InvokeAsync : router.InvokeAsync);
+        peer.Rpc.Handle(RpcMethods.FileGet, services.Files.ServeAsync);
+        peer.Rpc.Handle(RpcMethods.FileOffer, (call, stop) => services.Files.AcceptAsync(call, seller.AdmitFilesAsync, stop));
         peer.Rpc.Handle(RpcMethods.ToolSlot, slots.ServeAsync);
         peer.Rpc.Handle(RpcMethods.ToolStream, handler.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => handler.PayAsync(call));

@@ -39,6 +39,12 @@ namespace Hyperspace.Client.Api;
 /// neither a session nor a budget.
 /// </param>
 /// <param name="Reserve">Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.</param>
+/// <param name="Files">References from files.write to send with the task. A reference can also stand anywhere in the task's data.</param>
+/// <param name="Metadata">An object that describes the task. Every worker that receives the whole input also receives it.</param>
+/// <param name="ConversationId">
+/// Any ID that the turns of a conversation share. Later turns go to the worker that answered the first. Other tenants and peers cannot join it.
+/// </param>
+/// <param name="Worker">The tool ID of the only worker that may receive the task, instead of a plan.</param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
     [MaxLength(1_048_576)] JsonElement Task,
@@ -54,7 +60,11 @@ public sealed record RecursiveRun(
     [Range(0.0, 1.0)] double? Reward = null,
     [MaxLength(4096)] string? Folder = null,
     [MaxLength(128)] string? HandlerSessionId = null,
-    bool Reserve = true
+    bool Reserve = true,
+    [MaxLength(2_000)] IReadOnlyList<JsonElement>? Files = null,
+    [JsonObject] JsonElement? Metadata = null,
+    [MaxLength(256)] string? ConversationId = null,
+    [MaxLength(512)] string? Worker = null
 ) : IRequest<TaskResult>;
 
 /// <summary>
@@ -268,9 +278,10 @@ public sealed record TaskStep(
 /// <param name="SharedResults">Whether the recorded run includes the workers' results.</param>
 /// <param name="Questions">The open questions. Answer them with recursive.answer.</param>
 /// <param name="Text">The text that the workers returned in addition to a structured output, if any.</param>
-/// <param name="Blocks">The complete output as MCP content blocks. Empty if the output has no files or links.</param>
+/// <param name="Blocks">The output as MCP content blocks for a model, with up to 3 MB of its files. Empty if it has no files or links.</param>
 /// <param name="ResumedFrom">The ID of the task that this task resumes, if any.</param>
 /// <param name="Failures">The steps that failed, including those of nested plans. recursive.resume repeats them.</param>
+/// <param name="Files">The references of all files in the output. Read them with files.read.</param>
 /// <param name="Input">The task's input. Present only if recursive.get was called with withInput.</param>
 /// <param name="Redacted">A message for the author that lists the redactions in the recorded run. Absent if there are none.</param>
 /// <param name="Progress">A summary of the steps. Present only if recursive.get was called with progressOnly.</param>
@@ -291,6 +302,7 @@ public sealed record TaskResult(
     IReadOnlyList<JsonElement> Blocks,
     string? ResumedFrom,
     IReadOnlyList<FailedStep> Failures,
+    IReadOnlyList<JsonElement> Files,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] StepCounts? Progress = null
@@ -340,7 +352,7 @@ public sealed record TaskAttempt(string? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Error">The error code and message, if the step failed.</param>
 /// <param name="Progress">The worker's latest progress message.</param>
 /// <param name="TaskId">The ID of the subtask that runs the step's nested plan, if any.</param>
-/// <param name="Blocks">The step's files and links as MCP content blocks, unless the task's blocks include them.</param>
+/// <param name="Blocks">The files and links of the step's open question, as MCP content blocks.</param>
 /// <param name="History">
 /// The attempts, oldest first. If a busy worker declined several times, only its latest refusal is listed. Empty for a step that was not run.
 /// </param>
@@ -400,6 +412,10 @@ public sealed record NotedTask(string TaskId);
 /// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
 /// <param name="ReplyTo">If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task.</param>
 /// <param name="Lessons">The texts of the lessons for the task. Everybody who can call the worker may read them.</param>
+/// <param name="Files">The references of all files in the input. Read them with files.read.</param>
+/// <param name="Parts">The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds.</param>
+/// <param name="Metadata">The object with which the caller described the task, if any.</param>
+/// <param name="ConversationId">A UUID that all turns of one caller's conversation share, or null outside a conversation.</param>
 [Notification("recursive.task")]
 public sealed record AssignedTask(
     string TaskId,
@@ -409,8 +425,17 @@ public sealed record AssignedTask(
     string SessionId,
     string? Traceparent,
     string? ReplyTo = null,
-    IReadOnlyList<string>? Lessons = null
+    IReadOnlyList<string>? Lessons = null,
+    IReadOnlyList<JsonElement>? Files = null,
+    IReadOnlyList<TaskPart>? Parts = null,
+    JsonElement? Metadata = null,
+    string? ConversationId = null
 );
+
+/// <summary>One part of a task's input.</summary>
+/// <param name="Content">Text, data, a file's reference, or a link: {"$link": URL}.</param>
+/// <param name="Metadata">The object with which the caller described the part, if any.</param>
+public sealed record TaskPart(JsonElement Content, JsonElement? Metadata);
 
 /// <summary>Notifies a worker that the caller is no longer waiting for an assigned task.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>

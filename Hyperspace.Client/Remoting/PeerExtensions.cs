@@ -11,6 +11,9 @@ public static class PeerExtensions
 {
     private const int LessonWaitMs = 30_000;
 
+    /// <summary>Returns the <see cref="HyperspacePeer"/> actor as an API client, for example for <see cref="FileExtensions"/>.</summary>
+    public static IHyperspaceApi AsApi(this IActorRef peer) => new ActorApi(peer);
+
     /// <summary>Sends a request and returns its result. It waits for as long as the leader is responsive.</summary>
     /// <typeparam name="TResult">The result type of the request.</typeparam>
     /// <param name="peer">The <see cref="HyperspacePeer"/> actor.</param>
@@ -149,5 +152,11 @@ public static class PeerExtensions
                 ? new(Since, known)
                 : new(known[LessonsPoll.MaxKnown].CreatedAt.AddMilliseconds(1), known[..LessonsPoll.MaxKnown]);
         }
+    }
+
+    private sealed class ActorApi(IActorRef peer) : IHyperspaceApi
+    {
+        public Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default) =>
+            peer.CallAsync(request, cancellationToken);
     }
 }

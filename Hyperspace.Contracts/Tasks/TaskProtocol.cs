@@ -44,7 +44,7 @@ public enum WorkStatus
 }
 
 /// <summary>The input, budget and timeout of a task.</summary>
-/// <param name="Input">The input as JSON text. A JSON string is passed to the worker as its message, and any other value is passed as its data.</param>
+/// <param name="Input">The input as JSON text: the value of a <see cref="TaskMessage"/>.</param>
 /// <param name="TaskType">The task type that a worker must serve, or null to use the worker with the best-matching description.</param>
 /// <param name="Plan">The plan as JSON text, or null for a single-step task.</param>
 /// <param name="SessionId">The session to charge, or null if the task has a standalone budget.</param>
@@ -60,6 +60,9 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 
     /// <summary>Whether <see cref="Budget"/> is only an upper bound that is not reserved. The peer sets this for a request without a budget.</summary>
     public bool DrawsOnSession { get; init; }
+
+    /// <summary>The caller's ID for the conversation, or null. A step goes to the worker that has served its task type in that conversation.</summary>
+    public string? ConversationId { get; init; }
 
     /// <summary>Arbitrary JSON to store and return with the task.</summary>
     public string? Context { get; init; }

@@ -53,14 +53,10 @@ public static class WorkerCommands
     /// <param name="Peer">The caller's peer ID, as authenticated by its connection.</param>
     /// <param name="WorkId">The caller's ID for the task. Commands with the same ID refer to the same task.</param>
     /// <param name="TaskType">The task type, which selects the worker.</param>
-    /// <param name="Message">The natural-language description of the task.</param>
-    /// <param name="Data">The task's structured data as JSON text, if any.</param>
+    /// <param name="Message">The task's input. The only part of a tool call holds its parameters.</param>
     /// <param name="Origin">The caller's information about the originating task as JSON text, or null if the caller sent none.</param>
-    public sealed record Assign(string Peer, string WorkId, string TaskType, string Message, string? Data, string? Origin)
+    public sealed record Assign(string Peer, string WorkId, string TaskType, TaskMessage Message, string? Origin)
     {
-        /// <summary>If the message answers a worker's question, the task ID that came with that question. Otherwise null.</summary>
-        public string? ReplyTo { get; init; }
-
         /// <summary>Receives the worker's progress messages, or null. The callback must not block.</summary>
         public Action<string>? OnProgress { get; init; }
 
@@ -127,16 +123,12 @@ public sealed record LentSessions(IReadOnlyList<string> Ids);
 /// <summary>A message that tells a worker agent to run a task.</summary>
 /// <param name="WorkId">The ID that the agent uses to report progress and results.</param>
 /// <param name="TaskType">The task type.</param>
-/// <param name="Message">The natural-language description of the task.</param>
-/// <param name="Data">The task's structured data as JSON text, or null if the task has no data.</param>
+/// <param name="Message">The task's input.</param>
 /// <param name="SessionId">A session whose budget equals the payment for the task. The agent uses this session to pay for tools and subtasks.</param>
-public sealed record TaskAssigned(string WorkId, string TaskType, string Message, string? Data, SessionId SessionId)
+public sealed record TaskAssigned(string WorkId, string TaskType, TaskMessage Message, SessionId SessionId)
 {
     /// <summary>The peer ID of the caller, who receives the answer.</summary>
     public string Caller { get; init; } = "";
-
-    /// <inheritdoc cref="WorkerCommands.Assign.ReplyTo"/>
-    public string? ReplyTo { get; init; }
 
     /// <inheritdoc cref="WorkerCommands.Assign.Traceparent"/>
     public string? Traceparent { get; init; }

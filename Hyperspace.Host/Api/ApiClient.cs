@@ -17,7 +17,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Api;
 
 /// <summary>A JSON-RPC client for the local API of a running peer.</summary>
-internal sealed class ApiClient : IDisposable
+internal sealed class ApiClient : IHyperspaceApi, IDisposable
 {
     /// <summary>The variable with which a person lets a script act for them, by setting it to 1. It has no effect in a coding agent's shell.</summary>
     public const string GrantVariable = "HYPERSPACE_APPROVE";

@@ -11,6 +11,7 @@ using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Network.Transport;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Cluster;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Retention;
@@ -49,6 +50,7 @@ internal static class PeerStores
             MicropaymentsStores.Manifest,
             TokensJournal.Manifest,
             ReputationStores.Manifest,
+            FileStore.Manifest,
             ToolsStores.Manifest,
             ProviderIdStore.Manifest,
             MatrixStores.Manifest,

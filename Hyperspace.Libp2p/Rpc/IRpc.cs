@@ -17,6 +17,9 @@ public sealed record RpcCall(PeerId Caller, string Method, ReadOnlyMemory<byte> 
 
     internal IPeerStream? Stream { get; init; }
 
+    /// <summary>The bytes that the <see cref="RelayCap"/> leaves for this caller, or <see cref="long.MaxValue"/> if the connection is not limited.</summary>
+    public long RelayRoom => Stream?.GetRelayRoom() is > 0 and var room ? room : long.MaxValue;
+
     /// <summary>Reserves room in the <see cref="RelayCap"/> for the next frame, for a handler that must know whether the frame can have left.</summary>
     /// <exception cref="RpcException">The frame does not fit. The status is <see cref="RpcStatus.ResourceExhausted"/>.</exception>
     public void ReserveFrame(int bytes)

@@ -36,6 +36,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         RpcMethods.ToolPurchase,
         RpcMethods.ToolStream,
         RpcMethods.ToolResult,
+        RpcMethods.FileGet,
         RpcMethods.ModelRequest,
     ];
 

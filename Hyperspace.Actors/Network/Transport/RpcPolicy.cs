@@ -35,10 +35,11 @@ internal sealed class RpcPolicy(ISwitch network, bool servesOnlyMembers, PublicO
             // In every mode, a stranger can prove its membership, and a former customer can recover its deposit.
             RpcMethods.CircleLog => Large,
             RpcMethods.CircleJoin or RpcMethods.ChannelStatus or RpcMethods.ChannelClose or RpcMethods.ToolResult or RpcMethods.ToolStop => Small,
+            RpcMethods.FileGet => Small,
             _ when servesOnlyMembers => Denied,
 
             // After the last offer is withdrawn, a caller can still learn that, or fetch a result that it paid for.
-            RpcMethods.ToolInvoke or RpcMethods.ToolStream => offers.HasTools ? Large : Small,
+            RpcMethods.ToolInvoke or RpcMethods.ToolStream or RpcMethods.FileOffer => offers.HasTools ? Large : Small,
             RpcMethods.ModelRequest => offers.HasModels ? Large : Small,
             RpcMethods.ChannelOpen or RpcMethods.ChannelVoucher or RpcMethods.ChannelTopUp or RpcMethods.ToolStreamPay or RpcMethods.ToolSlot => Small,
             RpcMethods.EscrowRelay or RpcMethods.DebtQuote or RpcMethods.DebtPaid or RpcMethods.SettlementPut => Small,

@@ -22,7 +22,7 @@ internal static class TrafficPolicy
     public static TrafficKind GetKind(IPeerDirectory? directory, PeerId peer, string method, bool isInbound) =>
         GetService(method) switch
         {
-            "tool" or "model" or "channel" or "task" => TrafficKind.Call,
+            "tool" or "model" or "channel" or "task" or "file" => TrafficKind.Call,
             "circle" or "capabilities" or "settlement" => TrafficKind.Exempt,
             _ when !isInbound && method == Contracts.RpcMethods.MemoryRecall => TrafficKind.Exempt,
             _ when directory is not null && directory.IsKnown(peer.ToString()) => TrafficKind.Exempt,

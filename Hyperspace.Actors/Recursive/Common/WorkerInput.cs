@@ -32,8 +32,7 @@ internal static class WorkerInput
     /// <summary>The name of the parameter that identifies the caller, the caller's task and that task's ancestors.</summary>
     public const string Task = "task";
 
-    private const string Files = "files";
-    private const string Text = "text";
+    private const string ContextId = "contextId";
     private const string Lineage = "lineage";
     private const int MaxCopiedLength = TaskLimits.MaxInputBytes / 4;
 
@@ -61,15 +60,16 @@ internal static class WorkerInput
     /// <param name="inputSchema">The tool's input schema.</param>
     /// <param name="input">The step's input as JSON text.</param>
     /// <param name="origin">The caller and task that the work belongs to.</param>
-    public static string CreateParameters(string inputSchema, string input, WorkOrigin origin)
+    /// <param name="conversation">The ID under which the worker continues a conversation, or null.</param>
+    public static string CreateParameters(string inputSchema, string input, WorkOrigin origin, string? conversation = null)
     {
         var propertyNames = GetPropertyNames(inputSchema);
-        var parameters = CreateContent(
-            input,
-            acceptsData: propertyNames.Contains(Data),
-            acceptsFiles: propertyNames.Contains(Files),
-            isPeerWorker: propertyNames.Contains(Task)
-        );
+        var parameters = CreateContent(input, acceptsData: propertyNames.Contains(Data), isPeerWorker: propertyNames.Contains(Task));
+        if (conversation is not null && propertyNames.Overlaps([ContextId, Task]))
+        {
+            parameters[ContextId] = conversation;
+        }
+
         if (propertyNames.Contains(Task))
         {
             parameters[Task] = JsonSerializer.SerializeToNode(origin, JsonOptions);
@@ -85,15 +85,15 @@ internal static class WorkerInput
     /// <param name="contextId">The worker's id for the conversation, or null.</param>
     public static string CreateAnswer(string previous, string answer, string taskId, string? contextId)
     {
-        // Only an A2A agent returns a conversation id, and only an A2A agent has a parameter for files.
-        var parameters = CreateContent(answer, acceptsData: true, acceptsFiles: contextId is not null);
+        var earlier = StrictJson.ParseNode(previous) as JsonObject;
+        var parameters = CreateContent(answer, acceptsData: true, isPeerWorker: earlier?[Task] is JsonObject);
         parameters["taskId"] = taskId;
-        if (contextId is not null)
+        if ((earlier?[ContextId]?.ToString() ?? contextId) is { } conversation)
         {
-            parameters["contextId"] = contextId;
+            parameters[ContextId] = conversation;
         }
 
-        if (StrictJson.ParseNode(previous) is JsonObject earlier && earlier[Task] is JsonObject origin)
+        if (earlier?[Task] is JsonObject origin)
         {
             parameters[Task] = origin.DeepClone();
         }
@@ -141,65 +141,24 @@ internal static class WorkerInput
     /// </summary>
     public static WorkOrigin? ParseOrigin(string? json) => json is null ? null : Read<WorkOrigin>(json);
 
-    private static JsonObject CreateContent(string input, bool acceptsData, bool acceptsFiles, bool isPeerWorker = false)
+    // TaskMessage.FromParameters is the inverse.
+    private static JsonObject CreateContent(string input, bool acceptsData, bool isPeerWorker)
     {
         var node = StrictJson.ParseNode(input);
-        var isText = node?.GetValueKind() == JsonValueKind.String;
-        var parameters = new JsonObject { [Message] = isText ? node!.GetValue<string>() : input };
-        if (!isText && acceptsData)
+        if (node?.GetValueKind() == JsonValueKind.String)
         {
-            parameters[Data] = node;
-
-            // A worker's peer restores the message from the data. Other agents may read only text, so they receive a copy if it fits.
-            if (isPeerWorker || input.Length > MaxCopiedLength)
-            {
-                parameters[Message] = "";
-            }
+            return new() { [Message] = node };
         }
 
-        if (node is not JsonObject parts || !IsMultipart(parts))
+        // A file in text would vanish, so a tool without data receives it anyway, and its schema decides.
+        if (!acceptsData && FileRef.FindAll(input).Count == 0)
         {
-            return parameters;
+            return new() { [Message] = input };
         }
 
-        // Tools that accept files receive the text, data and files of a message separately. Other tools find the files in their data.
-        var sendsFilesAsData = acceptsData && parts.ContainsKey(Files);
-        if (acceptsFiles || sendsFilesAsData)
-        {
-            var text = parts[Text]!.DeepClone();
-            if (acceptsFiles)
-            {
-                parameters = (JsonObject)parts.DeepClone();
-                parameters.Remove(Text);
-            }
-
-            parameters[Message] = text;
-        }
-
-        return parameters;
-    }
-
-    // The input of a task that was sent as an A2A message: {"text", "data"?, "files"?}.
-    private static bool IsMultipart(JsonObject input) =>
-        input.Count > 1 && input[Text]?.GetValueKind() == JsonValueKind.String && input.All(part => IsMessagePart(part.Key, part.Value));
-
-    private static bool IsMessagePart(string name, JsonNode? value) =>
-        name switch
-        {
-            Text or Data => true,
-            Files => value is JsonArray files && files.All(IsFile),
-            _ => false,
-        };
-
-    private static bool IsFile(JsonNode? file)
-    {
-        if (file is not JsonObject fields)
-        {
-            return false;
-        }
-
-        var hasContent = fields.ContainsKey(Data) || fields.ContainsKey("uri");
-        return hasContent && fields.All(f => f.Key is Data or "uri" or "name" or "mimeType");
+        // Other agents may read only text, so they receive a copy if it fits.
+        var needsCopy = !isPeerWorker && input.Length <= MaxCopiedLength;
+        return new() { [Message] = needsCopy ? TaskMessage.FromValue(node.ToText()).Summary : "", [Data] = node };
     }
 
     private static T? Read<T>(string json)

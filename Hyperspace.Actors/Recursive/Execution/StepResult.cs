@@ -146,7 +146,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return this;
         }
 
-        using var document = StrictJson.Parse(Output!);
+        using var document = StrictJson.Parse(TaskMessage.Unwrap(Output!));
         var errors = compiled.Validate(document.RootElement);
         if (errors.Count == 0)
         {

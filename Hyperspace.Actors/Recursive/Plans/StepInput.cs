@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Plans;
 
@@ -21,6 +22,7 @@ internal static class StepInput
 
     // Thousands of steps can each refer to one item of a large output. The parsed output is only read, and lives as long as the task holds its text.
     private static readonly ConditionalWeakTable<string, JsonNode?> ParsedOutputs = [];
+    private static readonly ConditionalWeakTable<JsonNode, JsonNode?> UnwrappedOutputs = [];
 
     /// <summary>Returns the step ids that an input references.</summary>
     /// <exception cref="JsonException">A reference is not a non-empty string.</exception>
@@ -71,7 +73,10 @@ internal static class StepInput
         node switch
         {
             JsonObject reference when GetReferencePath(reference) is { } path => resolve(path),
-            JsonObject members => new JsonObject(members.Select(m => KeyValuePair.Create(m.Key, Replace(m.Value, resolve)))),
+            // A file's reference was checked where it entered the task, so a plan must not assemble one.
+            JsonObject members when !members.ContainsKey(FileRef.Key) => new JsonObject(
+                members.Select(m => KeyValuePair.Create(m.Key, Replace(m.Value, resolve)))
+            ),
             JsonArray items => new JsonArray([.. items.Select(item => Replace(item, resolve))]),
             _ => node?.DeepClone(),
         };
@@ -79,6 +84,15 @@ internal static class StepInput
     private static JsonNode? ResolvePath(string path, JsonNode? value)
     {
         var names = path.Split('.');
+        if (
+            names is [_, not Output] or { Length: > 2 }
+            && value is JsonObject message
+            && message.ContainsKey(TaskMessage.Key)
+            && !names.Contains(TaskMessage.Key)
+        )
+        {
+            value = UnwrappedOutputs.GetValue(message, node => StrictJson.ParseNode(TaskMessage.Unwrap(node.ToText())));
+        }
 
         // "a.output.title" is equivalent to "a.title", unless the output itself has an "output" property.
         var hasOutputPrefix = names.Length > 1 && names[1] == Output && (value as JsonObject)?.ContainsKey(Output) != true;

@@ -31,6 +31,9 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
     /// <summary>The timestamp at which the step became ready.</summary>
     public long ReadyAt { get; init; }
 
+    /// <summary>The worker that the task's conversation must stay with, or null.</summary>
+    public ToolId? Only { get; init; }
+
     public bool CanAfford(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(MaxPrice));
 }
 
@@ -59,6 +62,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             Step.Work.Length > 0 ? null : _kind ?? Request.Input,
             Request.Audience,
             Request.Owner,
+            query.Only,
             Scope.ToKey(),
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
             Join(query.Excluded),
@@ -75,7 +79,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         };
 
     /// <summary>Whether the last search found workers that only the task's default audience excludes.</summary>
-    public bool HasOnlyStrangers => (Request.Audience is null || Step.Kind == StepKind.Tool) && _listed.Count > 0 && !_listed.Any(MayReceive);
+    public bool HasOnlyStrangers =>
+        query.Only is null && (Request.Audience is null || Step.Kind == StepKind.Tool) && _listed.Count > 0 && !_listed.Any(MayReceive);
 
     private PlanStep Step => query.Step.Step;
     private TaskRequest Request => query.Request;
@@ -112,7 +117,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         var isInAudience =
             services.Directory.IsInAudience(tool.PeerId, Request.Audience ?? Request.Owner)
             || (Request.Audience is null && isTrustedPeer && !Request.Scope.IsPrivateProject);
-        return isInAudience && (Step.Kind != StepKind.Tool || tool.IsTrusted);
+        return isInAudience && (query.Only ?? tool.Id) == tool.Id && (Step.Kind != StepKind.Tool || tool.IsTrusted);
     }
 
     /// <summary>Returns the error for a step that has found no worker.</summary>
@@ -121,6 +126,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             ErrorCodes.NotFound,
             (HasOnlyStrangers, Step.Kind) switch
             {
+                _ when query.Only is { } worker => $"The conversation's worker {worker} is offline or outside the task's audience. Nothing was sent or paid. "
+                    + "Try again later, or start a new conversation.",
                 (true, StepKind.Tool) => $"Only strangers offer {Subject}, and a name never selects a stranger. The step was not sent or paid. "
                     + "Use the full ID from tool.discover, or trust the provider with trust.set.",
                 (true, _) => $"No trusted worker was found for {Subject}. Nothing was sent or paid for this step. Strangers offer {_listed.Count} public "

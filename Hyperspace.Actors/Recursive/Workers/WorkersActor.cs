@@ -280,7 +280,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
             _state = _state.WithWork(new Work($"new_{Guid.CreateVersion7():N}", assign, null, [Sender]));
             StartNext();
         }
-        else if ((known.Request.TaskType, known.Request.Message, known.Request.Data) == (assign.TaskType, assign.Message, assign.Data))
+        else if ((known.Request.TaskType, known.Request.Message.ToValue()) == (assign.TaskType, assign.Message.ToValue()))
         {
             _state = _state.WithWork(known.Join(assign, [Sender]));
         }
@@ -307,7 +307,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
             _state = _state.WithWork(work with { Agent = worker.Agent, TokenId = worker.TokenId });
             if (WorkerQueues.HoldsCalls(worker.TaskType))
             {
-                worker.Agent.Tell(new CallAssigned(work.Id, work.Request.Data!, work.Request.Peer, work.Request.Traceparent));
+                worker.Agent.Tell(new CallAssigned(work.Id, work.Request.Message.ToValue(), work.Request.Peer, work.Request.Traceparent));
                 continue;
             }
 
@@ -362,11 +362,10 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 
     private static void DispatchToAgent(Work work, WorkSession session) =>
         work.Agent!.Tell(
-            new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, work.Request.Data, session.SessionId)
+            new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, session.SessionId)
             {
                 Caller = work.Request.Peer,
                 Traceparent = work.Request.Traceparent,
-                ReplyTo = work.Request.ReplyTo,
             }
         );
 

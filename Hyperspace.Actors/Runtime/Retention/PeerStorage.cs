@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence;
 
 namespace Hyperspace.Actors.Runtime.Retention;
@@ -27,6 +28,9 @@ public sealed class PeerStorage(PeerOptions options, Func<StoreManifest> getStor
 
     /// <summary>The peer's options.</summary>
     public PeerOptions Options => options;
+
+    /// <summary>The files that retention deletes, or null if the peer is not running.</summary>
+    internal FileStore? Files { get; init; }
 
     internal StoreManifest Stores => _stores.Value;
 

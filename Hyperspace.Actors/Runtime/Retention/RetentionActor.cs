@@ -122,7 +122,7 @@ internal sealed class RetentionActor : JournaledActor
         {
             _state = state;
             var stopping = _stopping.Token;
-            Task.Run(() => _sweep.RunAsync(state.GetCutoffs(options), stopping), stopping)
+            Task.Run(() => _sweep.RunAsync(state.GetCutoffs(options), state.Shortened ?? options.Traces, stopping), stopping)
                 .PipeTo(Self, success: error => new Swept(error), failure: e => new SweepFailed(e));
         }
     }

@@ -44,7 +44,7 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
     }
 
     /// <summary>Removes the old records and returns the first error, or null. An error in one store or entity does not stop the others.</summary>
-    public async Task<string?> RunAsync(RetentionCutoffs cutoffs, CancellationToken cancellationToken)
+    public async Task<string?> RunAsync(RetentionCutoffs cutoffs, TimeSpan period, CancellationToken cancellationToken)
     {
         _error = null;
         foreach (var file in storage.Stores.Files.Where(file => file.MaxLogBytes > 0))
@@ -68,6 +68,7 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         await TryAsync("journal", () => SweepAsync(Journals.Default, _default, cutoffs.Traces, cutoffs.ConfiguredTraces, cancellationToken))
             .ConfigureAwait(false);
         await TryAsync("payments", () => SweepAsync(Journals.Payments, _payments, cutoffs.Ledger, cutoffs.Ledger, cancellationToken)).ConfigureAwait(false);
+        await TryAsync("files", () => storage.Files?.ExpireAsync(period, _default.ContainsAsync) ?? Task.CompletedTask).ConfigureAwait(false);
         foreach (var tables in _shrunk.ToList())
         {
             await TryAsync("vacuum", () => ReclaimAsync(tables)).ConfigureAwait(false);

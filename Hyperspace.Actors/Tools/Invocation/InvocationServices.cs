@@ -8,6 +8,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
@@ -53,6 +54,8 @@ internal sealed class InvocationServices(
     public CapabilityStore Store => store;
 
     public required CallQueue Queue { get; init; }
+
+    public required FileTransfers Files { get; init; }
 
     public required ObservedCalls Observed { get; init; }
 

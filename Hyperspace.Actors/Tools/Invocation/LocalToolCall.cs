@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -98,8 +99,10 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
             if (reader is null)
             {
-                var run = await runner
-                    .RunAsync(tool.Definition, configuration, runner.WithCaller(parameters, Services.Catalog.Self), call, limit)
+                var run = await FileCalls
+                    .RunAsync(Services.Files.Store, runner, runner.WithCaller(parameters, Services.Catalog.Self), json =>
+                        runner.RunAsync(tool.Definition, configuration, json, call, limit)
+                    )
                     .ConfigureAwait(false);
                 return await CommitAsync(run, free).ConfigureAwait(false);
             }

@@ -131,6 +131,14 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         }
     }
 
+    /// <summary>Records that the files of the last response did not arrive, so that its result counts as lost.</summary>
+    public void LoseFiles(Refusal failure, bool isTransient)
+    {
+        Failure = failure;
+        IsInterrupted = isTransient && failure.Code != ErrorCodes.Timeout;
+        IsCapped |= !isTransient;
+    }
+
     /// <summary>Raises a running stream's vouchers to a total, in the background. A failure is reported only by <see cref="WaitForVouchersAsync"/>.</summary>
     public async ValueTask RaiseAsync(Amount total)
     {

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -56,6 +57,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     private bool _expectsRefunds;
     private bool _isListed;
     private bool _wasTrusted;
+    private bool _areFilesUndeliverable;
     private PaymentAccepted? _receipt;
     private Task<PaymentStatus?>? _settlement;
 
@@ -92,11 +94,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
             var purchase = new Purchase(Services, provider, price.Amount.Currency, Reservation, isStream: tool is { Streams: true })
             {
-                FollowsReferrals = Turn is { IsGranted: false },
                 IsTask = Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) || tool?.Capabilities.Contains(WorkerTags.Agent) == true,
+                FollowsReferrals = Turn is { IsGranted: false } && InputFiles.Count == 0,
             };
             var opening = price.Amount.IsZero ? Reservation.OpenAsync() : Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString());
-            var refusal = await opening.ConfigureAwait(false);
+            var refusal = await opening.ConfigureAwait(false) ?? await SendFilesAsync(purchase).ConfigureAwait(false);
             var reply = refusal ?? await BuyAsync(purchase, price.Amount.IsZero ? null : offer, tool).ConfigureAwait(false);
             if (reply.Value is { Cost.IsZero: false } or { Refunded.IsZero: false })
             {
@@ -424,7 +426,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var mayBeRefunded = isPaid && !run.Ok && payment.Refunded.IsZero;
-        var result = await CommitAsync(run, payment.Cost, _receipt, mayBeRefunded, isLost: outcome is null).ConfigureAwait(false);
+        var result = await CommitAsync(run, payment.Cost, _receipt, mayBeRefunded, isLost: outcome is null && !_areFilesUndeliverable).ConfigureAwait(false);
         return result with { Refunded = payment.Refunded };
     }
 
@@ -476,6 +478,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             CompleteOnly = Command.RequiresCompleteResult,
             HasAlternative = Command.Waiting == CallWaiting.WhileBusy,
             ResultTag = ResultTag,
+            MaxFileBytes = Services.Files.Store.MaxBytes,
             WantsProgress = OnProgress is not null,
         };
 
@@ -513,8 +516,43 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         await StopIfCappedAsync(purchase, request).ConfigureAwait(false);
-        return answer;
+        return answer?.Outcome is null || await ReceiveFilesAsync(purchase, answer.Outcome).ConfigureAwait(false) ? answer : null;
     }
+
+    // The files go first, so that no voucher is signed for an input that cannot arrive, and no other payment waits for the transfer.
+    private async ValueTask<Refusal?> SendFilesAsync(Purchase purchase)
+    {
+        if (
+            InputFiles.Count == 0
+            || await Services.Files.SendAsync(provider, Name, InputFiles, ReportTransfer, Deadline).ConfigureAwait(false) is not { } failure
+        )
+        {
+            return null;
+        }
+
+        return await DeferOrReleaseAsync(purchase, Append(Explain(failure), "Nothing was run or paid.") with { IsUnsent = true }).ConfigureAwait(false);
+    }
+
+    /// <summary>Fetches the files of an outcome. Returns false if they did not arrive, in which case the whole result is lost.</summary>
+    private async ValueTask<bool> ReceiveFilesAsync(Purchase purchase, ToolOutcome outcome)
+    {
+        if (FileCalls.FindAll(outcome) is not { Count: > 0 } files)
+        {
+            return true;
+        }
+
+        using var limit = new TimedCancellation(IsCanceling ? CancelTimeout : RemainingTime, Services.Peer.Time, IsCanceling ? default : Deadline);
+        if (await Services.Files.ReceiveAsync(provider, files, ReportTransfer, limit.Token).ConfigureAwait(false) is not { } failure)
+        {
+            return true;
+        }
+
+        _areFilesUndeliverable = !FileTransfers.IsTransient(failure);
+        purchase.LoseFiles(failure, isTransient: !_areFilesUndeliverable);
+        return false;
+    }
+
+    private void ReportTransfer() => OnProgress?.Invoke(new(0, null, "transferring files"));
 
     // A cancellation repeats the parameters and can return the result, so the relay cap applies to it.
     private async ValueTask StopIfCappedAsync(Purchase purchase, ToolInvocation request)

@@ -3,15 +3,18 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -63,6 +66,9 @@ internal abstract class ToolCall : IDisposable
     protected string Name { get; }
 
     protected Reservation Reservation { get; }
+
+    /// <summary>The files in the parameters.</summary>
+    protected IReadOnlyList<FileRef> InputFiles => field ??= FileRef.FindAll(Command.Params);
 
     /// <summary>A token that is canceled when the call times out or is aborted.</summary>
     protected CancellationToken Deadline { get; }
@@ -119,6 +125,11 @@ internal abstract class ToolCall : IDisposable
             return new Refusal(ErrorCodes.InvalidParams, "timeoutMs must be between 1 and 600000.");
         }
 
+        if (reader is not null && FileRef.FindAll(command.Params).Count > 0)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "A streaming tool cannot receive files. Pass their text, or a link.");
+        }
+
         if (isLocal)
         {
             return new LocalToolCall(services, command, name, reader);
@@ -145,7 +156,7 @@ internal abstract class ToolCall : IDisposable
     public async Task RunAsync(Action<Reply<InvocationResult>> respond)
     {
         using var activity = PeerTelemetry.StartTool(Name, Command.Traceparent)?.SetTag("gen_ai.conversation.id", Command.SessionId.Value);
-        var run = Command.IdempotencyKey is null ? ExecuteInTurnAsync() : ExecuteOnceAsync();
+        var run = ExecuteWithFilesAsync();
         await ((Task)run).WaitAsync(Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // Each period has its own timer, so that they do not all elapse while this process is suspended.
@@ -309,6 +320,26 @@ internal abstract class ToolCall : IDisposable
         return ended == CallQueue.Canceled
             ? Append(TimedOut(), _lastDeferral?.Message ?? "It was waiting for a free slot, so nothing was run or paid.")
             : ended;
+    }
+
+    private async Task<Reply<InvocationResult>> ExecuteWithFilesAsync()
+    {
+        var store = Services.Files.Store;
+        using var pin = store.Pin(InputFiles);
+        if (!Command.CancelsEarlierCall && store.Validate(InputFiles, Command.Scope) is { } denied)
+        {
+            return denied;
+        }
+
+        var reply = await (Command.IdempotencyKey is null ? ExecuteInTurnAsync() : ExecuteOnceAsync()).ConfigureAwait(false);
+        if (reply.Value is not { Ok: true } result || Command.RequiresCompleteResult || Command.CancelsEarlierCall)
+        {
+            // A task grants the files of its steps itself.
+            return reply;
+        }
+
+        var failure = await store.GrantAsync(FileRef.FindAll(result.Structured), FileHolder.For(Command.Scope)).ConfigureAwait(false);
+        return failure is null ? await FileBlocks.PreviewAsync(store, result).ConfigureAwait(false) : Append(failure, RetryAdvice);
     }
 
     private async Task<Reply<InvocationResult>> ExecuteInTurnAsync()

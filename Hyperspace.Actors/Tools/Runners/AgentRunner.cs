@@ -26,6 +26,8 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 
     public TimeSpan MaxRunDuration => ToolLimits.MaxAgentRunDuration;
 
+    public bool UsesFileStore => true;
+
     public Refusal? Validate(string configuration)
     {
         using var document = StrictJson.Parse(configuration);
@@ -63,12 +65,11 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 
         var peer = task.GetStringOrNull("peer") ?? "";
         var workId = task.GetStringOrNull("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N");
-        var message = arguments.GetStringOrNull("message") is { Length: > 0 } text ? text : data;
-        var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), message ?? "", data, task.GetRawText())
+        var message = TaskMessage.FromParameters(parameters, call?.Key.Caller ?? peer);
+        var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), message, task.GetRawText())
         {
             OnProgress = ProgressReports.ForMessages(call?.OnProgress),
             Traceparent = TraceContext.Current,
-            ReplyTo = arguments.GetStringOrNull("taskId"),
         };
         return await AssignAsync(registry, assign, cancellationToken).ConfigureAwait(false);
     }

@@ -14,6 +14,8 @@ internal sealed class ConnectionRunner(IReadOnlyActorRegistry registry) : IToolR
 {
     public string Type => ToolProvider.ConnectionType;
 
+    public bool UsesFileStore => true;
+
     public Refusal? Validate(string configuration) => null;
 
     public Task<ToolRunResult> RunAsync(
@@ -31,7 +33,7 @@ internal sealed class ConnectionRunner(IReadOnlyActorRegistry registry) : IToolR
         }
 
         var id = Guid.CreateVersion7().ToString("N");
-        var assign = new WorkerCommands.Assign(call?.Key.Caller ?? "", id, WorkerQueues.ForTool(definition.Name), Message: "", data, Origin: null)
+        var assign = new WorkerCommands.Assign(call?.Key.Caller ?? "", id, WorkerQueues.ForTool(definition.Name), new TaskMessage([new(data)]), Origin: null)
         {
             OnProgress = ProgressReports.ForMessages(call?.OnProgress),
             Traceparent = TraceContext.Current,

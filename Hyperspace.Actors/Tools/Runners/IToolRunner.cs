@@ -19,6 +19,9 @@ internal interface IToolRunner
     /// <summary>The maximum run duration of this runner's tools, regardless of the caller's deadline.</summary>
     TimeSpan MaxRunDuration => ToolLimits.MaxRunDuration;
 
+    /// <summary>Whether the runner reads files from the store, and returns only references to files that its tool has sent or received.</summary>
+    bool UsesFileStore => false;
+
     /// <summary>Validates a provider configuration at registration. Returns a refusal, or null if the configuration is valid.</summary>
     Refusal? Validate(string configuration);
 

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
@@ -383,7 +384,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
                 await limit.CancelAsync().ConfigureAwait(false);
             }
 
-            run = await running.ConfigureAwait(false);
+            run = await seller.DeliverFilesAsync(order, await running.ConfigureAwait(false)).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -419,7 +420,9 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         return run;
 
         Task<ToolRunResult> RunToolAsync() =>
-            runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, runner.WithCaller(Parameters, order.Caller), call, stop);
+            FileCalls.RunAsync(seller.Files, runner, runner.WithCaller(Parameters, order.Caller), json =>
+                runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, json, call, stop)
+            );
     }
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
@@ -60,6 +61,9 @@ internal sealed class Seller(
     /// <summary>The sales that continue if their buyers disconnect. A retry joins its sale, so one payment never runs a tool twice.</summary>
     public ConcurrentDictionary<CallKey, Sale> Running { get; } = new();
 
+    /// <summary>The files, or null in a cluster's follower.</summary>
+    public FileStore? Files { get; private init; }
+
     /// <summary>The ID of this process in its cluster, or null if there is no cluster.</summary>
     public long? ProcessId { get; private init; }
 
@@ -75,6 +79,7 @@ internal sealed class Seller(
         var cluster = PeerCluster.For(system);
         var seller = new Seller(peer, catalog, PaidStreams.For(system), results, system.Report, log, quotas, cluster?.Sales)
         {
+            Files = resolver.GetService<FileStore>(),
             ProcessId = PeerCluster.GetProcessId(system),
         };
         seller.Backends.Changed += system.EventStream.Publish;
@@ -132,7 +137,7 @@ internal sealed class Seller(
             ),
             { Definition.Streams: false } when streams => new(ErrorCodes.InvalidParams, $"'{name}' is not a streaming tool. Call it with tool.invoke."),
             { Definition.Streams: true } when !streams => new(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream."),
-            _ => Catalog.Schemas.Validate(tool.Definition.InputSchema, parameters),
+            _ => Catalog.Schemas.Validate(tool.Definition.InputSchema, parameters) ?? this.ValidateFiles(parameters, caller),
         };
         refusal = refusal is null ? null : await Catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false) ?? refusal;
         return new ToolOrder(name, parameters, caller, refusal is null ? tool : null, refusal);

@@ -26,6 +26,12 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
     /// <summary>The caller's tag from <see cref="Guard.ResultTags"/>, or empty.</summary>
     public ByteString ResultTag { get; init; } = ByteString.Empty;
 
+    /// <summary>The maximum total size of the result's files, in bytes, or null if the buyer cannot fetch files.</summary>
+    public long? MaxFileBytes { get; init; }
+
+    /// <inheritdoc cref="Libp2p.Rpc.RpcCall.RelayRoom"/>
+    public long RelayRoom { get; init; } = long.MaxValue;
+
     /// <summary>Whether a free run continues after the caller disconnects. A paid run always does.</summary>
     public bool RunsToEnd { get; init; }
 

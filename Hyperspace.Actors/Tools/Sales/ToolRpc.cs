@@ -83,6 +83,8 @@ internal sealed class ToolRpc(Seller seller)
         var order = WithAgreedPrice(found, request.Agreed) with
         {
             ResultTag = request.ResultTag.Length == PaidOutcomes.TagBytes ? request.ResultTag : ByteString.Empty,
+            MaxFileBytes = request.MaxFileBytes > 0 ? request.MaxFileBytes : null,
+            RelayRoom = call.RelayRoom,
             RunsToEnd = request.ToEnd,
             Cancels = request.Cancel,
             KeepsChargedRun = request.KeepIfCharged,

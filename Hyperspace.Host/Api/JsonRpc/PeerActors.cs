@@ -2,7 +2,11 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Circles;
+using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -17,7 +21,7 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// Sends requests to the peer's actors on behalf of the local API. If an actor replies with a <see cref="Refusal"/>, the API call fails with the matching
 /// JSON-RPC error. Every request is limited to the caller's scope here.
 /// </summary>
-internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory, OutsideText outside, RepositoryLists repositories)
+internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory, OutsideText outside, RepositoryLists repositories, FileStore files)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
@@ -44,6 +48,18 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
     {
         await AuthorizeTaskCommandAsync<TKey>(message, cancellationToken);
         message = Restrict(message, scope);
+        ThrowIfRefused(
+            message switch
+            {
+                TaskCommands.Run run => await files.AdmitAsync(run, Scope),
+                WorkerCommands.Complete result when FileRef.FindAll(result.Output) is { Count: > 0 } sent && files.Validate(sent, Scope) is { } denied =>
+                    denied with
+                    {
+                        Code = ErrorCodes.InvalidParams,
+                    },
+                _ => null,
+            }
+        );
         var actor = await registry.GetAsync<TKey>(cancellationToken);
         object reply;
         try
@@ -58,9 +74,10 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         }
 
         // A2A and the Agent Protocol return tasks without an API method.
-        if (reply is TaskView)
+        if (reply is TaskView task)
         {
             await outside.Watch()(reply);
+            reply = await AddPreviewAsync(task);
         }
 
         return reply switch
@@ -82,6 +99,22 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
 
+    private static void ThrowIfRefused(Refusal? refusal)
+    {
+        if (refusal is not null)
+        {
+            throw JsonRpcException.FromRefusal(refusal);
+        }
+    }
+
+    private async ValueTask<TaskView> AddPreviewAsync(TaskView task) =>
+        await FileBlocks.PreviewAsync(files, task.Output) is { Count: > 0 } blocks
+            ? task with
+            {
+                Blocks = [.. blocks.Select(block => ContentBlocks.ToJson(block).ToJsonString())],
+            }
+            : task;
+
     private async Task AuthorizeTaskCommandAsync<TKey>(object message, CancellationToken cancellationToken)
     {
         if (message is ITaskMessage task and not (TaskCommands.Run or TaskCommands.Get))
@@ -91,6 +124,11 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
             if (message is TaskCommands.Answer or TaskCommands.Cancel)
             {
                 RequireOwnTask(current.Request);
+            }
+
+            if (message is TaskCommands.Answer answer)
+            {
+                ThrowIfRefused(await files.AdmitAsync(current.Id, current.Request, Scope, [answer.Input]));
             }
         }
         else if (message is TaskCommands.Run { Request.ResumedFrom: not null } resume)

@@ -92,6 +92,7 @@ internal static class ApiMethods
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. ActivatorUtilities.CreateInstance<TaskMethods>(services, services.GetRequiredService<PeerOptions>().Share).All(),
             .. ActivatorUtilities.CreateInstance<WorkerMethods>(services).All(),
+            .. ActivatorUtilities.CreateInstance<FileMethods>(services).All(),
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];

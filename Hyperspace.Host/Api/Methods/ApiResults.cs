@@ -10,6 +10,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -110,6 +111,10 @@ internal static class ApiResults
             PeerRelation.Trusted => "trusted",
             _ => "stranger",
         };
+
+    /// <summary>Converts files to their references.</summary>
+    public static IReadOnlyList<JsonElement> ToReferences(IReadOnlyList<FileRef> files) =>
+        [.. files.Select(file => JsonSerializer.SerializeToElement(file.ToJson()))];
 
     /// <summary>Converts the result of a tool call to its API record.</summary>
     /// <param name="result">The result.</param>

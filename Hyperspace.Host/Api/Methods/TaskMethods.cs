@@ -97,6 +97,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Blocks: ParseBlocks(task.Blocks),
             ResumedFrom: task.Request.ResumedFrom?.Value,
             Failures: ApiResults.MapAll(task.Failures, failure => new Dto.FailedStep(failure.StepId, failure.Error)),
+            Files: ApiResults.ToReferences(FileRef.FindAll(task.Output)),
             Redacted: task.Redacted
         );
 
@@ -117,6 +118,26 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         )
         {
             Workers = step.Workers,
+        };
+
+    private static TaskMessage ToMessage(Dto.RecursiveRun request)
+    {
+        var message = TaskMessage.FromValue(request.Task.GetRawText());
+        var files = (request.Files ?? []).Select(file => new MessagePart(file.GetRawText())).ToList();
+        if (files.Exists(part => part.File is null && part.Link is null))
+        {
+            throw JsonRpcException.BadParams("Invalid 'files': expected an SDK's files, or references from files.write. A string is not read as a path.");
+        }
+
+        return new([.. message.Parts, .. files], request.Metadata?.GetRawText() ?? message.Metadata);
+    }
+
+    private static Dto.TaskPlan? GetPlan(Dto.RecursiveRun request) =>
+        request switch
+        {
+            { Worker: null } => request.Plan,
+            { Plan: null } => new([new("task", Tool: request.Worker)]),
+            _ => throw JsonRpcException.BadParams("Pass either 'worker' or 'plan'. A step of a plan names its worker in 'tool'."),
         };
 
     private static Dto.TaskAttempt ToAttempt(StepAttempt attempt) =>
@@ -201,9 +222,9 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         var audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience);
         var timeout = request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : TaskRequest.MaxTimeout;
         var taskRequest = new TaskRequest(
-            request.Task.GetRawText(),
+            ToMessage(request).ToValue(),
             request.TaskType,
-            request.Plan is null ? null : JsonSerializer.Serialize(request.Plan, ApiJson.Options),
+            GetPlan(request) is { } plan ? JsonSerializer.Serialize(plan, ApiJson.Options) : null,
             ToSessionId(request.SessionId),
             request.Budget?.ToLimit(currency),
             timeout
@@ -212,6 +233,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             HasDeadline = request.TimeoutMs is not null,
             DrawsOnSession = request is { Reserve: false, SessionId: not null },
             IsShared = request.Share,
+            ConversationId = request.ConversationId is { Length: > 0 } conversation ? conversation : null,
             Audience = audience,
             Sharing = GetSharing(request, audience),
             Traceparent = TraceContext.Current,

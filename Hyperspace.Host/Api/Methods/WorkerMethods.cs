@@ -5,6 +5,7 @@ using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
@@ -16,7 +17,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods with which a program serves tasks and tool calls while its connection is open.</summary>
-internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ContextBuilder lessons)
+internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ContextBuilder lessons, FileStore files)
 {
     private const int DefaultConcurrency = 1;
 
@@ -108,11 +109,12 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         var command = serve with { Audience = Offers.ResolveAudience(directory, audience), TokenId = TokenId };
         var served = new TaskCompletionSource<WorkerRegistered>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tenant = actors.Scope.Tenant;
+        var holder = FileHolder.For(actors.Scope);
         var topic = Topics.Tasks(serve.TaskType);
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, lessons, tenant, served));
+            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, lessons, tenant, served, sent => files.GrantAsync(sent, holder)));
             var relay = new RelayHandle(system.StartTemporaryChild(Component.Api, props), client.Closed);
             try
             {
@@ -165,7 +167,8 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             INotificationSink client,
             ContextBuilder lessons,
             string? tenant,
-            TaskCompletionSource<WorkerRegistered> served
+            TaskCompletionSource<WorkerRegistered> served,
+            Func<IReadOnlyList<FileRef>, ValueTask<Refusal?>> grant
         )
         {
             _workers = workers;
@@ -178,24 +181,35 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                 RunTask(async () =>
                 {
                     var callers = served.Task.IsCompletedSuccessfully ? (await served.Task).Audience : Audience.Public;
+                    var (message, sent) = (task.Message, task.Message.Files);
                     var assigned = new Dto.AssignedTask(
                         task.WorkId,
                         task.TaskType,
-                        task.Message,
-                        ApiResults.ToJsonElement(task.Data),
+                        message.Summary,
+                        ApiResults.ToJsonElement(message.Data),
                         task.SessionId.Value,
                         task.Traceparent,
-                        task.ReplyTo,
-                        await lessons.BuildForWorkerAsync(task, callers, tenant, Context.GetLogger())
+                        message.ReplyTo,
+                        await lessons.BuildForWorkerAsync(task, callers, tenant, Context.GetLogger()),
+                        ApiResults.ToReferences(sent),
+                        message.Parts is [{ Metadata: null }] ? null : ApiResults.MapAll(message.Parts, ToPart),
+                        ApiResults.ToJsonElement(message.Metadata),
+                        message.ConversationId
                     );
-                    Deliver(task.WorkId, assigned);
+                    Deliver(task.WorkId, assigned, await grant(sent));
                 })
             );
             Receive<CallAssigned>(call =>
-            {
-                var parameters = ApiResults.ToJsonElement(call.Params)!.Value;
-                Deliver(call.WorkId, new Dto.AssignedCall(call.WorkId, serve.Tool!.Name, parameters, call.Caller, call.Traceparent));
-            });
+                RunTask(async () =>
+                {
+                    var parameters = ApiResults.ToJsonElement(call.Params)!.Value;
+                    Deliver(
+                        call.WorkId,
+                        new Dto.AssignedCall(call.WorkId, serve.Tool!.Name, parameters, call.Caller, call.Traceparent),
+                        await grant(FileRef.FindAll(call.Params))
+                    );
+                })
+            );
             Receive<TaskCanceled>(work => client.TryNotify(serve.Tool is null ? new Dto.CancelledTask(work.WorkId) : new Dto.CancelledCall(work.WorkId)));
             workers.Tell(serve);
         }
@@ -208,10 +222,16 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             }
         }
 
+        private static Dto.TaskPart ToPart(MessagePart part) => new(ApiResults.ToJsonElement(part.Content)!.Value, ApiResults.ToJsonElement(part.Metadata));
+
         // Work for a closed connection waits for the program to reconnect.
-        private void Deliver(string workId, object notification)
+        private void Deliver(string workId, object notification, Refusal? failure)
         {
-            if (!_client.TryNotify(notification) && !_client.Closed.IsCancellationRequested)
+            if (failure is not null)
+            {
+                _workers.Tell(new WorkerCommands.Complete(workId, Output: null, failure.Message), ActorRefs.Nobody);
+            }
+            else if (!_client.TryNotify(notification) && !_client.Closed.IsCancellationRequested)
             {
                 const string Error = "The request did not reach the provider's program, because it is too large or the program reads too slowly.";
                 _workers.Tell(new WorkerCommands.Complete(workId, Output: null, Error), ActorRefs.Nobody);

@@ -73,9 +73,6 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
             _ => ToObject("text", Text),
         };
 
-    /// <summary>Returns the parameters for an agent's tool.</summary>
-    public JsonObject ToParameters() => ToObject("message", Text.Length == 0 && Data is not null ? Data.ToJsonString(JsonText.Plain) : Text);
-
     private JsonObject ToObject(string textName, string text)
     {
         var json = new JsonObject { [textName] = text };

@@ -38,11 +38,16 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
         var taskType = ParseTaskType(parameters, agent);
         var messageId = FindUniqueMessageId(message);
         var contextId = message.FindString("contextId") is { Length: > 0 } given ? given : CreateContextId(messageId, agent);
-        var input = CreateInput(parts, contextId, agent).ToJsonString(JsonText.Plain);
+        var input = parts.ToInput().ToJsonString(JsonText.Plain);
         var context = SerializeBoundedContext(contextId, message);
         var plan = agent is null ? null : CreatePlan(agent.Value);
         var budget = ParseBudget(ReadMetadata(parameters, "budget"));
-        var request = new TaskRequest(input, taskType, plan, SessionId: null, budget, TaskRequest.MaxTimeout) { Context = context, HasDeadline = false };
+        var request = new TaskRequest(input, taskType, plan, SessionId: null, budget, TaskRequest.MaxTimeout)
+        {
+            Context = context,
+            ConversationId = contextId,
+            HasDeadline = false,
+        };
         return new A2aTaskSubmission(CreateTaskId(contextId, messageId, input), request);
     }
 
@@ -80,23 +85,6 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     public static string GetTaskIdPrefix(string contextId) => $"task_{ComputeHash(contextId)}";
 
     private static string? FindUniqueMessageId(JsonElement message) => message.FindString("messageId") is { Length: >= MinUniqueIdLength } id ? id : null;
-
-    private static JsonNode CreateInput(A2aParts parts, string contextId, ToolId? agent)
-    {
-        if (agent is null)
-        {
-            return parts.ToInput();
-        }
-
-        // The agent continues a conversation by its id. A short id is not forwarded, because the agent's other callers could guess it.
-        var input = parts.ToParameters();
-        if (contextId.Length >= MinUniqueIdLength)
-        {
-            input["contextId"] = contextId;
-        }
-
-        return input;
-    }
 
     // A message that is too large to store with the task still runs, but only its context id is stored.
     private static string SerializeBoundedContext(string contextId, JsonElement message)

@@ -3,8 +3,8 @@ using System.Text.Json.Serialization;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.Methods;
-using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
@@ -30,6 +30,8 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         """
         {"type":"object","properties":{
         "task":{"type":"string"},
+        "data":{"type":"object"},
+        "conversation":{"type":"string"},
         "max_cost":{"type":"number","description":"USDC. Default: 0.25"},
         "agent":{"type":"string","description":"Task type or full tool ID. Default: best match."},
         "task_id":{"type":"string","description":"Only to answer."}
@@ -94,10 +96,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
 
         if (task.Questions.FirstOrDefault(question => !question.Approval) is { } open)
         {
-            return await run.Api.CallAsync(
-                new RecursiveAnswer(taskId, JsonSerializer.SerializeToElement(args.Task, JsonText.Plain), open.StepId, Wait: false),
-                cancellationToken
-            );
+            return await run.Api.CallAsync(new RecursiveAnswer(taskId, args.ToInput(), open.StepId, Wait: false), cancellationToken);
         }
 
         throw new HyperspaceException(
@@ -118,14 +117,15 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         var session = await run.GetSessionIdAsync(cancellationToken);
         var isId = args.Agent?.Contains('/', StringComparison.Ordinal) == true;
         var request = new RecursiveRun(
-            JsonSerializer.SerializeToElement(args.Task, JsonText.Plain),
+            args.ToInput(),
             isId ? null : args.Agent,
             isId ? new TaskPlan([new TaskStep("task", Tool: args.Agent, Tries: 1)]) : null,
             session,
             args.MaxCost ?? DefaultMaxCost,
             Wait: false,
             IdempotencyKey: Caller.CallId ?? Guid.CreateVersion7().ToString("N"),
-            Reserve: false
+            Reserve: false,
+            ConversationId: NullIfBlank(args.Conversation)
         );
         try
         {
@@ -142,6 +142,17 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         string Task,
         [property: JsonPropertyName("max_cost")] decimal? MaxCost = null,
         string? Agent = null,
-        [property: JsonPropertyName("task_id")] string? TaskId = null
-    );
+        [property: JsonPropertyName("task_id")] string? TaskId = null,
+        JsonElement? Data = null,
+        string? Conversation = null
+    )
+    {
+        public JsonElement ToInput()
+        {
+            // Models fill optional arguments with empty values.
+            var data = Data?.GetRawText() is { } json and not "{}" ? TaskMessage.FromValue(json) : new([]);
+            var message = Task.Length == 0 && data.Parts.Count > 0 ? data : data with { Parts = [MessagePart.FromText(Task), .. data.Parts] };
+            return ApiResults.ToJsonElement(message.ToValue())!.Value;
+        }
+    }
 }

@@ -490,6 +490,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     private static IRequest[] GetReads(Ids ids) =>
         [
             new AgentStep(Acme, "m", ["refund"], Topic),
+            new FilesRead(ids.File),
             new LearningBeginReflection(Acme, "m"),
             new LearningContext(Acme, ToJson(Topic)),
             new LearningRecall(Topic, Acme),
@@ -515,6 +516,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     private static IRequest[] GetWrites(Ids ids) =>
         [
             new AgentStep(Acme, Run: new([], Order, RunId), Usage: new("meter", 9, 0.5m, SessionId: ids.Session)),
+            new FilesWrite(Marker, Key),
             new GuardCheck(ids.Session, "refund", 0),
             new LearningEndReflection(ids.Reflection, """{"lessons":[]}"""),
             new LearningFeedback(RunId, ToJson(true), Order, "reviewer"),
@@ -609,6 +611,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         await ServeAsync(new ToolServe("quote", "Quotes a price.", ToJson(new { type = "object" })));
         var work = await ServeAsync(new RecursiveServe(Acme));
         return new(
+            (await CallAsync(_acme, new FilesWrite(Marker + Marker))).File!.Value,
             tool,
             session,
             Assert.Single(await _peer.ListChannelsAsync()).ChannelId!,
@@ -712,6 +715,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     }
 
     private sealed record Ids(
+        JsonElement File,
         string Tool,
         string Session,
         string Channel,

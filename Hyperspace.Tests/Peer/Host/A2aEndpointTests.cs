@@ -89,23 +89,6 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     }
 
     [Theory]
-    [InlineData(A2aRunner.TypeName, """{"files":[{"uri":"https://a/b"}],"message":"read"}""")]
-    [InlineData("worker", """{"message":"read","data":{"text":"read","files":[{"uri":"https://a/b"}]}}""")]
-    public void Files_reach_the_worker_that_the_peer_selects(string kind, string expected)
-    {
-        var input = Read("""{"parts":[{"text":"read"},{"url":"https://a/b"}]}""").Request.Input;
-        var schema = kind == A2aRunner.TypeName ? A2aRunner.InputSchema : """{"properties":{"message":{},"data":{}}}""";
-        Assert.Equal(expected, WorkerInput.CreateParameters(schema, input, new WorkOrigin("p")));
-    }
-
-    [Fact]
-    public void Files_in_an_answer_reach_the_agent_that_asked()
-    {
-        var answer = Read("""{"parts":[{"text":"here"},{"url":"https://a/b"}]}""").Request.Input;
-        Assert.Equal("""{"files":[{"uri":"https://a/b"}],"message":"here","taskId":"t","contextId":"c"}""", WorkerInput.CreateAnswer("{}", answer, "t", "c"));
-    }
-
-    [Theory]
     [InlineData("""{"type":"image","data":"AA==","mimeType":"image/png"}""", """{"raw":"AA==","mediaType":"image/png"}""")]
     [InlineData("""{"type":"resource","resource":{"uri":"file:///my%20notes.md","text":"hi"}}""", """{"raw":"aGk=","filename":"my notes.md"}""")]
     [InlineData("""{"type":"resource","resource":{"uri":"ni:///sha-256;x","blob":"AA=="}}""", """{"raw":"AA=="}""")]

@@ -388,6 +388,14 @@ class AssignedTask(Record):
     """If this task answers a question that you asked, the task_id that you passed with the question. Null for a new task."""
     lessons: Optional[List[str]]
     """The texts of the lessons for the task. Everybody who can call the worker may read them."""
+    files: Optional[List[Any]]
+    """The references of all files in the input. Read them with files.read."""
+    parts: Optional[List[TaskPart]]
+    """The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds."""
+    metadata: Optional[Any]
+    """The object with which the caller described the task, if any."""
+    conversation_id: Optional[str]
+    """A UUID that all turns of one caller's conversation share, or null outside a conversation."""
 
 
 class Audit(Record):
@@ -1049,6 +1057,13 @@ class Fetched(Record):
     """The duration of the call, in milliseconds."""
     reason: Optional[str]
     """The server's code for a payment that failed or is delayed, such as "verification-failed". Absent if it gave none."""
+
+
+class FilePiece(Record):
+    """A piece of a file."""
+
+    data: str
+    """The bytes in base64. Empty only at the end of the file."""
 
 
 class Finding(Record):
@@ -2647,6 +2662,15 @@ class TaskAttempt(Record):
     """The error code and message, if the attempt failed."""
 
 
+class TaskPart(Record):
+    """One part of a task's input."""
+
+    content: Any
+    """Text, data, a file's reference, or a link: {"$link": URL}."""
+    metadata: Any
+    """The object with which the caller described the part, if any."""
+
+
 class TaskProgress(Record):
     """A progress update for a task that you are waiting for."""
 
@@ -2685,11 +2709,13 @@ class TaskResult(Record):
     text: Optional[str]
     """The text that the workers returned in addition to a structured output, if any."""
     blocks: List[Any]
-    """The complete output as MCP content blocks. Empty if the output has no files or links."""
+    """The output as MCP content blocks for a model, with up to 3 MB of its files. Empty if it has no files or links."""
     resumed_from: Optional[str]
     """The ID of the task that this task resumes, if any."""
     failures: List[FailedStep]
     """The steps that failed, including those of nested plans. recursive.resume repeats them."""
+    files: List[Any]
+    """The references of all files in the output. Read them with files.read."""
     input: Optional[Any]
     """The task's input. Present only if recursive.get was called with with_input."""
     redacted: Optional[str]
@@ -2722,7 +2748,7 @@ class TaskStepResult(Record):
     task_id: Optional[str]
     """The ID of the subtask that runs the step's nested plan, if any."""
     blocks: List[Any]
-    """The step's files and links as MCP content blocks, unless the task's blocks include them."""
+    """The files and links of the step's open question, as MCP content blocks."""
     history: List[TaskAttempt]
     """The attempts, oldest first. If a busy worker declined several times, only its latest refusal is listed. Empty for a step that was
     not run."""
@@ -3008,6 +3034,13 @@ class WalletTransfer(Record):
     """The reason that the transfer failed or is delayed."""
 
 
+class WrittenFile(Record):
+    """The state of an upload."""
+
+    file: Any
+    """After the last piece, the reference: {"$file": HASH, "size": BYTES, "mime_type": TYPE, "name": NAME}. Otherwise null."""
+
+
 class _BudgetTermsInputRequired(TypedDict):
     max: Amount
 
@@ -3175,6 +3208,8 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "circle.revoke",
         "circle.setDefault",
         "circle.tickets",
+        "files.read",
+        "files.write",
         "gossip.subscribe",
         "gossip.unsubscribe",
         "guard.check",

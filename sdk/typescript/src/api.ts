@@ -78,6 +78,8 @@ export const methods = {
   "circle.setDefault": true,
   "circle.tickets": true,
   "dashboard.link": false,
+  "files.read": true,
+  "files.write": true,
   "gossip.publish": false,
   "gossip.subscribe": true,
   "gossip.unsubscribe": true,
@@ -272,6 +274,12 @@ export interface Api {
   dashboard: {
     /** Creates a sign-in link that opens the dashboard in a browser on this machine. The link can be used once and expires after two minutes. The dashboard session lasts twelve hours. */
     link(params?: Record<string, never>, options?: CallOptions): Promise<DashboardAddress>
+  }
+  files: {
+    /** Reads a piece of a file that you have uploaded or received. Any other file is NOT_FOUND. */
+    read(params: FilesReadParams, options?: CallOptions): Promise<FilePiece>
+    /** Uploads a file to this peer, in pieces of up to 768 KiB. The last piece returns the file's reference, which can stand anywhere in the input or output of a task or tool. The SDKs call this method for you. */
+    write(params?: FilesWriteParams, options?: CallOptions): Promise<WrittenFile>
   }
   gossip: {
     /** Publishes a message to a gossip topic. */
@@ -835,6 +843,30 @@ export interface CircleSetDefaultParams {
 export interface CircleTicketsParams {
   /** The circle's name. */
   name: string
+}
+
+/** The parameters of files.read. */
+export interface FilesReadParams {
+  /** The file's reference: {"$file": HASH, "size": BYTES}. */
+  file: Record<string, unknown>
+  /** The position of the piece, in bytes. Default: 0. */
+  offset?: number | null | undefined
+}
+
+/** The parameters of files.write. */
+export interface FilesWriteParams {
+  /** The piece, in base64. Default: "". */
+  data?: string | null | undefined
+  /** A random ID that the pieces of one file share. A file of one piece needs none. */
+  uploadId?: string | null | undefined
+  /** The position of the piece, in bytes. Send the pieces in order, less than a minute apart. Default: 0. */
+  offset?: number | null | undefined
+  /** Whether the piece ends the file. Default: true. */
+  last?: boolean | null | undefined
+  /** The file's name. */
+  name?: string | null | undefined
+  /** The file's media type. Defaults to the type of the name's extension. */
+  mimeType?: string | null | undefined
 }
 
 /** The parameters of gossip.publish. */
@@ -1617,6 +1649,14 @@ export interface RecursiveRunParams {
   handlerSessionId?: string | null | undefined
   /** Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session. Default: true. */
   reserve?: boolean | null | undefined
+  /** References from files.write to send with the task. A reference can also stand anywhere in the task's data. */
+  files?: unknown[] | null | undefined
+  /** An object that describes the task. Every worker that receives the whole input also receives it. */
+  metadata?: Record<string, unknown> | null | undefined
+  /** Any ID that the turns of a conversation share. Later turns go to the worker that answered the first. Other tenants and peers cannot join it. */
+  conversationId?: string | null | undefined
+  /** The tool ID of the only worker that may receive the task, instead of a plan. */
+  worker?: string | null | undefined
 }
 
 /** The parameters of recursive.serve. */
@@ -2451,6 +2491,14 @@ export interface AssignedTask {
   replyTo?: string | null
   /** The texts of the lessons for the task. Everybody who can call the worker may read them. */
   lessons?: string[] | null
+  /** The references of all files in the input. Read them with files.read. */
+  files?: unknown[] | null
+  /** The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds. */
+  parts?: TaskPart[] | null
+  /** The object with which the caller described the task, if any. */
+  metadata?: unknown
+  /** A UUID that all turns of one caller's conversation share, or null outside a conversation. */
+  conversationId?: string | null
 }
 
 /** The result of a ledger audit. */
@@ -3061,6 +3109,12 @@ export interface Fetched {
   durationMs: number
   /** The server's code for a payment that failed or is delayed, such as "verification-failed". Absent if it gave none. */
   reason?: string
+}
+
+/** A piece of a file. */
+export interface FilePiece {
+  /** The bytes in base64. Empty only at the end of the file. */
+  data: string
 }
 
 /** A problem found by a diagnostic check. */
@@ -4543,6 +4597,14 @@ export interface TaskAttempt {
   error: string | null
 }
 
+/** One part of a task's input. */
+export interface TaskPart {
+  /** Text, data, a file's reference, or a link: {"$link": URL}. */
+  content: unknown
+  /** The object with which the caller described the part, if any. */
+  metadata: unknown
+}
+
 /** A progress update for a task that you are waiting for. */
 export interface TaskProgress {
   /** The current state of the task. */
@@ -4577,12 +4639,14 @@ export interface TaskResult {
   questions: OpenQuestion[]
   /** The text that the workers returned in addition to a structured output, if any. */
   text: string | null
-  /** The complete output as MCP content blocks. Empty if the output has no files or links. */
+  /** The output as MCP content blocks for a model, with up to 3 MB of its files. Empty if it has no files or links. */
   blocks: unknown[]
   /** The ID of the task that this task resumes, if any. */
   resumedFrom: string | null
   /** The steps that failed, including those of nested plans. recursive.resume repeats them. */
   failures: FailedStep[]
+  /** The references of all files in the output. Read them with files.read. */
+  files: unknown[]
   /** The task's input. Present only if recursive.get was called with withInput. */
   input?: unknown
   /** A message for the author that lists the redactions in the recorded run. Absent if there are none. */
@@ -4613,7 +4677,7 @@ export interface TaskStepResult {
   progress: string | null
   /** The ID of the subtask that runs the step's nested plan, if any. */
   taskId: string | null
-  /** The step's files and links as MCP content blocks, unless the task's blocks include them. */
+  /** The files and links of the step's open question, as MCP content blocks. */
   blocks: unknown[]
   /** The attempts, oldest first. If a busy worker declined several times, only its latest refusal is listed. Empty for a step that was not run. */
   history: TaskAttempt[]
@@ -4879,4 +4943,10 @@ export interface WalletTransfer {
   transactionHash: string | null
   /** The reason that the transfer failed or is delayed. */
   error: string | null
+}
+
+/** The state of an upload. */
+export interface WrittenFile {
+  /** After the last piece, the reference: {"$file": HASH, "size": BYTES, "mimeType": TYPE, "name": NAME}. Otherwise null. */
+  file: unknown
 }

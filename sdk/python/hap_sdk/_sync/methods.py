@@ -458,6 +458,42 @@ class DashboardMethods(Methods):
         return self._caller.call("dashboard.link", {}, api.DashboardAddress)
 
 
+class FilesMethods(Methods):
+    """files.*"""
+
+    def read(self, file: Mapping[str, Any], *, offset: Optional[int] = None) -> api.FilePiece:
+        """Reads a piece of a file that you have uploaded or received. Any other file is NOT_FOUND.
+
+        file: The file's reference: {"$file": HASH, "size": BYTES}.
+        offset: The position of the piece, in bytes. Default: 0.
+        """
+        params = {"file": file, "offset": offset}
+        return self._caller.call("files.read", params, api.FilePiece)
+
+    def write(
+        self,
+        *,
+        data: Optional[str] = None,
+        upload_id: Optional[str] = None,
+        offset: Optional[int] = None,
+        last: Optional[bool] = None,
+        name: Optional[str] = None,
+        mime_type: Optional[str] = None,
+    ) -> api.WrittenFile:
+        """Uploads a file to this peer, in pieces of up to 768 KiB. The last piece returns the file's reference, which can stand anywhere
+        in the input or output of a task or tool. The SDKs call this method for you.
+
+        data: The piece, in base64. Default: .
+        upload_id: A random ID that the pieces of one file share. A file of one piece needs none.
+        offset: The position of the piece, in bytes. Send the pieces in order, less than a minute apart. Default: 0.
+        last: Whether the piece ends the file. Default: True.
+        name: The file's name.
+        mime_type: The file's media type. Defaults to the type of the name's extension.
+        """
+        params = {"data": data, "uploadId": upload_id, "offset": offset, "last": last, "name": name, "mimeType": mime_type}
+        return self._caller.call("files.write", params, api.WrittenFile)
+
+
 class GossipMethods(Methods):
     """gossip.*"""
 
@@ -1744,6 +1780,10 @@ class RecursiveMethods(ServeMixin, Methods):
         folder: Optional[str] = None,
         handler_session_id: Optional[str] = None,
         reserve: Optional[bool] = None,
+        files: Optional[Sequence[Any]] = None,
+        metadata: Optional[Mapping[str, Any]] = None,
+        conversation_id: Optional[str] = None,
+        worker: Optional[str] = None,
     ) -> api.TaskResult:
         """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends
         or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives
@@ -1773,6 +1813,11 @@ class RecursiveMethods(ServeMixin, Methods):
             meanwhile, and that session pays if the call names neither a session nor a budget.
         reserve: Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.
             Default: True.
+        files: References from files.write to send with the task. A reference can also stand anywhere in the task's data.
+        metadata: An object that describes the task. Every worker that receives the whole input also receives it.
+        conversation_id: Any ID that the turns of a conversation share. Later turns go to the worker that answered the first. Other
+            tenants and peers cannot join it.
+        worker: The tool ID of the only worker that may receive the task, instead of a plan.
         """
         params = {
             "task": task,
@@ -1789,6 +1834,10 @@ class RecursiveMethods(ServeMixin, Methods):
             "folder": folder,
             "handlerSessionId": handler_session_id,
             "reserve": reserve,
+            "files": files,
+            "metadata": metadata,
+            "conversationId": conversation_id,
+            "worker": worker,
         }
         return self._caller.call("recursive.run", params, api.TaskResult)
 
@@ -2590,6 +2639,7 @@ class Api(Methods):
         self.bridge: BridgeMethods = BridgeMethods(caller)
         self.circle: CircleMethods = CircleMethods(caller)
         self.dashboard: DashboardMethods = DashboardMethods(caller)
+        self.files: FilesMethods = FilesMethods(caller)
         self.gossip: GossipMethods = GossipMethods(caller)
         self.guard: GuardMethods = GuardMethods(caller)
         self.learning: LearningMethods = LearningMethods(caller)

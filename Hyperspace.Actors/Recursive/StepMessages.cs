@@ -1,0 +1,86 @@
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Files;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Recursive;
+
+/// <summary>Turns a step's input into its worker's parameters, and the worker's result into one value, however the worker was selected.</summary>
+internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversations conversations)
+{
+    /// <summary>Returns the only worker that may continue the task's conversation, or null.</summary>
+    public ToolId? FindWorker(TaskState state, StepState step) => conversations.FindWorker(state.Begun.Request, step.Step.Work);
+
+    /// <summary>Returns the definition of the tool that a step names by its ID, or null if the step names none or its provider does not list it.</summary>
+    public async ValueTask<ToolDefinition?> FindNamedAsync(TaskState state, StepState step, CancellationToken cancellationToken)
+    {
+        if (!step.NamesWorker || ToolDefinitionValidation.ParseId(new(step.Step.Work)) is not var (provider, name))
+        {
+            return null;
+        }
+
+        if (!WorkerQueues.HoldsCalls(WorkerQueues.ForTool(name)))
+        {
+            return new ToolDefinition(name, "", [WorkerTags.Agent], WorkerInput.Schema, step.Cost);
+        }
+
+        var services = tools.Components.Services;
+        return provider == services.Catalog.Self
+            ? services.Catalog.FindForLocalCall(name)?.Definition
+            : (await services.GetCapabilityRecordAsync(provider, name, state.Begun.Request.Scope, cancellationToken).ConfigureAwait(false))?.Find(name);
+    }
+
+    /// <summary>Returns the parameters of a step's call. A worker receives a message, and any other tool receives the input's data.</summary>
+    public string CreateParameters(TaskState state, StepState step, ToolDefinition? tool, string input, WorkOrigin origin)
+    {
+        if (
+            tool is not null
+            && (step.Step.Kind != StepKind.Tool || (tool.Capabilities.Contains(WorkerTags.Agent) && WorkerInput.IsSupportedBy(tool.InputSchema)))
+        )
+        {
+            return WorkerInput.CreateParameters(tool.InputSchema, input, origin, conversations.GetId(state.Begun.Request));
+        }
+
+        // Tools take objects, so text becomes the parameter "message". Files beside the data stay in the input, so that the tool's schema can refuse them.
+        var data = TaskMessage.Unwrap(input);
+        data = FileRef.FindAll(data).Count == FileRef.FindAll(input).Count ? data : input;
+        return data.StartsWith('"') ? WorkerInput.CreateParameters("{}", data, origin) : data;
+    }
+
+    /// <summary>Stores the files and the conversation of a worker's result. After a refusal, the step requests the same result again.</summary>
+    public async ValueTask<Reply<InvocationResult>> ReceiveAsync(TaskState state, StepState step, ToolId worker, Reply<InvocationResult> reply)
+    {
+        if (reply.Value is not { Ok: true } result)
+        {
+            return reply;
+        }
+
+        try
+        {
+            await conversations.BindAsync(state.Begun.Request, step.Step.Work, worker).ConfigureAwait(false);
+        }
+        catch (Exception e) when (FileStore.IsStorageFailure(e))
+        {
+            return new Refusal(ErrorCodes.JournalFailed, $"The conversation's worker could not be stored: {e.Message}");
+        }
+
+        if (result.Blocks.Count > 0 && WorkerQuestion.Parse(result.Structured) is null)
+        {
+            reply = await FileBlocks.StoreAsync(files, result, TaskFiles.GetHolder(state.Begun.Id)).ConfigureAwait(false);
+        }
+
+        var failure = reply.Refusal ?? await HoldAsync(state, reply.Value!.Structured).ConfigureAwait(false);
+        return failure is null ? reply : failure with { Code = ErrorCodes.JournalFailed };
+    }
+
+    /// <summary>Keeps the files of an output as long as the task. Returns a refusal if the storage fails.</summary>
+    public ValueTask<Refusal?> HoldAsync(TaskState state, string? output) => files.HoldAsync(state.Begun.Id, state.Begun.Request, FileRef.FindAll(output));
+}

@@ -1,0 +1,29 @@
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Recursive;
+
+/// <summary>Ties files to tasks. A reference is checked where it enters a task, and the task then keeps the file.</summary>
+public static class TaskFiles
+{
+    /// <summary>Checks that a client may read the files of a new task, and keeps them for that task. Returns a refusal, or null.</summary>
+    public static ValueTask<Refusal?> AdmitAsync(this FileStore store, TaskCommands.Run run, ProjectScope scope) =>
+        store.AdmitAsync(run.TaskId, run.Request, scope, [run.Request.Input, run.Request.Plan, .. run.EarlierSteps.Select(step => step.Output)]);
+
+    /// <summary>Checks that a client may read the files in JSON values, and keeps them for a task. Returns a refusal, or null.</summary>
+    public static async ValueTask<Refusal?> AdmitAsync(this FileStore store, TaskId id, TaskRequest task, ProjectScope scope, IEnumerable<string?> values)
+    {
+        var files = values.SelectMany(FileRef.FindAll).Distinct().ToList();
+        return store.Validate(files, scope) ?? await store.HoldAsync(id, task, files).ConfigureAwait(false);
+    }
+
+    /// <summary>Keeps files as long as a task, for its caller and its steps.</summary>
+    internal static ValueTask<Refusal?> HoldAsync(this FileStore store, TaskId id, TaskRequest task, IReadOnlyList<FileRef> files) =>
+        files.Count == 0
+            ? default
+            : store.GrantAsync(files, GetHolder(id), FileHolder.For(new ProjectScope(task.Owner).ForTenant(task.Tenant)), FileHolder.For(task.Scope));
+
+    internal static FileHolder GetHolder(TaskId id) => FileHolder.Entity(TaskActor.GetPersistenceId(id.Value));
+}

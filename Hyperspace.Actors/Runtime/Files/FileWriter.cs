@@ -1,0 +1,80 @@
+using System.Security.Cryptography;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Runtime.Files;
+
+/// <summary>Receives the bytes of one file. Disposing it discards a file that was not committed. This type is not thread-safe.</summary>
+public sealed class FileWriter : IDisposable
+{
+    private readonly FileStore _store;
+    private readonly FileSource _source;
+    private readonly FileStream _file;
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private bool _isDisposed;
+
+    internal FileWriter(FileStore store, FileSource source, string path)
+    {
+        _store = store;
+        _source = source;
+        _file = PrivateFiles.Open(path, FileMode.CreateNew);
+    }
+
+    /// <summary>The number of bytes written.</summary>
+    public long Length { get; private set; }
+
+    /// <summary>The reference of the bytes written so far.</summary>
+    public FileRef Current => new(Convert.ToHexStringLower(_hash.GetCurrentHash()), Length);
+
+    /// <summary>Appends bytes. Returns a refusal if they exceed a limit or the disk fails. The writer must then be disposed.</summary>
+    public Refusal? Write(ReadOnlySpan<byte> bytes)
+    {
+        // Space is counted as it is used, so that a slow sender cannot hold a quota with an announcement.
+        if ((_store.ValidateSize(Length + bytes.Length) ?? _store.Reserve(bytes.Length, _source)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        try
+        {
+            Length += bytes.Length;
+            _hash.AppendData(bytes);
+            RandomAccess.Write(_file.SafeFileHandle, bytes, Length - bytes.Length);
+            return null;
+        }
+        catch (IOException e)
+        {
+            return _store.Explain(e);
+        }
+    }
+
+    /// <summary>Stores the file durably for a holder.</summary>
+    public async Task<Reply<FileRef>> CommitAsync(FileHolder holder)
+    {
+        try
+        {
+            _file.Flush(flushToDisk: true);
+            await _file.DisposeAsync().ConfigureAwait(false);
+            await _store.CommitAsync(_file.Name, Current, holder, _source).ConfigureAwait(false);
+            return Current;
+        }
+        catch (Exception e) when (FileStore.IsStorageFailure(e))
+        {
+            return _store.Explain(e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        if (!_isDisposed)
+        {
+            _isDisposed = true;
+            _store.Release(Length, _source);
+            _hash.Dispose();
+            _file.Dispose();
+            File.Delete(_file.Name);
+        }
+    }
+}

@@ -1,0 +1,240 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Traffic;
+
+namespace Hyperspace.Actors.Tools.Files;
+
+/// <summary>Moves files between peers. The receiver pulls each file once per sender, and verifies its hash. This type is thread-safe.</summary>
+internal sealed class FileTransfers(PeerServices peer, FileStore store)
+{
+    private const int MaxErrorLength = 500;
+    private const int MaxConcurrentFiles = 4;
+
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
+
+    private readonly ConcurrentDictionary<(PeerId, string, long), Lazy<Task<Refusal?>>> _running = new();
+
+    public FileStore Store => store;
+
+    /// <summary>Returns whether another try could complete a failed transfer.</summary>
+    public static bool IsTransient(Refusal failure) =>
+        failure.Code is ErrorCodes.PeerUnreachable or ErrorCodes.Timeout or ErrorCodes.RateLimited or ErrorCodes.JournalFailed;
+
+    /// <summary>Returns a refusal if files do not fit through the public relay that carries a connection.</summary>
+    public static Refusal? ValidateRelay(long bytes, long room) =>
+        bytes <= room ? null : new(ErrorCodes.TooLarge, $"The files have {bytes} bytes, but public relays carry only {room} more today. {RelayCap.Remedy}");
+
+    /// <summary>Serves <c>file.get</c>.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var request = FileRequest.Parser.ParsePayload(call.Payload.Span);
+        var file = new FileRef(request.Hash, request.Size);
+        if (request.Offset < 0 || request.Offset > file.Size || !store.Holds(FileHolder.Peer(call.Caller.ToString()), file))
+        {
+            throw new RpcException(RpcStatus.PermissionDenied, "The file has expired, or was never sent to this peer.");
+        }
+
+        if (ValidateRelay(file.Size - request.Offset, call.RelayRoom) is { } capped)
+        {
+            throw new RpcException(RpcStatus.ResourceExhausted, capped.Message);
+        }
+
+        var opened = await store.OpenAsync(file).ConfigureAwait(false);
+        using var content = opened.Value
+            ?? throw new RpcException(IsTransient(opened.Refusal!) ? RpcStatus.Unavailable : RpcStatus.PermissionDenied, opened.Refusal!.Message);
+        content.Position = request.Offset;
+        var buffer = new byte[FileStore.BufferBytes];
+        while (await content.ReadAsync(buffer, stop).ConfigureAwait(false) is > 0 and var length)
+        {
+            yield return buffer.AsMemory(0, length);
+        }
+    }
+
+    /// <summary>Serves <c>file.offer</c>. <paramref name="admit"/> returns a refusal if the caller may not send a tool that many bytes.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> AcceptAsync(
+        RpcCall call,
+        Func<PeerId, string, long, CancellationToken, Task<Refusal?>> admit,
+        [EnumeratorCancellation] CancellationToken stop
+    )
+    {
+        var offer = FileOffer.Parser.ParsePayload(call.Payload.Span);
+        var files = offer.Files.Take(FileLimits.MaxFiles + 1).Select(file => new FileRef(file.Hash, file.Size)).ToList();
+        var refusal = await admit(call.Caller, offer.Tool, FileStore.Measure(files), stop).ConfigureAwait(false);
+        var fetching = refusal is null ? FetchAllAsync(call.Caller, files, FileSource.StrangersRequest, stop) : Task.FromResult<Refusal?>(refusal);
+        while (!await WaitAsync(fetching).ConfigureAwait(false))
+        {
+            yield return new ToolRefused().ToByteArray();
+        }
+
+        if (await fetching.ConfigureAwait(false) is { } failure)
+        {
+            yield return new ToolRefused { Code = failure.Code, Message = failure.Message }.ToByteArray();
+        }
+    }
+
+    /// <summary>Has a provider fetch the files of a call. Returns a refusal if they did not all arrive.</summary>
+    public async Task<Refusal?> SendAsync(PeerId provider, string tool, IReadOnlyList<FileRef> files, Action onProgress, CancellationToken stop)
+    {
+        var offer = new FileOffer { Tool = tool, Files = { files.Select(file => new FileRequest { Hash = file.Hash, Size = file.Size }) } };
+        if (await store.GrantAsync(files, FileHolder.Peer(provider.ToString())).ConfigureAwait(false) is { } failure)
+        {
+            return failure;
+        }
+
+        try
+        {
+            await foreach (var frame in CallAsync(provider, RpcMethods.FileOffer, offer, stop).ConfigureAwait(false))
+            {
+                if (ToolRefused.Parser.ParsePayload(frame.Span) is { Code.Length: > 0 } refused)
+                {
+                    return new(ToKnownCode(refused.Code), Truncation.ToLength(refused.Message, MaxErrorLength));
+                }
+
+                onProgress();
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is RpcException or OperationCanceledException)
+        {
+            return Explain(e);
+        }
+    }
+
+    /// <summary>Fetches the files of a provider's result. Returns a refusal if they did not all arrive.</summary>
+    public async Task<Refusal?> ReceiveAsync(PeerId provider, IReadOnlyList<FileRef> files, Action? onProgress, CancellationToken stop)
+    {
+        var fetching = FetchAllAsync(provider, files, FileSource.StrangersResult, stop);
+        while (!await WaitAsync(fetching).ConfigureAwait(false))
+        {
+            onProgress?.Invoke();
+        }
+
+        return await fetching.ConfigureAwait(false);
+    }
+
+    // A provider must not choose a code that ends the caller's task, or that makes the caller repeat the call.
+    private static string ToKnownCode(string code) =>
+        code is ErrorCodes.TooLarge or ErrorCodes.StrangerQuotaExceeded or ErrorCodes.RateLimited or ErrorCodes.PeerUnreachable or ErrorCodes.ToolNotFound
+            ? code
+            : ErrorCodes.ToolFailed;
+
+    private static Refusal Explain(Exception e)
+    {
+        var code = e switch
+        {
+            RpcException { IsBusy: true } => ErrorCodes.RateLimited,
+            RpcException { Status: RpcStatus.ResourceExhausted } => ErrorCodes.TooLarge,
+            RpcException { Status: RpcStatus.Unavailable or RpcStatus.DeadlineExceeded } => ErrorCodes.PeerUnreachable,
+            RpcException { Status: RpcStatus.Cancelled } or OperationCanceledException => ErrorCodes.Timeout,
+            _ => ErrorCodes.ToolFailed,
+        };
+        return new(code, $"A file could not be transferred: {Truncation.ToLength(e.Message, MaxErrorLength)}");
+    }
+
+    private IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(PeerId other, string method, IMessage request, CancellationToken stop) =>
+        peer.Rpc.CallAsync(other, method, request.ToByteArray(), RpcLimits.MaxDeadline, FileLimits.IdleTimeout, stop);
+
+    private async Task<bool> WaitAsync(Task task)
+    {
+        await task.WaitAsync(ProgressInterval, peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return task.IsCompleted;
+    }
+
+    private async Task<Refusal?> FetchAllAsync(PeerId sender, IReadOnlyList<FileRef> files, FileSource ifStranger, CancellationToken stop)
+    {
+        if (files.Count > FileLimits.MaxFiles)
+        {
+            return FileCalls.TooMany;
+        }
+
+        using var pin = store.Pin(files);
+        var source = peer.Directory.IsTrusted(sender.ToString()) ? FileSource.Trusted : ifStranger;
+        var refusal = store.ValidateSize(FileStore.Measure(files));
+        try
+        {
+            foreach (var batch in files.Chunk(MaxConcurrentFiles).TakeWhile(_ => refusal is null))
+            {
+                // A transfer outlives its callers, so that a repeated call joins it instead of starting again.
+                var transfers = batch.Select(file => _running.GetOrAdd((sender, file.Hash, file.Size), _ => new(() => FetchAsync(sender, file, source))).Value);
+                refusal = (await Task.WhenAll(transfers).WaitAsync(stop).ConfigureAwait(false)).OfType<Refusal>().FirstOrDefault();
+            }
+        }
+        catch (OperationCanceledException e)
+        {
+            return Explain(e);
+        }
+
+        return refusal ?? await store.GrantAsync(files, FileHolder.Peer(sender.ToString())).ConfigureAwait(false);
+    }
+
+    // A file that came from someone else is transferred again. Otherwise its hash would prove that this peer has it, and would grant access.
+    private async Task<Refusal?> FetchAsync(PeerId sender, FileRef file, FileSource source)
+    {
+        try
+        {
+            var holder = FileHolder.Peer(sender.ToString());
+            if (store.Holds(holder, file))
+            {
+                return null;
+            }
+
+            var begun = store.BeginWrite(source, Math.Max(0, file.Size));
+            using var writer = begun.Value;
+            var refusal = begun.Refusal ?? await CopyAsync(sender, file, writer!).ConfigureAwait(false);
+            return refusal ?? (await writer!.CommitAsync(holder).ConfigureAwait(false)).Refusal;
+        }
+        catch (Exception e) when (FileStore.IsStorageFailure(e) || e is ObjectDisposedException)
+        {
+            return store.Explain(e);
+        }
+        finally
+        {
+            _running.TryRemove((sender, file.Hash, file.Size), out _);
+        }
+    }
+
+    private async Task<Refusal?> CopyAsync(PeerId sender, FileRef file, FileWriter writer)
+    {
+        var mismatch = new Refusal(ErrorCodes.ToolFailed, "The contents of a file do not match its hash or size. Its sender must upload it again.");
+        while (true)
+        {
+            var request = new FileRequest
+            {
+                Hash = file.Hash,
+                Size = file.Size,
+                Offset = writer.Length,
+            };
+            try
+            {
+                await foreach (var frame in CallAsync(sender, RpcMethods.FileGet, request, CancellationToken.None).ConfigureAwait(false))
+                {
+                    if ((writer.Length + frame.Length > file.Size ? mismatch : writer.Write(frame.Span)) is { } refusal)
+                    {
+                        return refusal;
+                    }
+                }
+
+                return writer.Current == new FileRef(file.Hash, file.Size) ? null : mismatch;
+            }
+            catch (RpcException e)
+            {
+                // A transfer that has advanced continues at its offset.
+                if (writer.Length - request.Offset < FileStore.BufferBytes || !IsTransient(Explain(e)))
+                {
+                    return Explain(e);
+                }
+            }
+        }
+    }
+}

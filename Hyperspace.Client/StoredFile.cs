@@ -1,0 +1,98 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Client;
+
+/// <summary>A file on the peer. It can stand anywhere in the input or output of a task or tool. Only its senders and recipients can read it.</summary>
+/// <param name="Hash">The SHA-256 hash of the contents, in lowercase hex.</param>
+/// <param name="Size">The size in bytes.</param>
+/// <param name="MimeType">The media type that the sender stated, or null.</param>
+/// <param name="Name">The name that the sender stated, or null. Never use it as a path.</param>
+public sealed record StoredFile(
+    [property: JsonPropertyName("$file")] string Hash,
+    [property: JsonPropertyName("size")] long Size,
+    [property: JsonPropertyName("mimeType"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? MimeType = null,
+    [property: JsonPropertyName("name"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Name = null
+)
+{
+    /// <inheritdoc cref="ToJsonElement"/>
+    public static implicit operator JsonElement(StoredFile file) => file.ToJsonElement();
+
+    /// <summary>Reads a reference, such as an item of <see cref="TaskResult.Files"/>.</summary>
+    /// <exception cref="JsonException">The value is not a file.</exception>
+    public static StoredFile From(JsonElement reference) =>
+        reference.Deserialize<StoredFile>(ApiJson.Options) is { Hash: not null } file ? file : throw new JsonException("The value has no member '$file'.");
+
+    /// <summary>Returns the file's reference, for a request.</summary>
+    public JsonElement ToJsonElement() => JsonSerializer.SerializeToElement(this, ApiJson.Options);
+}
+
+/// <summary>Uploads and downloads files in pieces, so that no file is held in memory. A refusal throws <see cref="HyperspaceException"/>.</summary>
+public static class FileExtensions
+{
+    private const int PieceBytes = 768 * 1024;
+
+    /// <summary>Uploads the file at a path. The peer derives a missing media type from its name.</summary>
+    public static async Task<StoredFile> UploadAsync(
+        this IHyperspaceApi api,
+        string path,
+        string? mimeType = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        using var content = File.OpenRead(path);
+        return await api.UploadAsync(content, Path.GetFileName(path), mimeType, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Uploads bytes.</summary>
+    public static Task<StoredFile> UploadAsync(
+        this IHyperspaceApi api,
+        byte[] content,
+        string? name = null,
+        string? mimeType = null,
+        CancellationToken cancellationToken = default
+    ) => api.UploadAsync(new MemoryStream(content), name, mimeType, cancellationToken);
+
+    /// <summary>Uploads the rest of a stream, and leaves the stream open.</summary>
+    public static async Task<StoredFile> UploadAsync(
+        this IHyperspaceApi api,
+        Stream content,
+        string? name = null,
+        string? mimeType = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var id = Guid.NewGuid().ToString("N");
+        var buffer = new byte[PieceBytes];
+        for (var offset = 0; ; offset += PieceBytes)
+        {
+            var length = await content.ReadAtLeastAsync(buffer, PieceBytes, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
+            var piece = new FilesWrite(Convert.ToBase64String(buffer, 0, length), id, offset, Last: length < PieceBytes, name, mimeType);
+            if ((await api.CallAsync(piece, cancellationToken).ConfigureAwait(false)).File is { } file)
+            {
+                return StoredFile.From(file);
+            }
+        }
+    }
+
+    /// <summary>Copies a file to a stream, given a <see cref="StoredFile"/> or its reference.</summary>
+    public static async Task DownloadAsync(this IHyperspaceApi api, JsonElement file, Stream target, CancellationToken cancellationToken = default)
+    {
+        var size = StoredFile.From(file).Size;
+        for (var offset = 0; offset < size; )
+        {
+            var piece = Convert.FromBase64String((await api.CallAsync(new FilesRead(file, offset), cancellationToken).ConfigureAwait(false)).Data);
+            await target.WriteAsync(piece, cancellationToken).ConfigureAwait(false);
+            offset += piece.Length;
+        }
+    }
+
+    /// <summary>Returns the contents of a file.</summary>
+    public static async Task<byte[]> DownloadAsync(this IHyperspaceApi api, JsonElement file, CancellationToken cancellationToken = default)
+    {
+        using var content = new MemoryStream();
+        await api.DownloadAsync(file, content, cancellationToken).ConfigureAwait(false);
+        return content.ToArray();
+    }
+}
