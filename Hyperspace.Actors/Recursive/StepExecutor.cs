@@ -79,9 +79,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         // The price of a lost worker counts against the budget until that worker refunds it.
         var session = await services
-            .AskSessionAsync<SessionView>(
-                new SessionCommands.Get(TaskServices.GetSessionId(state.Begun.Id), SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted }
-            )
+            .AskSessionAsync<SessionView>(new SessionCommands.Get(state.SessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted })
             .ConfigureAwait(false);
         if (session.IsRefused)
         {
@@ -119,26 +117,26 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         GetRemotePeer(worker) is { } peer ? network.Heartbeats.WaitUntilLostAsync(peer, age, cancellationToken) : Task.FromResult(false);
 
     /// <summary>Withdraws an attempt from its worker: requests a refund, ends the call, and notifies the worker. Safe to repeat.</summary>
-    public async Task AbandonAsync(TaskId task, TaskEffects.Abandon abandon, CancellationToken cancellationToken)
+    public async Task AbandonAsync(TaskState state, TaskEffects.Abandon abandon, CancellationToken cancellationToken)
     {
         // The refund is requested first, because the aborted call queries the payee, and a response without a refund is final.
-        var session = TaskServices.GetSessionId(task);
+        var session = state.SessionId;
         var key = GetIdempotencyKey(abandon.StepId, abandon.Attempt);
         await services.AskSessionAsync<PayerChannelView>(new SessionCommands.Abandon(session, key)).ConfigureAwait(false);
         services.Registry.Get<ActorKeys.Tools>().Tell(new ToolCommands.Abort(session, key), ActorRefs.NoSender);
         if (GetRemotePeer(abandon.Worker) is { } peer)
         {
-            var workId = TaskValidation.GetSubtaskId(task, abandon.StepId, abandon.Attempt).Value;
+            var workId = TaskValidation.GetSubtaskId(state.Begun.Id, abandon.StepId, abandon.Attempt).Value;
             await network.NotifyReplacedAsync(peer, workId, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>Records a failed call in the reputation of a worker's peer.</summary>
-    public void ReportUnresponsive(TaskId task, ToolId worker)
+    public void ReportUnresponsive(TaskState state, ToolId worker)
     {
         if (GetRemotePeer(worker) is { } peer && services.Registry.TryGet<ActorKeys.Reputation>(out var reputation))
         {
-            reputation.Tell(new ReputationCommands.CallCompleted(peer.ToString(), Ok: false, SessionId: TaskServices.GetSessionId(task)), ActorRefs.NoSender);
+            reputation.Tell(new ReputationCommands.CallCompleted(peer.ToString(), Ok: false, SessionId: state.SessionId), ActorRefs.NoSender);
         }
     }
 
@@ -162,7 +160,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var reply = await EndCallAsync(state, step, worker).ConfigureAwait(false);
         if (reply is { Refusal.Code: not ErrorCodes.NotFound })
         {
-            await AbandonAsync(state.Begun.Id, new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker), cancellationToken).ConfigureAwait(false);
+            await AbandonAsync(state, new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker), cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -170,9 +168,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     public async Task<Reply<InvocationResult>> EndCallAsync(TaskState state, StepState step, ToolId worker)
     {
         var started = services.Time.GetTimestamp();
-        var end = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), EndCallTimeout)
+        var end = new ToolCommands.Invoke(worker, step.Input!, state.SessionId, EndCallTimeout)
         {
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
+            IsTaskStep = true,
             CancelsEarlierCall = true,
             Scope = ProjectScope.Unrestricted,
             Traceparent = state.Begun.Request.Traceparent,
@@ -198,10 +197,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
         using var held = turn ?? await workers.ResumeAsync(worker).ConfigureAwait(false);
-        var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), timeout)
+        var invoke = new ToolCommands.Invoke(worker, step.Input!, state.SessionId, timeout)
         {
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             Traceparent = state.Begun.Request.Traceparent,
+            IsTaskStep = true,
             RequiresCompleteResult = true,
             Waiting = CallWaiting.Never,
             Scope = state.Begun.Request.Scope,
@@ -239,7 +239,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var remaining = ToTimeout(state.GetRemainingTime(services.Time.GetUtcNow()));
         var timeout = step.Step.Timeout is { } limit && limit < remaining ? limit : remaining;
         Amount? budget = step.Step.Budget is null ? null : GetCostLimit(state, step);
-        var request = new TaskRequest(step.Input!, null, plan, TaskServices.GetSessionId(state.Begun.Id), budget, timeout)
+        var request = new TaskRequest(step.Input!, null, plan, state.SessionId, budget, timeout)
         {
             HasDeadline = state.Begun.Request.HasDeadline || step.Step.Timeout is not null,
             IsShared = state.Begun.Request.IsShared,
@@ -323,7 +323,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         if (turn.Provider is WorkerCandidate { Tool: { Definition.Price: { IsZero: false } price } tool })
         {
-            var check = new SessionCommands.Check(TaskServices.GetSessionId(state.Begun.Id), tool.Id.Value, price);
+            var check = new SessionCommands.Check(state.SessionId, tool.Id.Value, price);
             var verdict = await services.AskSessionAsync<GuardVerdict>(check).ConfigureAwait(false);
             if (verdict.Value is not { Allowed: true })
             {

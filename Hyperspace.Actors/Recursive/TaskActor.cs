@@ -31,6 +31,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private static readonly TimeSpan WatcherDelayPerStep = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan UnstartedTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SettledTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
 
@@ -42,6 +43,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private readonly TaskSubscribers _subscribers;
     private readonly StepAttempts _attempts = new();
     private bool _mayBeAwaited;
+    private bool _notifiesWorkers;
     private bool _isAwaited;
     private Activity? _trace;
     private TaskExecution _execution;
@@ -61,6 +63,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
         Command<TaskCommands.Run>(Run);
         Command<TaskCommands.Get>(_ => Sender.Tell(CreateReply()));
+        Command<TaskMessages.GetAccount>(_ => Sender.Tell(new TaskMessages.Account(_execution.State?.SessionId ?? TaskCommands.GetAccount(_id, null))));
         Command<TaskCommands.Wait>(_ => Wait());
         Command<TaskMessages.WaitForQuestions>(m => _subscribers.AddWaiter(Sender, _execution.State, state => state.QuestionsVersion > m.Version));
         Command<TaskCommands.Answer>(m => Execute(_execution.Answer(m.StepId, m.Input, Now, m.CanApprove), Sender));
@@ -122,12 +125,6 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private DateTimeOffset Now => _services.Time.GetUtcNow();
 
-    protected override void PreStart()
-    {
-        base.PreStart();
-        SetReceiveTimeout(UnstartedTimeout);
-    }
-
     protected override void PostStop()
     {
         _attempts.EndAll();
@@ -159,11 +156,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void OnRecovered()
     {
-        if (_execution.State is not null)
-        {
-            SetReceiveTimeout(IdleTimeout);
-        }
-
+        SchedulePassivation();
         Execute(_execution.OnRecovered(Now));
     }
 
@@ -188,7 +181,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         switch (effect)
         {
             case TaskEffects.Persist write:
-                PersistAllFor(waiter ?? ActorRefs.Nobody, write.Events, Apply, () => OnPersisted(write, waiter));
+                PersistAllFor<ITaskEvent>(waiter ?? ActorRefs.Nobody, [.. write.Events.Select(evt => StepText.Pack(state, evt))], Apply, () =>
+                    OnPersisted(write, waiter)
+                );
                 break;
             case TaskEffects.ResolveBudget(var request):
                 PipeToSelf(_budget.ResolveBudgetAsync(request), resolved => new BudgetResolved(resolved));
@@ -212,10 +207,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 WatchWorker(watch);
                 break;
             case TaskEffects.Abandon abandon:
-                _executor.AbandonAsync(_id, abandon, _stopping.Token).PipeTo(Self, success: () => new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
+                _notifiesWorkers = true;
+                _executor.AbandonAsync(state, abandon, _stopping.Token).PipeTo(Self, success: () => new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
                 break;
             case TaskEffects.ReportUnresponsive(var worker):
-                _executor.ReportUnresponsive(_id, worker);
+                _executor.ReportUnresponsive(state, worker);
                 break;
             case TaskEffects.CallTool(var step, var worker):
                 PipeToSelf(_executor.CallToolAsync(state, step, worker, _attempts.RemoveTurn(step)), reply => new ToolReplied(
@@ -231,7 +227,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 Timers.StartSingleTimer($"timeout:{stepId}", new StepDue(stepId, attempt), delay);
                 break;
             case TaskEffects.ReadCost:
-                PipeToSelf(_budget.ReadCostAsync(_id), cost => new CostRead(cost));
+                PipeToSelf(_budget.ReadCostAsync(state), cost => new CostRead(cost));
                 break;
             case TaskEffects.ReportRefund(var payer):
                 _budget.ReportRefund(_id, payer);
@@ -294,9 +290,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void OnPersisted(TaskEffects.Persist write, IActorRef? waiter)
     {
-        if (write.Events is [TaskEvents.Begun, ..])
+        if (write.Events is [TaskEvents.Begun or TaskEvents.Settled, ..])
         {
-            SetReceiveTimeout(IdleTimeout);
+            SchedulePassivation();
         }
 
         if (write.Events[^1] is TaskEvents.Ended ended)
@@ -434,12 +430,13 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     {
         foreach (var step in steps)
         {
+            _notifiesWorkers = true;
             _executor
                 .CancelAsync(_execution.State!, step, _stopping.Token)
                 .PipeTo(Self, success: () => new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
         }
 
-        _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(TaskServices.GetSessionId(_id)), ActorRefs.NoSender);
+        _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(_execution.State!.SessionId), ActorRefs.NoSender);
     }
 
     private void Finish(TaskEvents.Ended ended)
@@ -499,6 +496,18 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportQuestions(_id, !state.Questions.IsEmpty), Self);
         }
     }
+
+    // A settled task stays for the reads and ratings that follow its result, and longer if it may still be sending cancellations.
+    private void SchedulePassivation() =>
+        SetReceiveTimeout(
+            _execution.State switch
+            {
+                null => UnstartedTimeout,
+                { Spent: null } => null,
+                { MayBeRefunded: false } when !_notifiesWorkers => SettledTimeout,
+                _ => IdleTimeout,
+            }
+        );
 
     private void PassivateIfIdle()
     {

@@ -12,9 +12,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
-/// Manages a task's budget, which involves two sessions. The paying session requested the task, and holds one reservation for it: either the explicit budget,
-/// or the amount that the task has drawn so far. The task makes its payments in a session of its own. Once the cost of every step is known, the total is
-/// charged to the paying session. Every method is safe to retry after a crash.
+/// Opens and settles a task's account, which is a part of the session that the caller named. A task without a session gets one of its own instead. Every
+/// method is safe to retry after a crash.
 /// </summary>
 internal sealed class TaskBudget(TaskServices services)
 {
@@ -54,53 +53,22 @@ internal sealed class TaskBudget(TaskServices services)
         };
     }
 
-    /// <summary>Creates the command that reserves a task's budget in the session that pays for the task. Returns null if there is no such session.</summary>
-    public static SessionCommands.Reserve? CreateReserveCommand(TaskEvents.Begun begun) =>
-        begun.Request.SessionId is { } payer
-            ? new SessionCommands.Reserve(
-                payer,
-                begun.Id.Value,
-                GetInitialReservation(begun),
-                GetOperationName(begun.Request),
-                TaskCommands.ChannelPrefix + begun.Id
-            )
-            {
-                Scope = ProjectScope.Unrestricted,
-            }
-            : null;
-
-    /// <summary>
-    /// Creates the command that begins the task's own session. That session holds the task's budget, and agents on this peer use it while they work on the
-    /// task.
-    /// </summary>
+    /// <summary>Creates the command that opens a task's account.</summary>
     public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun, TaskLineage subtaskLineage) =>
-        new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(subtaskLineage))
+        new(begun.SessionId, null, begun.Budget, WorkerInput.ToSessionContext(subtaskLineage))
         {
             Scope = new ProjectScope(begun.Request.Owner).ForTenant(begun.Request.Tenant),
             TokenId = begun.Request.TokenId,
-            Parent = begun.Request.DrawsOnSession ? begun.Request.SessionId : null,
+            Parent = begun.HasAccount || begun.Request.DrawsOnSession ? begun.Request.SessionId : null,
+            Hold = begun.HasAccount ? CreateHold(begun) : null,
         };
 
-    /// <summary>
-    /// Creates the command that charges a task's cost to the session that pays for the task. The command also releases the rest of the reserved budget. Returns
-    /// null if there is no such session.
-    /// </summary>
-    /// <param name="begun">The event that began the task.</param>
-    /// <param name="spent">The total cost of the task.</param>
-    /// <param name="step">The step to record in the paying session's trace.</param>
-    public static SessionCommands.Commit? CreateCommitCommand(TaskEvents.Begun begun, Amount spent, TraceStep step) =>
-        begun.Request.SessionId is { } payer ? new SessionCommands.Commit(payer, begun.Id.Value, spent, step) : null;
-
-    /// <summary>
-    /// Reserves the task's budget in the session that pays for the task, and begins a separate session for the task's own spending. Returns null on success, or
-    /// the refusal. Nothing is spent until both sessions have replied.
-    /// </summary>
+    /// <summary>Opens the task's account. Returns null on success, or the refusal.</summary>
     public async Task<Refusal?> FundAsync(TaskState task)
     {
-        var reserved = ReserveAsync(task.Begun);
-        var opened = services.AskSessionAsync<SessionView>(CreateBeginCommand(task.Begun, task.SubtaskLineage));
-        await Task.WhenAll(reserved, opened).ConfigureAwait(false);
-        return await reserved.ConfigureAwait(false) ?? (await opened.ConfigureAwait(false)).Refusal;
+        var held =
+            !task.Begun.HasAccount && CreateHold(task.Begun) is { } hold ? await services.AskSessionAsync<Reserved>(hold).ConfigureAwait(false) : default;
+        return held.Refusal ?? (await services.AskSessionAsync<SessionView>(CreateBeginCommand(task.Begun, task.SubtaskLineage)).ConfigureAwait(false)).Refusal;
     }
 
     /// <summary>
@@ -113,100 +81,82 @@ internal sealed class TaskBudget(TaskServices services)
     /// <exception cref="OperationCanceledException">This peer is stopping. Settlement resumes after the restart.</exception>
     public async Task<TaskSettlement> SettleAsync(TaskState state, Action<Amount?> onDelayed, CancellationToken stopping)
     {
-        var begun = state.Begun;
-        var settlement = await GetFinalCostAsync(begun, onDelayed, stopping).ConfigureAwait(false);
-        var spent = settlement.Spent;
-        var step = CreateStep(state, spent);
-        if (CreateCommitCommand(begun, spent, step) is { } commit)
+        var step = CreateStep(state);
+        var end = new SessionCommands.End(state.SessionId, null, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted, Charge = step };
+        var settlement = ToSettlement(state, (await PollUntilAsync(end, IsSettled, onDelayed, stopping).ConfigureAwait(false)).Value);
+        if (state.Begun is { HasAccount: false, Request.SessionId: { } payer } begun)
         {
-            // A worker's outside costs can exceed the amount that the task could draw.
-            var command = commit with { MayBeRefunded = settlement.MayBeRefunded, IsBilled = begun.Request.DrawsOnSession };
-            await PollUntilAsync(command, reply => IsFinalCommitReply(reply, spent), _ => onDelayed(spent), stopping).ConfigureAwait(false);
+            var commit = new SessionCommands.Commit(payer, begun.Id.Value, settlement.Spent, step)
+            {
+                MayBeRefunded = settlement.MayBeRefunded,
+                IsBilled = begun.Request.DrawsOnSession,
+            };
+            await PollUntilAsync(commit, IsAnswered, _ => onDelayed(settlement.Spent), stopping).ConfigureAwait(false);
         }
 
         return settlement;
+
+        static bool IsSettled(Reply<SessionView> reply) => reply is { Value.Budget.Reserved.IsZero: true } or { Refusal.Code: ErrorCodes.SessionNotFound };
+
+        static bool IsAnswered(Reply<SessionView> reply) => reply.Refusal?.Code is not (ErrorCodes.Timeout or ErrorCodes.JournalFailed);
     }
 
-    /// <summary>Returns the amount that a task's session has spent.</summary>
-    public async Task<Reply<TaskSettlement>> ReadCostAsync(TaskId task)
+    /// <summary>Returns the amount that a task's account has spent.</summary>
+    public async Task<Reply<TaskSettlement>> ReadCostAsync(TaskState task)
     {
-        var session = await services
-            .AskSessionAsync<SessionView>(
-                new SessionCommands.Get(TaskServices.GetSessionId(task), SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted }
-            )
-            .ConfigureAwait(false);
-        return session.IsRefused ? session.Refusal : ToSettlement(session.Value);
+        var get = new SessionCommands.Get(task.SessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
+        var account = await services.AskSessionAsync<SessionView>(get).ConfigureAwait(false);
+        return account.Refusal is { Code: not ErrorCodes.SessionNotFound } refusal ? refusal : ToSettlement(task, account.Value);
     }
 
     /// <summary>Notifies the paying session that the task has no more pending refunds.</summary>
     public void ReportRefund(TaskId task, SessionId payer) =>
         services.Registry.Get<ActorKeys.Sessions>().Tell(new SessionCommands.CheckRefund(payer, task.Value), ActorRefs.NoSender);
 
-    private static bool IsFinalCommitReply(Reply<SessionView> reply, Amount spent)
+    private static SessionCommands.Reserve? CreateHold(TaskEvents.Begun begun)
     {
-        if (!reply.IsRefused)
-        {
-            return true;
-        }
-
-        // A task whose funding failed may have no reservation.
-        var isTransient = reply.Refusal.Code is ErrorCodes.Timeout or ErrorCodes.JournalFailed;
-        return spent.IsZero && !isTransient;
+        var amount = begun.Request.DrawsOnSession ? Amount.Zero(begun.Budget.Currency) : begun.Budget;
+        var operation = $"{StepKinds.Task}:{begun.Request.TaskType ?? "any"}";
+        return begun.Request.SessionId is { } payer
+            ? new(payer, begun.Id.Value, amount, operation, TaskCommands.ChannelPrefix + begun.Id) { Scope = ProjectScope.Unrestricted }
+            : null;
     }
 
-    // A worker's outside costs can exceed the task's budget, which is all that the paying session has reserved.
-    private static TaskSettlement ToSettlement(SessionView session) =>
-        new(session.Budget.Spent < session.Budget.Max ? session.Budget.Spent : session.Budget.Max, session.HasPrivateSteps, session.AwaitsRefunds);
+    private static TaskSettlement ToSettlement(TaskState task, SessionView? account)
+    {
+        // The account was never opened, or the session has charged and forgotten it. Nothing shows whether its steps read private files.
+        if (account is null)
+        {
+            return new(task.Cost, IsPrivate: true);
+        }
 
-    private TraceStep CreateStep(TaskState state, Amount spent)
+        // A worker's outside costs can exceed the task's budget, which is all that the paying session has reserved.
+        return new(account.Budget.Spent < account.Budget.Max ? account.Budget.Spent : account.Budget.Max, account.HasPrivateSteps, account.AwaitsRefunds);
+    }
+
+    private TraceStep CreateStep(TaskState state)
     {
         var begun = state.Begun;
         var ended = state.Ended!;
         var duration = services.Time.GetUtcNow() - begun.At;
         var succeeded = ended.Status == WorkStatus.Completed;
         var error = ended.Error?.ToErrorText();
-        return new TraceStep(0, StepKinds.Task, begun.Id.Value, begun.At, duration, spent, succeeded, error, begun.Request.Input, state.GetOutput())
+        var input = TraceStep.ReferToTask(begun.Request.Input);
+        return new TraceStep(
+            0,
+            StepKinds.Task,
+            begun.Id.Value,
+            begun.At,
+            duration,
+            state.Cost,
+            succeeded,
+            error,
+            input,
+            TraceStep.ReferToTask(state.GetOutput())
+        )
         {
             Workers = WorkerLists.Union(state.Steps.Select(step => step.Workers)),
         };
-    }
-
-    private async Task<Refusal?> ReserveAsync(TaskEvents.Begun begun)
-    {
-        if (CreateReserveCommand(begun) is not { } reserve)
-        {
-            return null;
-        }
-
-        var reply = await services.AskSessionAsync<Reserved>(reserve).ConfigureAwait(false);
-        return reply.Refusal;
-    }
-
-    private async Task<TaskSettlement> GetFinalCostAsync(TaskEvents.Begun task, Action<Amount?> onDelayed, CancellationToken stopping)
-    {
-        var session = TaskServices.GetSessionId(task.Id);
-        var ended = await PollUntilAsync(
-                new SessionCommands.End(session, null, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted },
-                reply => reply.Refusal is null or { Code: ErrorCodes.SessionNotFound },
-                onDelayed,
-                stopping
-            )
-            .ConfigureAwait(false);
-        if (ended.IsRefused)
-        {
-            return new TaskSettlement(Amount.Zero(task.Budget.Currency), false);
-        }
-
-        if (IsSettled(ended))
-        {
-            return ToSettlement(ended.Value);
-        }
-
-        var query = new SessionCommands.Get(session, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
-        var settled = await PollUntilAsync(query, IsSettled, onDelayed, stopping).ConfigureAwait(false);
-        return ToSettlement(settled.Value!);
-
-        static bool IsSettled(Reply<SessionView> reply) => reply.Value is { Budget.Reserved.IsZero: true };
     }
 
     private async Task<Reply<SessionView>> PollUntilAsync(
@@ -235,8 +185,4 @@ internal sealed class TaskBudget(TaskServices services)
             wait = wait * 2 < MaxPollInterval ? wait * 2 : MaxPollInterval;
         }
     }
-
-    private static Amount GetInitialReservation(TaskEvents.Begun begun) => begun.Request.DrawsOnSession ? Amount.Zero(begun.Budget.Currency) : begun.Budget;
-
-    private static string GetOperationName(TaskRequest request) => $"{StepKinds.Task}:{request.TaskType ?? "any"}";
 }

@@ -20,6 +20,7 @@ using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -116,12 +117,16 @@ public static class TasksExtensions
     }
 
     /// <summary>Creates an id for a new task. The id is registered as having no events yet, so that the task can start without reading the journal.</summary>
-    public static TaskId NewTaskId(this ActorSystem system)
+    public static TaskId NewTaskId(this ActorSystem system, SessionId? payer = null)
     {
         var id = new TaskId($"task_{Guid.CreateVersion7():N}");
         var unwritten = NewPersistenceIds.For(system);
         unwritten.Add(TaskActor.GetPersistenceId(id.Value));
-        unwritten.Add(SessionActor.GetPersistenceId(TaskServices.GetSessionId(id).Value));
+        if (payer is null)
+        {
+            unwritten.Add(SessionActor.GetPersistenceId(TaskCommands.GetAccount(id, null).Value));
+        }
+
         return id;
     }
 }

@@ -42,6 +42,7 @@ internal static class TasksJournal
         var lineage = begun.Request.Lineage with { IsPrivate = m.IsPrivate };
         return begun with
         {
+            HasAccount = m.HasAccount,
             Request = begun.Request with { Budget = begun.Budget, IsShared = !m.IsPrivate, HasDeadline = !m.MeasuresStandstill, Lineage = lineage },
         };
     }

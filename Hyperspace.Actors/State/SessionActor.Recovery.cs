@@ -18,44 +18,52 @@ namespace Hyperspace.Actors.State;
 internal sealed partial class SessionActor
 {
     // Reservations that were open at recovery and whose calls may still be running.
-    private readonly HashSet<string> _recoveredReservations = new(StringComparer.Ordinal);
+    private readonly HashSet<(SessionId Session, string Id)> _recoveredReservations = [];
+
+    // A payment's status names only its reservation.
+    private readonly Dictionary<string, SessionId> _polledSessions = new(StringComparer.Ordinal);
 
     private void ResolveOpenReservations()
     {
-        if (_state is null)
+        if (_state is null || IsAdopted)
             return;
+        foreach (var state in _state.WithAccounts())
+            ResolveOpenReservations(state);
+        PollRecoveredCalls();
+    }
+
+    private void ResolveOpenReservations(SessionState state)
+    {
+        var id = state.Begun.Id;
         if (PeerCluster.For(Context.System) is null)
-        {
-            _state.Open.Values.ToList().ForEach(Resolve);
-        }
+            state.Open.Values.ToList().ForEach(reservation => Resolve(id, reservation));
         else
-        {
-            _recoveredReservations.UnionWith(_state.Open.Keys);
-            PollRecoveredCalls();
-        }
+            _recoveredReservations.UnionWith(state.Open.Keys.Select(reservation => (id, reservation)));
 
         // A second crash can end the wait for a retry before the refund is claimed.
-        foreach (var lost in _state.GetLostOperations())
-            AbandonIfOrphaned(lost);
+        foreach (var lost in state.GetLostOperations())
+            AbandonIfOrphaned(id, lost);
 
-        foreach (var paid in _state.Refundable.Keys)
-            Self.Tell(new PollPayment(paid, _options.InitialResolveDelay));
+        foreach (var paid in state.Refundable.Keys)
+            Poll(id, paid);
     }
 
-    private void Resolve(SessionEvents.AmountReserved reservation)
+    private void Resolve(SessionId session, SessionEvents.AmountReserved reservation)
     {
-        AbandonIfOrphaned(reservation);
+        AbandonIfOrphaned(session, reservation);
         if (reservation.ChannelKey is null)
-            ReleaseRecovered(reservation);
+            ReleaseRecovered(session, reservation);
         else
-            Self.Tell(new PollPayment(reservation.ReservationId, _options.InitialResolveDelay));
+            Poll(session, reservation.ReservationId);
     }
+
+    private void Poll(SessionId session, string reservationId) => Self.Tell(new PollPayment(session, reservationId, _options.InitialResolveDelay));
 
     /// <summary>
     /// Claims the refund of a call that ended with an earlier process, unless its caller can fetch the result. A call of this process may still deliver its
     /// result, because a session also recovers after a failed write. Payees ignore such a claim for a stream.
     /// </summary>
-    private void AbandonIfOrphaned(SessionEvents.AmountReserved call)
+    private void AbandonIfOrphaned(SessionId session, SessionEvents.AmountReserved call)
     {
         if (
             call.ChannelKey is not { } channel
@@ -69,11 +77,11 @@ internal sealed partial class SessionActor
         if (call.IdempotencyKey is not { } key)
         {
             if (_registry.TryGet<ActorKeys.PayerChannels>(out var channels))
-                channels.Tell(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), call.ReservationId, _state!.Begun.Id), ActorRefs.Nobody);
+                channels.Tell(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), call.ReservationId, session), ActorRefs.Nobody);
         }
-        else if (!_pendingRecalls.Exists(waiting => waiting.Recall.IdempotencyKey == key))
+        else if (!_pendingRecalls.Exists(waiting => waiting.Recall.SessionId == session && waiting.Recall.IdempotencyKey == key))
         {
-            Timers.StartSingleTimer(new RetryMissed(key), new RetryMissed(key), ToolCommands.RetryWindow);
+            Timers.StartSingleTimer(new RetryMissed(session, key), new RetryMissed(session, key), ToolCommands.RetryWindow);
         }
     }
 
@@ -81,12 +89,12 @@ internal sealed partial class SessionActor
     /// Starts a timeout for a direct payment, which is a payment that is not tied to a call. The timeout is needed only in a cluster. There, another process
     /// may handle the payment, and that process can fail while this session keeps running.
     /// </summary>
-    private void WatchPayment(SessionEvents.AmountReserved reservation)
+    private void WatchPayment(SessionId session, SessionEvents.AmountReserved reservation)
     {
         if (Context.System.Settings.HasCluster && IsPayment(reservation))
             Timers.StartSingleTimer(
-                reservation.ReservationId,
-                new PollPayment(reservation.ReservationId, _options.InitialResolveDelay),
+                (session, reservation.ReservationId),
+                new PollPayment(session, reservation.ReservationId, _options.InitialResolveDelay),
                 _options.PaymentTimeout
             );
     }
@@ -100,19 +108,21 @@ internal sealed partial class SessionActor
     /// </summary>
     private void PollRecoveredCalls()
     {
-        _recoveredReservations.IntersectWith(_state!.Open.Keys);
+        _recoveredReservations.RemoveWhere(call => Find(call.Session)?.Open.ContainsKey(call.Id) != true);
         if (_recoveredReservations.Count == 0)
             return;
-        PeerCluster.For(Context.System)!.Leader.Tell(new LeaderCommands.FindEndedCalls([.. _recoveredReservations]));
+        PeerCluster.For(Context.System)!.Leader.Tell(new LeaderCommands.FindEndedCalls([.. _recoveredReservations.Select(call => call.Id)]));
         Timers.StartSingleTimer(typeof(PollLeader), new PollLeader(), _options.InitialResolveDelay);
     }
 
     private void OnCallsEnded(CallsEnded ended)
     {
-        foreach (var id in ended.ReservationIds.Where(_recoveredReservations.Remove))
+        var ids = ended.ReservationIds.ToHashSet(StringComparer.Ordinal);
+        foreach (var call in _recoveredReservations.Where(call => ids.Contains(call.Id)).ToList())
         {
-            if (_state!.Open.TryGetValue(id, out var reservation))
-                Resolve(reservation);
+            _recoveredReservations.Remove(call);
+            if (Find(call.Session)?.Open.GetValueOrDefault(call.Id) is { } reservation)
+                Resolve(call.Session, reservation);
         }
     }
 
@@ -124,18 +134,20 @@ internal sealed partial class SessionActor
     {
         if (_pendingRecalls.Count > 0 && _registry.TryGet<ActorKeys.Sessions>(out var sessions))
             _pendingRecalls.ForEach(waiting => sessions.Tell(waiting.Recall, waiting.ReplyTo));
-        while (_unfunded.TryDequeue(out var unfunded))
-            _registry.Get<ActorKeys.Sessions>().Tell(unfunded.Command, unfunded.Caller);
         Context.Stop(Self);
     }
 
     private void OnPollPayment(PollPayment poll)
     {
-        if (
-            (_state?.Open.GetValueOrDefault(poll.ReservationId)?.ChannelKey ?? _state?.Refundable.GetValueOrDefault(poll.ReservationId).ChannelKey)
-            is not { } channelKey
-        )
+        var state = Find(poll.Session);
+        var channelKey = state?.Open.GetValueOrDefault(poll.ReservationId)?.ChannelKey ?? state?.Refundable.GetValueOrDefault(poll.ReservationId).ChannelKey;
+        if (channelKey is null)
+        {
+            _polledSessions.Remove(poll.ReservationId);
             return;
+        }
+
+        _polledSessions[poll.ReservationId] = poll.Session;
         if (channelKey.StartsWith(FetchCommands.ChannelPrefix, StringComparison.Ordinal))
         {
             if (_registry.TryGet<ActorKeys.Fetches>(out var fetches))
@@ -148,30 +160,42 @@ internal sealed partial class SessionActor
         }
         else if (_registry.TryGet<ActorKeys.PayerChannels>(out var channels))
         {
-            channels.Tell(new PayerChannelCommands.Resolve(ChannelKey.Parse(channelKey), poll.ReservationId) { SessionId = _state!.Begun.Id });
+            channels.Tell(new PayerChannelCommands.Resolve(ChannelKey.Parse(channelKey), poll.ReservationId) { SessionId = poll.Session });
         }
 
         var next = poll.NextDelay * 2 < _options.MaxResolveDelay ? poll.NextDelay * 2 : _options.MaxResolveDelay;
-        Timers.StartSingleTimer(poll.ReservationId, new PollPayment(poll.ReservationId, next), poll.NextDelay);
+        Timers.StartSingleTimer((poll.Session, poll.ReservationId), poll with { NextDelay = next }, poll.NextDelay);
     }
 
-    private void OnPaymentStatus(PaymentStatus payment)
+    private void StopPolling(SessionId session, string reservationId)
+    {
+        Timers.Cancel((session, reservationId));
+        _polledSessions.Remove(reservationId);
+    }
+
+    private void OnPolled(PaymentStatus payment)
+    {
+        if (_polledSessions.TryGetValue(payment.RequestId, out var session))
+            OnPaymentStatus(session, payment);
+    }
+
+    private void OnPaymentStatus(SessionId session, PaymentStatus payment)
     {
         _lastUsedAt = Uptime;
-        if (_state?.DecideRefund(payment) is { } refunded)
+        if (Find(session)?.DecideRefund(payment) is { } refunded)
         {
-            Timers.Cancel(payment.RequestId);
-            Append(refunded);
-            _commits.Defer(() => NotifyTask(_state!));
+            StopPolling(session, payment.RequestId);
+            Append(TaskAccounts.Address(_state, session, refunded));
+            _commits.Defer(() => NotifyTask(Find(session)));
             return;
         }
 
-        if (_state?.Open.GetValueOrDefault(payment.RequestId) is not { } reservation || payment.Outcome == PaymentOutcome.Unknown)
+        if (Find(session)?.Open.GetValueOrDefault(payment.RequestId) is not { } reservation || payment.Outcome == PaymentOutcome.Unknown)
             return;
         if (payment.Outcome == PaymentOutcome.Refused)
         {
-            Timers.Cancel(payment.RequestId);
-            ReleaseRecovered(reservation);
+            StopPolling(session, payment.RequestId);
+            ReleaseRecovered(session, reservation);
             return;
         }
 
@@ -187,41 +211,39 @@ internal sealed partial class SessionActor
 
         // A recovered result is recorded as the end of a claim.
         var isClaimed = payment.MayBeRefunded || payment.RecoveredOutput is not null;
-        var commit = new SessionCommands.Commit(_state.Begun.Id, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = isClaimed };
-        var decision = SessionState.Decide(_state, commit, _options.Guard, _time.GetUtcNow());
+        var commit = new SessionCommands.Commit(session, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = isClaimed };
+        var decision = Decide(commit);
         if (!payment.MayBeRefunded)
-            Timers.Cancel(payment.RequestId);
-        if (decision.Event is { } evt)
-            Append(evt);
-        else
+            StopPolling(session, payment.RequestId);
+        Append(decision.Events);
+        if (decision.Refusal is not null)
             Log.Error(
                 "A payment exceeds the budget that was reserved for it. "
                     + "The payment channel reports that request {0} cost {1}, but only {2} was reserved: {3}",
                 reservation.ReservationId,
                 payment.Cost,
                 reservation.Amount,
-                decision.Refusal?.Message
+                decision.Refusal.Message
             );
-        if (_state.DecideRefund(payment) is { } recovered)
-            Append(recovered);
+        if (Find(session)?.DecideRefund(payment) is { } recovered)
+            Append(TaskAccounts.Address(_state, session, recovered));
     }
 
     /// <summary>Tells the task that owns this session to update its cost. Does nothing unless the session has ended.</summary>
-    private void NotifyTask(SessionState state)
+    private void NotifyTask(SessionState? state)
     {
-        if (state.Ended is not null && TaskCommands.FindOwner(state.Begun.Id) is { } task && _registry.TryGet<ActorKeys.Tasks>(out var tasks))
+        if (state?.Ended is not null && TaskCommands.FindOwner(state.Begun.Id) is { } task && _registry.TryGet<ActorKeys.Tasks>(out var tasks))
             tasks.Tell(new TaskCommands.UpdateCost(task), ActorRefs.NoSender);
     }
 
-    private void ReleaseRecovered(SessionEvents.AmountReserved reservation)
+    private void ReleaseRecovered(SessionId session, SessionEvents.AmountReserved reservation)
     {
-        var release = new SessionCommands.Release(_state!.Begun.Id, reservation.ReservationId, CreateRecoveredStep(reservation, "nothing was paid"))
+        var release = new SessionCommands.Release(session, reservation.ReservationId, CreateRecoveredStep(reservation, "nothing was paid"))
         {
             // An operation that needed no payment may have run before the crash.
             MayHaveRun = reservation.ChannelKey is null,
         };
-        if (SessionState.Decide(_state, release, _options.Guard, _time.GetUtcNow()).Event is { } evt)
-            Append(evt);
+        Append(Decide(release).Events);
     }
 
     private TraceStep CreateRecoveredStep(SessionEvents.AmountReserved reservation, string outcome) =>
@@ -238,9 +260,9 @@ internal sealed partial class SessionActor
             null
         );
 
-    private sealed record RetryMissed(string Key);
+    private sealed record RetryMissed(SessionId Session, string Key);
 
     private sealed record PollLeader;
 
-    private sealed record PollPayment(string ReservationId, TimeSpan NextDelay);
+    private sealed record PollPayment(SessionId Session, string ReservationId, TimeSpan NextDelay);
 }

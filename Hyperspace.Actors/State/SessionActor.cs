@@ -15,7 +15,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.State;
 
 /// <summary>
-/// The persistent actor for one session. Each event is persisted before the reply is sent, except that an operation that costs nothing is persisted only when
+/// The persistent actor for one session and the <see cref="TaskAccounts">accounts</see> of its tasks.
+/// Each event is persisted before the reply is sent, except that an operation that costs nothing is persisted only when
 /// it ends. The actor never passivates while part of the budget is reserved. If an amount is still reserved when the actor recovers, a crash must therefore
 /// have interrupted an operation. If that operation cannot have been paid for, the reserved amount is released. Otherwise the actor asks the payment channel
 /// how much was paid, and charges the session that amount. The actor also polls the payment channel about payments that may still be refunded.
@@ -28,6 +29,8 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     // The number of used IDs that take as much space in a snapshot as a small event.
     private const int IdsPerEvent = 32;
+
+    private const int EventsPerAccount = 5;
 
     private static readonly TimeSpan UnstartedTimeout = TimeSpan.FromSeconds(5);
 
@@ -43,11 +46,13 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly SnapshotPolicy _snapshotSchedule;
 
     // Reservations of free operations, by id. Each is persisted together with its completion event, so a free call needs one commit instead of two.
-    private readonly Dictionary<string, SessionEvents.AmountReserved> _deferredReservations = new(StringComparer.Ordinal);
+    private readonly Dictionary<(SessionId, string), ISessionEvent> _deferredReservations = [];
+    private readonly DeferredSessions _deferredSessions = DeferredSessions.For(Context.System);
     private readonly GroupCommit<ISessionEvent> _commits = new();
     private SessionState? _state;
     private TimeSpan _lastUsedAt;
     private bool _isStopping;
+    private byte[]? _adoptedSnapshot;
 
     public SessionActor(string id, SessionOptions options, TimeProvider time, IReadOnlyActorRegistry registry)
         : base(GetPersistenceId(id), Journals.Default)
@@ -60,7 +65,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         Recover<SnapshotOffer>(offer => _state = (SessionState)offer.Snapshot);
         Recover<ISessionEvent>(evt =>
         {
-            _state = SessionState.Apply(_state, evt);
+            _state = TaskAccounts.Apply(_state, evt);
             _snapshotSchedule.RecordEvent(1);
         });
         Recover<RecoveryCompleted>(_ =>
@@ -68,26 +73,21 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _lastUsedAt = Uptime;
             CheckIdleAfter(IdleTimeout);
             ResolveOpenReservations();
-            _funding = _state is null ? SessionFunding.Initial : SessionFunding.Unknown;
         });
 
         Command<ExpireSession>(expire =>
             Expire<ISessionMessage>(
                 expire,
-                _commits.IsIdle && _state is { Open.IsEmpty: true, Refundable.IsEmpty: true } && (_state.Ended is not null || !expire.OnlyIfEnded),
+                _commits.IsIdle
+                    && (IsAdopted || _state is { Open.IsEmpty: true, Refundable.IsEmpty: true })
+                    && (_state!.Ended is not null || !expire.OnlyIfEnded),
                 new Refusal(ErrorCodes.SessionNotFound, $"Session '{id}' was deleted after its retention period. Begin a new session.")
             )
         );
-        Command<ISessionMessage>(ExecuteWhenFunded);
-        Command<DrawCompleted>(OnDrawCompleted);
-        Command<RetryDraw>(_ => OnRetryDraw());
+        Command<ISessionMessage>(OnMessage);
         Command<PollPayment>(OnPollPayment);
-        Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(_state!.Begun.Id, missed.Key), ActorRefs.Nobody));
-        Command<PaymentStatus>(payment =>
-        {
-            OnPaymentStatus(payment);
-            DrawIfNeeded();
-        });
+        Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(missed.Session, missed.Key), ActorRefs.Nobody));
+        Command<PaymentStatus>(OnPolled);
         Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
         Command<IdleCheck>(_ => OnIdleCheck());
         Command<PollLeader>(_ => PollRecoveredCalls());
@@ -114,13 +114,14 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private TimeSpan IdleTimeout => _state is null ? UnstartedTimeout : _options.IdleTimeout;
 
+    /// <summary>Whether this session lives on as an account of its parent. See <see cref="AdoptSession"/>.</summary>
+    private bool IsAdopted => _state is { Begun.Parent: not null, Ended: null };
+
     protected override void ReplyWriteFailed()
     {
         _commits.Fail(WriteFailedReply);
         _pendingRecalls.ForEach(waiting => waiting.ReplyTo.Tell(WriteFailedReply));
         _pendingRecalls.Clear();
-        while (_unfunded.TryDequeue(out var unfunded))
-            unfunded.Caller.Tell(WriteFailedReply);
     }
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
@@ -131,146 +132,188 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         StopAfterJournalFailure();
     }
 
-    private void Reply(object reply) => _commits.Reply(Caller, reply);
+    private void Reply(object reply) => _commits.Reply(Sender, reply);
 
-    private Refusal? CheckScope(ISessionMessage command) =>
-        command switch
-        {
-            ScopedCommand scoped when _state?.IsHiddenFrom(scoped.Scope) == true => SessionState.NotFound(command.SessionId),
-            ScopedCommand scoped when _state?.IsUsableIn(scoped.Scope) == false => ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"),
-            _ => null,
-        };
+    private SessionState? Find(SessionId id) => _state?.Find(id);
 
-    private void OnCommand(ISessionMessage command)
+    private void OnMessage(ISessionMessage command)
     {
         _lastUsedAt = Uptime;
-        var now = _time.GetUtcNow();
+        if (IsAdopted)
+        {
+            _adoptedSnapshot ??= SessionJournal.Format.ToBytes(_state!);
+            _registry.Get<ActorKeys.Sessions>().Forward(new AdoptSession(_state!.Begun.Parent!.Value, _adoptedSnapshot, command));
+            return;
+        }
+
+        var deferred = _deferredSessions.Use(command.SessionId.GetRoot());
+        foreach (var earlier in _state is null ? deferred : [])
+            Append(Decide(earlier).Events);
+
+        while (command is AdoptSession adopt && _state is not null)
+        {
+            command = (ISessionMessage)adopt.Command;
+            if (Find(command.SessionId) is null && SessionJournal.ReadSnapshot(adopt.Snapshot) is var account && Find(account.Begun.Id) is null)
+                Adopt(account);
+        }
+
+        OnCommand(Find(command.SessionId), command);
+    }
+
+    private void Adopt(SessionState account)
+    {
+        if (_state!.FindHold(account) is null)
+            return;
+        Append(new SessionEvents.Adopted(account));
+        ResolveOpenReservations(account);
+        PollRecoveredCalls();
+    }
+
+    private void OnCommand(SessionState? state, ISessionMessage command)
+    {
         switch (command)
         {
-            case SessionCommands.Check check when _state is not null:
-                Reply(_funding.Limit(_state, check)!.Check(check, _options.Guard, now));
+            case ScopedCommand scoped when state?.IsHiddenFrom(scoped.Scope) == true:
+                Reply(SessionState.NotFound(command.SessionId));
                 break;
-            case SessionCommands.LookUpIdempotencyKey recall when _state is not null:
-                Timers.Cancel(new RetryMissed(recall.IdempotencyKey));
+            case ScopedCommand scoped when state?.IsUsableIn(scoped.Scope) == false:
+                Reply(ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"));
+                break;
+            case SessionCommands.Check check when state is not null:
+                Reply(_state!.Limit(state).Check(check, _options.Guard, _time.GetUtcNow()));
+                break;
+            case SessionCommands.LookUpIdempotencyKey recall:
+                Timers.Cancel(new RetryMissed(recall.SessionId, recall.IdempotencyKey));
                 Recall(recall);
                 break;
             case SessionCommands.CheckRefund checkRefund:
-                OnCheckRefund(checkRefund);
+                OnCheckRefund(state, checkRefund);
                 break;
             case SessionCommands.Abandon abandon:
-                ClaimRefund(abandon);
+                ClaimRefund(state, abandon);
                 break;
-            case SessionCommands.Resolve resolve when _state is not null:
-                Self.Tell(new PollPayment(resolve.ReservationId, _options.InitialResolveDelay));
-                Execute(command, now);
+            case SessionCommands.Resolve resolve when state is not null:
+                Poll(resolve.SessionId, resolve.ReservationId);
+                Execute(command);
                 break;
             default:
-                Execute(command, now);
+                Execute(command);
                 break;
         }
     }
 
-    private void OnCheckRefund(SessionCommands.CheckRefund check)
+    private void OnCheckRefund(SessionState? state, SessionCommands.CheckRefund check)
     {
         if (check.Payment is { } payment)
         {
-            OnPaymentStatus(payment);
+            OnPaymentStatus(check.SessionId, payment);
             return;
         }
 
         // An open reservation without a timer belongs to a call that is still running in this process.
-        if (_state?.Refundable.ContainsKey(check.ReservationId) == true || Timers.IsTimerActive(check.ReservationId))
-            Self.Tell(new PollPayment(check.ReservationId, _options.InitialResolveDelay));
+        if (state?.Refundable.ContainsKey(check.ReservationId) == true || Timers.IsTimerActive((check.SessionId, check.ReservationId)))
+            Poll(check.SessionId, check.ReservationId);
     }
 
-    private void Execute(ISessionMessage command, DateTimeOffset now)
+    private (ISessionEvent[] Events, Refusal? Refusal) Decide(ISessionMessage command) =>
+        TaskAccounts.Decide(_state, command, _options.Guard, _time.GetUtcNow());
+
+    private void Execute(ISessionMessage command)
     {
-        var decision = SessionState.Decide(_funding.Limit(_state, command), command, _options.Guard, now);
-        if (decision.Refusal is { } refusal)
+        var (events, refusal) = Decide(command);
+        Append(events);
+        if (refusal is not null)
         {
             Reply(refusal);
             return;
         }
 
-        if (decision.Event is { } evt)
-            Append(evt);
-        if (decision.Event is SessionEvents.Committed { MayBeRefunded: true } paid)
-            PollAfterWrite(paid.ReservationId);
-        Reply(decision.Event is SessionEvents.Committed ? _state!.View(withTrace: false) with { Trace = [_state.Trace[^1]] } : CreateReply(_state!, command));
+        var state = Find(command.SessionId)!;
+        var hasAddedStep = command is SessionCommands.Commit && events.Length > 0;
+        Reply(hasAddedStep ? state.View(withTrace: false) with { Trace = [.. state.Trace.From(-1)] } : CreateReply(state, command));
     }
 
-    private void PollAfterWrite(string reservationId) => _commits.Defer(() => Self.Tell(new PollPayment(reservationId, _options.InitialResolveDelay)));
-
-    private void ClaimRefund(SessionCommands.Abandon abandon)
+    private void ClaimRefund(SessionState? state, SessionCommands.Abandon abandon)
     {
-        if (_state?.IdempotentOperations.GetValueOrDefault(abandon.IdempotencyKey)?.Reserved is not { ChannelKey: { } channel } payment)
+        if (state?.IdempotentOperations.GetValueOrDefault(abandon.IdempotencyKey)?.Reserved is not { ChannelKey: { } channel } payment)
         {
             Reply(new Refusal(ErrorCodes.NotFound, $"The session has no paid call with idempotency key '{abandon.IdempotencyKey}'."));
             return;
         }
 
-        _registry
-            .Get<ActorKeys.PayerChannels>()
-            .Tell(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId), Caller);
-        if (_state.DecideRefundClaim(abandon.IdempotencyKey) is { } claimed)
+        _registry.Get<ActorKeys.PayerChannels>().Forward(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), payment.ReservationId, abandon.SessionId));
+        if (state.DecideRefundClaim(abandon.IdempotencyKey) is { } claimed)
         {
-            Append(claimed);
-            PollAfterWrite(payment.ReservationId);
+            Append(TaskAccounts.Address(_state, abandon.SessionId, claimed));
+            _commits.Defer(() => Poll(abandon.SessionId, payment.ReservationId));
         }
     }
 
-    /// <summary>Applies an event and adds it to the next write. Later replies wait for that write.</summary>
-    private void Append(ISessionEvent evt)
+    /// <summary>Applies events and adds them to the next write. Later replies wait for that write.</summary>
+    private void Append(params ISessionEvent[] events)
     {
-        if (evt is SessionEvents.AmountReserved { Amount.IsZero: true, ChannelKey: null, IdempotencyKey: null } free)
+        foreach (var stored in events)
         {
-            _deferredReservations.Add(free.ReservationId, free);
-            _state = SessionState.Apply(_state, free);
-            return;
+            var (before, evt) = TaskAccounts.Unwrap(_state, stored);
+            _state = TaskAccounts.Apply(_state, stored);
+
+            // An account's reservation is never deferred, because a replay must not close the account before it.
+            if (stored is SessionEvents.AmountReserved { Amount.IsZero: true, ChannelKey: null, IdempotencyKey: null } free)
+            {
+                _deferredReservations.Add((before!.Begun.Id, free.ReservationId), stored);
+                continue;
+            }
+
+            var ended = (evt as SessionEvents.Committed)?.ReservationId ?? (evt as SessionEvents.Released)?.ReservationId;
+            if (ended is not null && _deferredReservations.Remove((before!.Begun.Id, ended), out var reserved))
+                _commits.Add(reserved);
+            _commits.Add(stored);
+            if (before is not null)
+                OnApplied(before, evt);
+            else if (stored is SessionEvents.Begun)
+                CheckIdleAfter(IdleTimeout);
         }
 
-        var ended = (evt as SessionEvents.Committed)?.ReservationId ?? (evt as SessionEvents.Released)?.ReservationId;
-        if (ended is not null && _deferredReservations.Remove(ended, out var reserved))
-            _commits.Add(reserved);
-        _commits.Add(evt);
-        ReportCostAfterWrite(evt);
-        _state = SessionState.Apply(_state, evt);
-        OnApplied(evt);
-        WriteOrStop();
+        if (events.Length > 0)
+            WriteOrStop();
     }
 
     // Needs the state before the event, in which its reservation is still open.
-    private void ReportCostAfterWrite(ISessionEvent evt)
+    private void OnApplied(SessionState before, ISessionEvent evt)
     {
-        if (evt is SessionEvents.Committed { Step.Cost.IsZero: false } committed && !IsOwnModelRequest(committed))
-            _commits.Defer(() => Context.System.Report(new MoneySpent(committed.Step.Cost)));
-        if (_state?.GetTokenCharge(evt) is { } charge && _registry.TryGet<ActorKeys.Tokens>(out var tokens))
+        var id = before.Begun.Id;
+        if (before.GetTokenCharge(evt) is { } charge && _registry.TryGet<ActorKeys.Tokens>(out var tokens))
             _commits.Defer(() => tokens.Tell(charge, ActorRefs.NoSender));
-    }
-
-    private void OnApplied(ISessionEvent evt)
-    {
         switch (evt)
         {
-            case SessionEvents.Begun:
-                CheckIdleAfter(IdleTimeout);
-                break;
             case SessionEvents.AmountReserved reservation:
-                _commits.Defer(() => WatchPayment(reservation));
+                _commits.Defer(() => WatchPayment(id, reservation));
                 break;
             case SessionEvents.Released { IsDeferred: true }:
                 ReplyToPendingRecalls();
                 break;
-            case SessionEvents.Committed or SessionEvents.Released:
-                var done = new SessionStepDone(_state!.Begun.Id, _state.Trace[^1] with { Input = null, Output = null });
-                _commits.Defer(() => Context.System.Report(done));
-                ReplyToPendingRecalls();
+            case SessionEvents.Released released:
+                OnStepAdded(before, released.Step);
                 break;
-            case SessionEvents.Ended:
+            case SessionEvents.Committed committed:
+                if (!committed.Step.Cost.IsZero && PaysSomeone(before.Open[committed.ReservationId]))
+                    _commits.Defer(() => Context.System.Report(new MoneySpent(committed.Step.Cost)));
+                if (committed.MayBeRefunded && !Timers.IsTimerActive((id, committed.ReservationId)))
+                    _commits.Defer(() => Poll(id, committed.ReservationId));
+                OnStepAdded(before, committed.Step);
+                break;
+            case SessionEvents.Ended when id == _state!.Begun.Id:
                 // Ended sessions are rarely read, and an agent that begins thousands would otherwise keep them all in memory.
                 _commits.Defer(PassivateIfIdle);
                 break;
         }
+    }
+
+    private void OnStepAdded(SessionState before, TraceStep step)
+    {
+        var done = new SessionStepDone(_state!.Begun.Id, step with { Index = before.Trace.Count, Input = null, Output = null });
+        _commits.Defer(() => Context.System.Report(done));
+        ReplyToPendingRecalls();
     }
 
     private void WriteOrStop()
@@ -285,7 +328,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     {
         events.ForEach(_ => _snapshotSchedule.RecordEvent(1));
         var size = state.Trace.Steps.Count + state.Meters.Count + ((state.Completed.Count + state.RetiredKeys.Count) / IdsPerEvent);
-        var isSnapshotDue = state.Ended is null && _snapshotSchedule.TryBeginSnapshot(size);
+        var isSnapshotDue = state.Ended is null && _snapshotSchedule.TryBeginSnapshot(size + (state.Accounts.Count * EventsPerAccount));
         if (isSnapshotDue)
         {
             // The snapshot includes the running free operations, so their reservations must precede it in the journal.
@@ -306,13 +349,16 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         });
     }
 
-    // A request to this peer's own model counts against the budget, but pays nobody.
-    private bool IsOwnModelRequest(SessionEvents.Committed committed) =>
-        _state!.Open[committed.ReservationId] is { Operation: SessionCommands.ModelOperation, ChannelKey: null };
+    // A request to this peer's own model counts against the budget, but pays nobody. A task's calls were already counted.
+    private static bool PaysSomeone(SessionEvents.AmountReserved reservation) =>
+        reservation is not { Operation: SessionCommands.ModelOperation, ChannelKey: null } && SessionState.CountTask(reservation.ChannelKey) == 0;
+
+    private object? GetRecallReply(SessionCommands.LookUpIdempotencyKey recall) =>
+        Find(recall.SessionId) is { } state ? state.GetRecallReply(recall) : SessionState.NotFound(recall.SessionId);
 
     private void Recall(SessionCommands.LookUpIdempotencyKey recall)
     {
-        if (_state!.GetRecallReply(recall) is { } reply)
+        if (GetRecallReply(recall) is { } reply)
         {
             Reply(reply);
             return;
@@ -326,13 +372,13 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _pendingRecalls.RemoveAt(0);
         }
 
-        _pendingRecalls.Add((Caller, recall));
+        _pendingRecalls.Add((Sender, recall));
     }
 
     private void ReplyToPendingRecalls() =>
         _pendingRecalls.RemoveAll(waiting =>
         {
-            var reply = _state!.GetRecallReply(waiting.Recall);
+            var reply = GetRecallReply(waiting.Recall);
             if (reply is not null)
                 _commits.Reply(waiting.ReplyTo, reply);
             return reply is not null;
@@ -346,12 +392,12 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 TokenId = state.Open[reserve.ReservationId].TokenId,
                 ServesEndUsers = state.ServesEndUsers,
             },
-            SessionCommands.ReportUsage usage => _funding.GetAllowance(state, usage.MeterId),
-            SessionCommands.Draw draw => new Drawn(state.Open[draw.ReservationId].Amount, state.Open[draw.ReservationId].Revision),
+            SessionCommands.ReportUsage usage => _state!.GetAllowance(state, usage.MeterId),
             SessionCommands.Begin => state.View(withTrace: true),
             SessionCommands.Get get => state.View(withTrace: false) with
             {
                 Trace = state.Trace.From(get.From),
+                Outlay = get.WithTotals ? _state!.GetOutlay(state) : null,
                 Totals = get.WithTotals ? state.Trace.ListTotals() : null,
             },
             SessionCommands.End end => state.View(withTrace: false) with { Trace = state.Trace.From(end.From) },
@@ -371,8 +417,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void PassivateIfIdle()
     {
-        var isDrawing = _state is { Ended: null } && (_draw is not null || Timers.IsTimerActive(typeof(RetryDraw)));
-        if (_state is null || (_state.Open.IsEmpty && !isDrawing && !MayReceiveRefund(_state)))
+        if (_state is null || IsAdopted || _state.WithAccounts().All(state => state.Open.IsEmpty && !MayReceiveRefund(state)))
             Context.Parent.Tell(new Passivate(StopEntity.Instance));
     }
 

@@ -25,7 +25,16 @@ internal static class SessionEvents
 
         /// <inheritdoc cref="SessionCommands.Begin.Parent"/>
         public SessionId? Parent { get; init; }
+
+        /// <summary>Whether the parent has reserved the whole budget.</summary>
+        public bool IsPrepaid { get; init; }
     }
+
+    /// <summary>An event of a task's account.</summary>
+    public sealed record InAccount(string Task, ISessionEvent Event) : ISessionEvent;
+
+    /// <summary>A task's session from before accounts existed became an account.</summary>
+    public sealed record Adopted(SessionState Account) : ISessionEvent;
 
     /// <summary>A meter of outside usage reached new totals.</summary>
     public sealed record UsageReported(string MeterId, Amount Cost, long Tokens, DateTimeOffset? At = null, bool ServesEndUsers = false) : ISessionEvent;
@@ -39,12 +48,9 @@ internal static class SessionEvents
 
         /// <inheritdoc cref="Reserved.TokenId"/>
         public string? TokenId { get; init; }
-
-        /// <summary>The number of times that the reservation was resized.</summary>
-        public int Revision { get; init; }
     }
 
-    /// <summary>The reservation of a task that draws on this session's budget has a new amount.</summary>
+    /// <summary>A task's reservation has a new amount. Only journals from before accounts existed have this event.</summary>
     public sealed record Resized(string ReservationId, Amount Amount) : ISessionEvent;
 
     /// <summary>An operation's cost, <c>Step.Cost</c>, was charged to the session. The rest of the amount reserved for the operation was released.</summary>

@@ -29,7 +29,22 @@ internal static class SessionJournal
             .Map<SessionEvents.Restored, AnswerRestoredV1>("session-restored:1")
             .Map<SessionEvents.UsageReported, UsageReportedV1>("session-usage-reported:1")
             .Map<SessionEvents.Ended, SessionEndedV1>("session-ended:1")
+            .Map<SessionEvents.InAccount, InAccountV1>("session-account:1", ToMessage, ToRecord)
+            .Map<SessionEvents.Adopted, SessionSnapshotV1>("session-adopted:1", e => ToMessage(e.Account), m => new(ToRecord(m)))
             .Map<SessionState, SessionSnapshotV1>("session-snapshot:1", ToMessage, ToRecord);
+
+    /// <summary>Reads a session from the bytes of its snapshot.</summary>
+    public static SessionState ReadSnapshot(byte[] bytes) => ToRecord(SessionSnapshotV1.Parser.ParseFrom(bytes));
+
+    private static InAccountV1 ToMessage(SessionEvents.InAccount e) =>
+        new()
+        {
+            Task = e.Task,
+            Manifest = Format.GetManifest(e.Event),
+            Event = UnsafeByteOperations.UnsafeWrap(Format.ToBytes(e.Event)),
+        };
+
+    private static SessionEvents.InAccount ToRecord(InAccountV1 m) => new(m.Task, (ISessionEvent)Format.FromBytes(m.Manifest, m.Event.ToByteArray()));
 
     private static SessionSnapshotV1 ToMessage(SessionState state) =>
         new()
@@ -60,6 +75,8 @@ internal static class SessionJournal
                     }),
             },
             Meters = { state.Meters.Values.OrderBy(m => m.MeterId, StringComparer.Ordinal).Select(m => Mapper.Write(m, new UsageReportedV1())) },
+            Accounts = { state.Accounts.OrderBy(account => account.Key, StringComparer.Ordinal).Select(account => ToMessage(account.Value)) },
+            ClosedAccounts = { state.ClosedAccounts },
             Tokens = state.Tokens,
             Keyed = { state.IdempotentOperations.OrderBy(k => k.Key, StringComparer.Ordinal).Select(k => Mapper.Write(k.Value, new KeyedOperationV1())) },
         };
@@ -107,6 +124,9 @@ internal static class SessionJournal
             ServesEndUsers = message.ServesEndUsers || meters.Values.Any(meter => meter.ServesEndUsers),
             Tokens = message.Tokens,
             Reserved = open.Values.Aggregate(zero, (sum, reservation) => sum + reservation.Amount),
+            Accounts = message.Accounts.Select(ToRecord).ToImmutableDictionary(account => TaskAccounts.GetTask(account.Begun.Id)),
+            ClosedAccounts = [.. message.ClosedAccounts],
+            OpenTasks = open.Values.Sum(reservation => SessionState.CountTask(reservation.ChannelKey)),
             Open = open,
             Completed = message.Completed.Aggregate(ReadIds(message.CompletedIds), (ids, id) => ids.Add(id, begun.At)),
             RetiredKeys = ReadIds(message.RetiredKeys),

@@ -26,8 +26,20 @@ internal static class SessionLimits
     /// <summary>The number of adapters and recorded runs whose totals a session remembers. If a forgotten one reports again, its total counts twice.</summary>
     public const int MaxMeters = 10_000;
 
-    /// <summary>The maximum number of budget reservations that a session can have open at the same time.</summary>
+    /// <summary>The maximum number of calls and payments that a session can have in flight.</summary>
     public const int MaxOpenReservations = 8192;
+
+    /// <summary>The maximum number of a session's tasks that run or wait. It exceeds the queue's limit, so that the queue decides.</summary>
+    public const int MaxOpenTasks = 131_072;
+
+    /// <summary>The number of settled tasks whose accounts a session still finds. The tasks and the session's trace keep the costs of all.</summary>
+    public const int MaxClosedAccounts = 256;
+
+    /// <summary>The number of its newest tasks whose long inputs and outputs a trace shows. For older ones, it refers to the task.</summary>
+    public const int MaxTasksWithText = 100;
+
+    /// <summary>The number of a worker's finished tasks whose sessions it can still name, although its handler did not use them.</summary>
+    public const int MaxUnusedSessions = 4096;
 
     /// <summary>The maximum number of bytes of an operation's kind or name that are stored in the session's trace.</summary>
     public const int MaxStepNameBytes = 256;

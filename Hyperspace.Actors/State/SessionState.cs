@@ -53,6 +53,15 @@ internal sealed partial record SessionState
     /// <summary>The budget reservations that have not yet been charged or released.</summary>
     public ImmutableDictionary<string, SessionEvents.AmountReserved> Open { get; init; } = ImmutableDictionary<string, SessionEvents.AmountReserved>.Empty;
 
+    /// <summary>The number of open reservations that belong to tasks. Most of those wait, so they have a limit of their own.</summary>
+    public int OpenTasks { get; init; }
+
+    /// <summary>The <see cref="TaskAccounts">accounts</see> of the session's tasks and their subtasks, by task ID.</summary>
+    public ImmutableDictionary<string, SessionState> Accounts { get; init; } = ImmutableDictionary<string, SessionState>.Empty;
+
+    /// <summary>The tasks whose accounts are settled, oldest first.</summary>
+    public ImmutableList<string> ClosedAccounts { get; init; } = [];
+
     /// <summary>The ids of the budget reservations that have been charged or released.</summary>
     public UsedIds Completed { get; init; } = UsedIds.Empty;
 
@@ -82,6 +91,9 @@ internal sealed partial record SessionState
     /// <summary>Returns whether a scope is that of another tenant, to which the session is not lent.</summary>
     public bool IsHiddenFrom(ProjectScope scope) => !scope.Owns(Begun.Tenant) && !scope.LentSessions.Contains(Begun.Id.Value);
 
+    /// <summary>Returns 1 for the channel key of a task's reservation, or else 0.</summary>
+    public static int CountTask(string? channelKey) => channelKey?.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal) == true ? 1 : 0;
+
     /// <summary>Creates the refusal for a session that does not exist, or that belongs to another tenant.</summary>
     public static Refusal NotFound(SessionId id) =>
         new(
@@ -98,7 +110,6 @@ internal sealed partial record SessionState
             (_, SessionCommands.Begin begin) => state.DecideRepeatedBegin(begin),
             (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.NormalizeCurrency(reserve.Amount) }, policy, now),
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.NormalizeCurrency(commit.Cost) }),
-            (_, SessionCommands.Draw draw) => SessionFunding.Decide(state, draw),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
             (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
             (_, SessionCommands.ReportUsage usage) => state.DecideUsage(usage with { Cost = state.NormalizeCurrency(usage.Cost) }, now),
@@ -120,13 +131,14 @@ internal sealed partial record SessionState
             (_, SessionEvents.AmountReserved reserved) => state with
             {
                 Reserved = state.Reserved + reserved.Amount,
+                OpenTasks = state.OpenTasks + CountTask(reserved.ChannelKey),
                 Open = state.Open.Add(reserved.ReservationId, reserved),
                 IdempotentOperations = reserved.IdempotencyKey is { } key
                     ? state.IdempotentOperations.SetItem(key, new IdempotentOperation(reserved))
                     : state.IdempotentOperations,
                 Guard = state.Guard.RecordStart(reserved.At),
             },
-            (_, SessionEvents.Resized resized) => SessionFunding.Apply(state, resized),
+            (_, SessionEvents.Resized resized) => state.Resize(resized.ReservationId, resized.Amount),
             (_, SessionEvents.Committed committed) => state.Commit(committed),
             (_, SessionEvents.UsageReported usage) => state.AddUsage(usage),
             (_, SessionEvents.RefundClaimed claimed) => state.AwaitRefund(state.IdempotentOperations[claimed.IdempotencyKey]),
@@ -231,7 +243,7 @@ internal sealed partial record SessionState
 
     private static SessionDecision DecideFirstBegin(SessionCommands.Begin begin, DateTimeOffset now)
     {
-        if (begin.SessionId.Value.Length is 0 or > SessionLimits.MaxNameLength || begin.AgentId?.Length > SessionLimits.MaxNameLength)
+        if (begin.SessionId.GetRoot().Value.Length is 0 or > SessionLimits.MaxNameLength || begin.AgentId?.Length > SessionLimits.MaxNameLength)
             return new Refusal(
                 ErrorCodes.InvalidParams,
                 $"Invalid id: a session id must have 1 to {SessionLimits.MaxNameLength} characters, and an agent id at most "
@@ -251,6 +263,7 @@ internal sealed partial record SessionState
                 MaxTokens = begin.MaxTokens,
                 TokenId = begin.TokenId,
                 Tenant = begin.Scope.Tenant,
+                IsPrepaid = begin.Hold?.Amount == begin.Max,
                 Parent = begin.Parent,
             }
         );
@@ -302,11 +315,12 @@ internal sealed partial record SessionState
             );
         }
 
-        if (Open.Count >= SessionLimits.MaxOpenReservations)
-            return new Refusal(
-                ErrorCodes.RateLimited,
-                $"The session has reached the maximum of {SessionLimits.MaxOpenReservations} in-flight operations. Wait for some to complete."
-            );
+        var (count, max, kind) =
+            CountTask(reserve.ChannelKey) > 0
+                ? (OpenTasks, SessionLimits.MaxOpenTasks, "tasks")
+                : (Open.Count - OpenTasks, SessionLimits.MaxOpenReservations, "operations");
+        if (count >= max)
+            return new Refusal(ErrorCodes.RateLimited, $"The session has reached the maximum of {max} in-flight {kind}. Wait for some to complete.");
         return SessionDecision.FromEvent(
             new SessionEvents.AmountReserved(reserve.ReservationId, reserve.Amount, reserve.Operation, reserve.ChannelKey, reserve.InputHash, now)
             {
@@ -320,7 +334,7 @@ internal sealed partial record SessionState
         IdempotentOperations.TryGetValue(key, out var used) ? !ReplacesLostFreeCall(reserve, used) : RetiredKeys.Contains(key);
 
     private static bool IsRepeat(SessionCommands.Reserve reserve, SessionEvents.AmountReserved open) =>
-        (open.Operation, open.ChannelKey) == (reserve.Operation, reserve.ChannelKey) && (open.Amount == reserve.Amount || open.Revision > 0);
+        (open.Operation, open.ChannelKey) == (reserve.Operation, reserve.ChannelKey) && (open.Amount == reserve.Amount || CountTask(open.ChannelKey) > 0);
 
     // A plan's identical steps are no loop, because each has its own limit of attempts.
     private string? GetLoopKey(SessionCommands.Reserve reserve) =>
@@ -329,7 +343,7 @@ internal sealed partial record SessionState
     private static bool ReplacesLostFreeCall(SessionCommands.Reserve reserve, IdempotentOperation earlier) =>
         earlier is { Step: not null, Answer: null, Reserved.ChannelKey: null } && earlier.Reserved.ReservationId == reserve.Replaces;
 
-    // A task's budget is no payment: the task's own session counts each of its purchases. A model request reserves its own token's limit.
+    // A task's budget is no payment: the task's account counts each of its purchases. A model request reserves its own token's limit.
     private string? GetPayingToken(SessionCommands.Reserve reserve) =>
         reserve is { Operation: SessionCommands.ModelOperation, Scope.TokenId: not null }
         || reserve.Amount.IsZero
@@ -462,6 +476,7 @@ internal sealed partial record SessionState
         {
             Spent = Spent + step.Cost,
             Reserved = Reserved - reservation.Amount,
+            OpenTasks = OpenTasks - CountTask(reservation.ChannelKey),
             Open = Open.Remove(reservationId),
             Completed = Completed.Add(reservationId, reservation.At),
             Trace = Trace.Add(step),

@@ -50,7 +50,7 @@ internal sealed record SessionTrace
         {
             Steps = Steps.Add(step with { Index = Count }),
             TextBytes = TextBytes + TraceText.GetTextBytes(step),
-            Totals = AddCost(Totals, step),
+            Totals = AddCost(Totals, (step.Kind, step.Name), step.Cost),
             HasPrivateSteps = HasPrivateSteps || step.Kind == StepKinds.Private,
         };
         return (next.Steps.Count > SessionLimits.MaxSteps ? next.DropOldestStep() : next).DropOldText();
@@ -60,11 +60,27 @@ internal sealed record SessionTrace
     public SessionTrace Replace(int index, TraceStep step)
     {
         var old = this[index];
-        var key = GetTotalKey(Totals, old);
+        var key = GetTotalKey(Totals, (old.Kind, old.Name));
         var others = old.Cost.IsZero ? Totals : Totals.SetItem(key, Totals[key] - old.Cost);
-        var next = this with { Totals = AddCost(others, step), TextStart = Math.Min(TextStart, index) };
+        var next = this with { Totals = AddCost(others, (step.Kind, step.Name), step.Cost), TextStart = Math.Min(TextStart, index) };
         step = step with { Index = index };
         return index < Dropped ? next with { Unsettled = Unsettled.SetItem(index, TraceText.DropText(step)) } : next.SetStep(step).DropOldText();
+    }
+
+    /// <summary>Replaces the total of a settled task with the totals of its own trace, which name the payees.</summary>
+    public SessionTrace Itemize(string task, SessionTrace items)
+    {
+        if (!Totals.ContainsKey((StepKinds.Task, task)))
+        {
+            return this;
+        }
+
+        // A full table stays full, because Replace expects a step's cost under the key that Add chose.
+        var totals =
+            Totals.Count < SessionLimits.MaxTotals
+                ? Totals.Remove((StepKinds.Task, task))
+                : Totals.SetItem((StepKinds.Task, task), Amount.Zero(Totals[(StepKinds.Task, task)].Currency));
+        return this with { Totals = items.Totals.Aggregate(totals, (sum, item) => AddCost(sum, item.Key, item.Value)) };
     }
 
     /// <summary>Deletes the inputs and outputs of the steps before an index.</summary>
@@ -76,13 +92,17 @@ internal sealed record SessionTrace
         static string? Expire(string? text) => text is null ? null : TraceText.ExpiredPlaceholder;
     }
 
-    private static (string, string) GetTotalKey(ImmutableDictionary<(string, string), Amount> totals, TraceStep step) =>
-        totals.Count < SessionLimits.MaxTotals || totals.ContainsKey((step.Kind, step.Name)) ? (step.Kind, step.Name) : (step.Kind, "");
+    private static (string, string) GetTotalKey(ImmutableDictionary<(string, string), Amount> totals, (string Kind, string Name) step) =>
+        totals.Count < SessionLimits.MaxTotals || totals.ContainsKey(step) ? step : (step.Kind, "");
 
-    private static ImmutableDictionary<(string, string), Amount> AddCost(ImmutableDictionary<(string, string), Amount> totals, TraceStep step)
+    private static ImmutableDictionary<(string, string), Amount> AddCost(
+        ImmutableDictionary<(string, string), Amount> totals,
+        (string, string) step,
+        Amount cost
+    )
     {
         var key = GetTotalKey(totals, step);
-        return step.Cost.IsZero ? totals : totals.SetItem(key, totals.GetValueOrDefault(key, Amount.Zero(step.Cost.Currency)) + step.Cost);
+        return cost.IsZero ? totals : totals.SetItem(key, totals.GetValueOrDefault(key, Amount.Zero(cost.Currency)) + cost);
     }
 
     private SessionTrace DropOldestStep() =>

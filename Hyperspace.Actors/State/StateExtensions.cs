@@ -40,6 +40,6 @@ public static class StateExtensions
                 },
                 // Akka drops messages without an entity id, so the sender would never get a reply. Route them to a placeholder session that never begins and
                 // replies "not found".
-                EntityExtensions.CreateIdExtractor<ISessionMessage>(message => message.SessionId.Value is { Length: > 0 } id ? id : "-")
+                EntityExtensions.CreateIdExtractor<ISessionMessage>(message => message.SessionId.GetRoot().Value is { Length: > 0 } id ? id : "-")
             );
 }

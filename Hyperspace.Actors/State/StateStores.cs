@@ -18,7 +18,7 @@ public static class StateStores
         {
             ExpireAsync = (registry, idle, cancellationToken) =>
                 idle.TryDeleteAsync(registry.Get<ActorKeys.Sessions>(), new ExpireSession(new(idle.Id), idle.SequenceNr, idle.IsEarly), cancellationToken),
-            Apply = (_, state, evt) => SessionState.Apply((SessionState?)state, (ISessionEvent)evt),
+            Apply = (_, state, evt) => TaskAccounts.Apply((SessionState?)state, (ISessionEvent)evt),
             MinEvents = 1,
             Trim = (
                 evt => evt is SessionEvents.Committed or SessionEvents.Released { IsDeferred: false } ? 1 : 0,
@@ -26,6 +26,14 @@ public static class StateStores
             ),
         };
 }
+
+/// <summary>
+/// A command for a task's session from before accounts existed. That session forwards each command to the session on which it drew, which adopts it.
+/// </summary>
+/// <param name="SessionId">The parent session.</param>
+/// <param name="Snapshot">The last state of the task's session.</param>
+/// <param name="Command">The <see cref="ISessionMessage"/>.</param>
+internal sealed record AdoptSession(SessionId SessionId, byte[] Snapshot, object Command) : ISessionMessage, IInternalMessage;
 
 /// <summary>Prepares an idle session for deletion.</summary>
 /// <param name="SessionId">The session's id.</param>

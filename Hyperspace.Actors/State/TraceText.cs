@@ -39,7 +39,7 @@ internal static class TraceText
     }
 
     /// <summary>Removes recognized credentials from a text.</summary>
-    public static string? Redact(string? text) => text is null ? null : Redactor.Apply(text, Audience.Private);
+    public static string? Redact(string? text) => text is null or TraceStep.TaskReference ? text : Redactor.Apply(text, Audience.Private);
 
     /// <summary>Returns the size of a step's input and output in bytes, as counted against <see cref="SessionLimits.MaxTraceTextBytes"/>.</summary>
     public static int GetTextBytes(TraceStep step) => GetByteCount(step.Input) + GetByteCount(step.Output);

@@ -33,17 +33,12 @@ public static class SessionCommands
         /// <summary>The ID of the scoped token whose limit applies to payments that name no other token, such as those of a task's steps and workers.</summary>
         public string? TokenId { get; init; }
 
-        /// <summary>The session on whose budget a task's session draws before each operation, or null if the whole budget is its own.</summary>
+        /// <summary>The session or account that pays for a task's account, or null for a session.</summary>
         public SessionId? Parent { get; init; }
-    }
 
-    /// <summary>Resizes the reservation of a task that draws on this session's budget. Safe to repeat or delay. Replies with <see cref="Drawn"/>.</summary>
-    /// <param name="SessionId">The ID of the paying session.</param>
-    /// <param name="ReservationId">The task's open reservation.</param>
-    /// <param name="Revision">The last revision that the task's session received. If it is outdated, the reservation does not shrink.</param>
-    /// <param name="Used">The amount that the task has spent or reserved, in micro-units.</param>
-    /// <param name="Demands">The amounts that the task's next operations need, in micro-units. Each is granted in full or not at all.</param>
-    public sealed record Draw(SessionId SessionId, string ReservationId, int Revision, ulong Used, IReadOnlyList<ulong> Demands) : ISessionMessage;
+        /// <summary>The reservation that opens in <see cref="Parent"/> with the account. One of less than the budget follows the account's usage.</summary>
+        public Reserve? Hold { get; init; }
+    }
 
     /// <summary>
     /// Counts usage that was paid outside this peer, even if it exceeds the budget. The session keeps the highest totals of each meter, so a repeated or late
@@ -171,7 +166,11 @@ public static class SessionCommands
     /// Ends the session. Open reservations can still be committed or released. Repeating this command has no effect, and the session keeps the result from the
     /// first command. Replies with <see cref="SessionView"/>.
     /// </summary>
-    public sealed record End(SessionId SessionId, string? Result, int From = 0) : ScopedCommand, ISessionMessage;
+    public sealed record End(SessionId SessionId, string? Result, int From = 0) : ScopedCommand, ISessionMessage
+    {
+        /// <summary>The step with which to charge an account's cost to its parent. While an amount is reserved, the command must be repeated.</summary>
+        public TraceStep? Charge { get; init; }
+    }
 
     /// <summary>Gets the session, including its trace. Replies with <see cref="SessionView"/>.</summary>
     /// <param name="SessionId">The session ID.</param>
@@ -189,9 +188,6 @@ public sealed record Reserved(SessionId SessionId, string ReservationId, Amount 
     /// <summary>The ID of the scoped token that must also allow the amount before anything is signed, or null.</summary>
     public string? TokenId { get; init; }
 }
-
-/// <summary>The amount that a session holds for a task, and the number of times that the reservation was resized.</summary>
-public sealed record Drawn(Amount Amount, int Revision);
 
 /// <summary>The totals at which a meter exhausts its session's budget, given everything else that the session has spent.</summary>
 /// <param name="MaxCost">The limit of the meter's total cost.</param>
@@ -247,8 +243,16 @@ public sealed record TraceStep(
     /// <summary>The start of an output whose first line names a recovered result.</summary>
     public const string RecoveredPrefix = "[Recovered. ";
 
+    /// <summary>The input or output of a step whose text only its task stores.</summary>
+    public const string TaskReference = "[stored with the task: call recursive.get]";
+
+    private const int MaxCopiedLength = 256;
+
     /// <summary>For a task, the IDs of all its workers, separated by spaces. Null if they are unknown.</summary>
     public string? Workers { get; init; }
+
+    /// <summary>Returns the form in which a trace stores a task's text.</summary>
+    public static string? ReferToTask(string? text) => text?.Length > MaxCopiedLength ? TaskReference : text;
 }
 
 /// <summary>The total cost of a session's steps of one kind and name. The name is empty for the steps beyond the limit of separate totals.</summary>
@@ -307,6 +311,9 @@ public sealed record SessionView(
 
     /// <summary>The costs of all paid steps, including dropped ones. A view has them only on request.</summary>
     public IReadOnlyList<StepTotal>? Totals { get; init; }
+
+    /// <summary>The spent amount plus the prices of running calls, also those of tasks. A view has it together with <see cref="Totals"/>.</summary>
+    public Amount? Outlay { get; init; }
 
     /// <summary>Whether a part of the spent amount may still be refunded.</summary>
     public bool AwaitsRefunds { get; init; }

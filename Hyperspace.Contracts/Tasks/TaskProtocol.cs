@@ -191,9 +191,12 @@ public static class TaskCommands
     /// </summary>
     public const string ChannelPrefix = "task:";
 
+    /// <summary>Returns the ID of a task's account in the session that pays for it. A task without a payer has a session of its own.</summary>
+    public static SessionId GetAccount(TaskId task, SessionId? payer) => new(payer is { } session ? $"ses_{task}.{session.GetRoot()}" : $"ses_{task}");
+
     /// <summary>Returns the task that owns a session, or null if the session does not belong to a task.</summary>
     public static TaskId? FindOwner(SessionId session) =>
-        session.Value.StartsWith("ses_task_", StringComparison.Ordinal) ? new TaskId(session.Value["ses_".Length..]) : null;
+        session.Value.StartsWith("ses_task_", StringComparison.Ordinal) ? new TaskId(session.GetLeaf().Value["ses_".Length..]) : null;
 }
 
 /// <summary>An executable plan created by the planner.</summary>
@@ -286,6 +289,9 @@ public sealed record TaskView(
     IReadOnlyList<TaskStepView> Steps
 )
 {
+    /// <summary>The account from which the task's steps and local workers pay.</summary>
+    public SessionId Account { get; init; }
+
     /// <summary>The redaction report of the recorded run, or null if its text is unchanged.</summary>
     public string? Redacted { get; init; }
 

@@ -343,6 +343,9 @@ public static class ToolCommands
         /// <summary>Whether a paid tool keeps running despite <see cref="CancelsEarlierCall"/> if its provider would not refund the call.</summary>
         public bool KeepsChargedRun { get; init; }
 
+        /// <summary>Whether the call runs a step of a task. The task stores the parameters and the result, so the trace copies no long text.</summary>
+        public bool IsTaskStep { get; init; }
+
         /// <summary>Whether a remote provider must fail and refund the call if the result exceeds the size limit, instead of truncating the result.</summary>
         public bool RequiresCompleteResult { get; init; }
 

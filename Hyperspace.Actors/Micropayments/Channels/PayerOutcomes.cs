@@ -4,6 +4,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
@@ -49,9 +50,9 @@ internal sealed class PayerOutcomes(PayerMachine machine)
             return;
         }
 
-        // Only a session knows whether a crash interrupted its call, and nothing else may load that session again.
+        // Only a session knows whether a crash interrupted its call, and nothing else may load that session again. A task loads its own.
         var recent = State.InFlight.Values.Select(sent => sent.SessionId).Concat(State.LastPaid.Select(paid => paid.SessionId)).OfType<SessionId>();
-        foreach (var session in recent.Union(State.RecentSessions.Keys))
+        foreach (var session in recent.Union(State.RecentSessions.Keys).Where(id => TaskCommands.FindOwner(id) is null))
         {
             machine.Effects.Enqueue(new PayerEffect.NotifySession(session, RequestId: ""));
         }

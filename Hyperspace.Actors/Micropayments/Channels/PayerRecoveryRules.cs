@@ -5,6 +5,7 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using static Hyperspace.Actors.Micropayments.Channels.PayerChannelState;
@@ -64,7 +65,14 @@ internal static class PayerRecoveryRules
     public static ImmutableDictionary<SessionId, ulong> TrackSession(this PayerChannelState state, SessionId? sessionId, PayerChannelEvents.Resolved paid)
     {
         var sessions = state.RecentSessions;
-        if (sessionId is not { } session || paid is not { Accepted: true, At: > 0 } || sessions.GetValueOrDefault(session) == paid.At)
+
+        // After a crash, the task list resumes each task, which loads its session.
+        if (
+            sessionId is not { } session
+            || TaskCommands.FindOwner(session) is not null
+            || paid is not { Accepted: true, At: > 0 }
+            || sessions.GetValueOrDefault(session) == paid.At
+        )
         {
             return sessions;
         }

@@ -57,7 +57,7 @@ internal readonly record struct Account
     public static Account Channel(ChannelId id) => Create("channel:", id.Value);
 
     /// <summary>Returns the debit account that records a session's spending.</summary>
-    public static Account Session(SessionId id) => Create("session:", id.Value);
+    public static Account Session(SessionId id) => Create("session:", id.GetRoot().Value);
 
     /// <summary>Returns the account for this peer's deposits in an escrow contract. Deposits make the balance positive.</summary>
     /// <param name="chainId">The EIP-155 chain ID.</param>

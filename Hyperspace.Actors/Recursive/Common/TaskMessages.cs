@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Common;
@@ -7,6 +8,12 @@ internal static class TaskMessages
 {
     /// <summary>A message that resumes a task that a crash interrupted. No reply is sent.</summary>
     public sealed record Resume(TaskId TaskId) : ITaskMessage;
+
+    /// <summary>Gets the account from which a task pays. The reply is an <see cref="Account"/>.</summary>
+    public sealed record GetAccount(TaskId TaskId) : ITaskMessage;
+
+    /// <inheritdoc cref="TaskView.Account"/>
+    public sealed record Account(SessionId Id);
 
     /// <summary>Waits until a subtask ends or its questions are newer than <paramref name="Version"/>. The reply is a <see cref="TaskView"/>.</summary>
     /// <param name="TaskId">The id of the subtask.</param>

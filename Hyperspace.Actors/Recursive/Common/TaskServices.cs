@@ -7,7 +7,6 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
-using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Common;
 
@@ -38,7 +37,4 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirect
     /// <summary>Sends a request to a session and returns its reply.</summary>
     public Task<Reply<TReply>> AskSessionAsync<TReply>(ISessionMessage message)
         where TReply : class => AskAsync<ActorKeys.Sessions, TReply>(message, SessionAskTimeout);
-
-    /// <summary>Returns the id of the session that holds a task's budget.</summary>
-    public static SessionId GetSessionId(TaskId task) => new($"ses_{task}");
 }

@@ -1,5 +1,6 @@
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -12,13 +13,23 @@ internal interface ITaskEvent;
 internal static class TaskEvents
 {
     /// <summary>The task was created.</summary>
-    public sealed record Begun(TaskId Id, TaskRequest Request, Amount Budget, DateTimeOffset At) : ITaskEvent;
+    public sealed record Begun(TaskId Id, TaskRequest Request, Amount Budget, DateTimeOffset At) : ITaskEvent
+    {
+        /// <summary>False if the task began before accounts existed, and therefore has a session of its own.</summary>
+        public bool HasAccount { get; init; } = true;
+
+        /// <inheritdoc cref="TaskView.Account"/>
+        public SessionId SessionId => TaskCommands.GetAccount(Id, HasAccount ? Request.SessionId : null);
+    }
 
     /// <summary>An attempt at a step started. The worker is null if the step is a nested plan or an approval.</summary>
     public sealed record StepStarted(string StepId, int Attempt, ToolId? Worker, string Input, DateTimeOffset At) : ITaskEvent
     {
         /// <summary>The worker's price at the time of selection, in micro-units of the task's currency, or null if it is unknown.</summary>
         public ulong? PriceMicro { get; init; }
+
+        /// <summary>The text that <see cref="StepText"/> has cut from the input of a persisted event.</summary>
+        public IReadOnlyList<TextCopy> Copies { get; init; } = [];
     }
 
     /// <summary>An attempt at a step ended. If this task resumes an earlier task, attempt 0 can hold an outcome copied from that task.</summary>

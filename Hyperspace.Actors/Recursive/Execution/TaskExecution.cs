@@ -143,6 +143,7 @@ internal sealed record TaskExecution(TaskId Id)
     /// <param name="earlierSteps">The steps of the task that the request resumes, or null.</param>
     public TaskExecution Run(TaskRequest request, IReadOnlyList<TaskStepView>? earlierSteps = null)
     {
+        request = request with { Input = StepText.Normalize(request.Input) };
         if (State is null)
         {
             var waiting = Emit(new TaskEffects.AddRunCaller());
@@ -158,7 +159,7 @@ internal sealed record TaskExecution(TaskId Id)
             };
         }
 
-        var existing = State.Begun.Request;
+        var existing = State.Begun.Request with { Input = StepText.Normalize(State.Begun.Request.Input) };
         if ((existing.Input, existing.TaskType, existing.Plan, existing.SessionId) != (request.Input, request.TaskType, request.Plan, request.SessionId))
         {
             return Emit(new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.Conflict, $"Task {Id} already exists with a different request. Use a new id.")));

@@ -36,6 +36,7 @@ internal static class TaskProjections
             [.. state.Steps.Select(step => ToView(state, step, getProgress(step.Step.Id)))]
         )
         {
+            Account = state.SessionId,
             IsRecorded = GetReward(state) is not null,
             Redacted = ToTrajectory(state) is { } run ? GetRedactionReport(run) : null,
             Failures = [.. state.GetFailures()],

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -104,14 +105,16 @@ internal sealed record StepState(
 }
 
 /// <summary>
-/// The immutable state of a task: its steps, their dependencies and the task's outcome. Each task spends money only through its own session. The money
-/// is first reserved in the session that requested the task. A task and all its subtasks can therefore never spend or reserve more than the root task's
-/// budget.
+/// The immutable state of a task: its steps, their dependencies and the task's outcome. Each task spends money only through its account in the
+/// session that requested it. A task and all its subtasks can therefore never spend or reserve more than the root task's budget.
 /// </summary>
 internal sealed record TaskState
 {
     /// <summary>The event that began the task.</summary>
     public required TaskEvents.Begun Begun { get; init; }
+
+    /// <inheritdoc cref="TaskView.Account"/>
+    public SessionId SessionId => Begun.SessionId;
 
     /// <summary>The parsed plan.</summary>
     public required StepPlan Plan { get; init; }
@@ -225,7 +228,7 @@ internal sealed record TaskState
         {
             (null, TaskEvents.Begun begun) => Create(begun),
             (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {evt.GetType().Name}."),
-            (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step => ApplyStepStarted(step, started)),
+            (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step => ApplyStepStarted(step, StepText.Unpack(state, started))),
             (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)).ReleaseDependents(ended),
             (_, TaskEvents.SubtaskAsked asked) => state.UpdateStep(asked.StepId, step => step with { SubtaskQuestions = asked }),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },

@@ -87,7 +87,7 @@ internal sealed record TaskListState
                 .Where(pair => pair.Key < before)
                 .Select(pair => pair.Value)
                 .Where(task => list.Scope.Includes(task.Owner) && list.Scope.Owns(task.Tenant))
-                .Where(task => list.SessionId is null || task.SessionId == list.SessionId)
+                .Where(task => list.SessionId is null || task.SessionId?.GetLeaf() == list.SessionId.Value.GetLeaf())
                 .Take(list.Limit),
         ];
     }

@@ -1,7 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -18,20 +21,30 @@ internal sealed record WorkSession(string WorkId, SessionId SessionId, bool IsDe
 
 /// <summary>
 /// Creates the sessions in which agents work on tasks. A task from another peer gets a dedicated session, whose budget is the price that the other peer paid. A
-/// local task reuses its existing session, so all its costs come from one budget. If this peer's process is killed while running a step of a task, the caller
+/// local task lends its account, so all its costs come from one budget. If this peer's process is killed while running a step of a task, the caller
 /// may submit the step again. The step then gets the same session and work id, so the agent can find its earlier progress.
 /// </summary>
 internal static class WorkSessions
 {
     // Each answer to a question also takes a session.
     private const int MaxSessions = 16 + TaskLimits.MaxQuestions;
+    private const int MaxDeferredContextLength = 1024;
+
+    private static readonly TimeSpan TaskTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Begins or reuses the session for a work item. Returns a <see cref="WorkSession"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="services">The peer's services.</param>
+    /// <param name="deferred">The sessions that begin when they are first used.</param>
     /// <param name="assignment">The requested work.</param>
     /// <param name="isLocal">Whether the caller is this peer.</param>
     /// <param name="price">The price that a remote caller pays.</param>
-    public static async Task<Reply<WorkSession>> BeginAsync(TaskServices services, WorkerCommands.Assign assignment, bool isLocal, Amount price)
+    public static async Task<Reply<WorkSession>> BeginAsync(
+        TaskServices services,
+        DeferredSessions deferred,
+        WorkerCommands.Assign assignment,
+        bool isLocal,
+        Amount price
+    )
     {
         var origin = WorkerInput.ParseOrigin(assignment.Origin);
         var name = origin is { Task: { } task, Step: { } step }
@@ -40,18 +53,26 @@ internal static class WorkSessions
         var workId = "work_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, 16));
         if (isLocal && origin?.Task is { } localTaskId)
         {
-            return new WorkSession(workId, TaskServices.GetSessionId(new TaskId(localTaskId)), IsDedicated: false);
+            var get = new TaskMessages.GetAccount(new TaskId(localTaskId));
+            var account = await services.AskAsync<ActorKeys.Tasks, TaskMessages.Account>(get, TaskTimeout).ConfigureAwait(false);
+            return account.IsRefused ? account.Refusal : new WorkSession(workId, account.Value.Id, IsDedicated: false);
         }
 
         var budget = isLocal ? Amount.Zero(price.Currency) : price;
         var context = origin?.Lineage is { } lineage ? WorkerInput.ToSessionContext(lineage) : null;
+
+        // A step's first call has no earlier session to look for, so its session can wait until the handler uses it.
+        var first = new SessionCommands.Begin(new($"ses_{workId}_1"), null, budget, context) { Scope = ProjectScope.Unrestricted };
+        if (IsFirstCall(origin) && context?.Length is null or <= MaxDeferredContextLength && deferred.TryAdd(first))
+        {
+            return new WorkSession($"{workId}_1", first.SessionId, IsDedicated: true);
+        }
+
         for (var n = 1; ; n++)
         {
             // Skip sessions that have ended (a failed attempt) or that have different terms (an earlier request).
             var session = new SessionId($"ses_{workId}_{n}");
-            var reply = await services
-                .AskSessionAsync<SessionView>(new SessionCommands.Begin(session, null, budget, context) { Scope = ProjectScope.Unrestricted })
-                .ConfigureAwait(false);
+            var reply = await services.AskSessionAsync<SessionView>(first with { SessionId = session }).ConfigureAwait(false);
             if (reply.Value is { Status: SessionStatus.Active })
             {
                 return new WorkSession($"{workId}_{n}", session, IsDedicated: true);
@@ -64,4 +85,7 @@ internal static class WorkSessions
             }
         }
     }
+
+    private static bool IsFirstCall(WorkOrigin? origin) =>
+        origin is { Task: { } task, Step: { } step } && origin.Id == TaskValidation.GetSubtaskId(new TaskId(task), step, attempt: 1).Value;
 }

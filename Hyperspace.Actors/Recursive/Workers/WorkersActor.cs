@@ -8,6 +8,7 @@ using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
@@ -43,6 +44,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private readonly HashSet<string> _publicTypes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Amount> _prices = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string?> _providerTokens = new(StringComparer.Ordinal);
+    private readonly DeferredSessions _sessions = DeferredSessions.For(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private WorkersState _state = new();
     private OfferBudget _offers = new();
@@ -320,7 +322,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 
             var price = _prices.GetValueOrDefault(work.Request.TaskType, Amount.Zero(Currency.Usdc));
             WorkSessions
-                .BeginAsync(_services, work.Request, work.Request.Peer == _network.LocalPeerId.ToString(), price)
+                .BeginAsync(_services, _sessions, work.Request, work.Request.Peer == _network.LocalPeerId.ToString(), price)
                 .PipeTo(Self, success: reply => new SessionBegun(work.Id, reply), failure: e => new SessionBegun(work.Id, ReportException(e)));
         }
     }
@@ -439,6 +441,11 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private void EndSession(SessionId session)
     {
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(session), ActorRefs.NoSender);
+        if (_sessions.TryEnd(session))
+        {
+            return;
+        }
+
         _services
             .AskSessionAsync<SessionView>(new SessionCommands.End(session, null, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted })
             .PipeTo(Self, success: _ => new IgnoredReply());

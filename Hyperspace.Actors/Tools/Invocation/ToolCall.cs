@@ -52,7 +52,7 @@ internal abstract class ToolCall : IDisposable
             IdempotencyKey = command.IdempotencyKey,
             Scope = command.Scope,
             Cluster = services.Cluster,
-            Input = command.Params,
+            Input = command.IsTaskStep ? TraceStep.ReferToTask(command.Params) : command.Params,
         };
     }
 
@@ -248,13 +248,14 @@ internal abstract class ToolCall : IDisposable
         }
 
         var result = CreateResult(run, cost, receipt);
+        var traced = Command.IsTaskStep ? TraceStep.ReferToTask(run.Content) : run.Content;
         var stored = isLost || Command.IdempotencyKey is null ? null : Store(run.ToOutcome(result.Duration), receipt);
 
         // The result is returned even if the session could not persist it, because an error would make the caller run the tool again.
         return result with
         {
             IsLost = isLost,
-            Session = await Reservation.CommitAsync(cost, run.Error, run.Content, stored, mayBeRefunded).ConfigureAwait(false),
+            Session = await Reservation.CommitAsync(cost, run.Error, traced, stored, mayBeRefunded).ConfigureAwait(false),
         };
     }
 

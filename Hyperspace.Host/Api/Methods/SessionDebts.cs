@@ -5,6 +5,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 
@@ -106,7 +107,9 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
 
             if (step.Kind == StepKinds.Task)
             {
-                costs.AddRange(await GetCostsAsync(await actors.GetTotalsAsync($"ses_{step.Name}", cancellationToken)));
+                // The session lists a task's payees itself once no refund is pending.
+                var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new(step.Name)), cancellationToken: cancellationToken);
+                costs.AddRange(await GetCostsAsync(await actors.GetTotalsAsync(task.Account.Value, cancellationToken)));
                 continue;
             }
 

@@ -21,12 +21,20 @@ internal static class StateMethods
         [
             ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(actors, system, request, ct))),
             ApiMethod.Create(
-                async (Dto.StateGet request, CancellationToken ct) => ApiResults.From(await actors.GetStepsAsync(request.SessionId, request.From, ct))
+                async (Dto.StateGet request, CancellationToken ct) =>
+                    await ToApiAsync(actors, await actors.GetStepsAsync(request.SessionId, request.From, ct), ct)
             ),
             ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(actors, directory, options, request.Limit, ct)),
-            ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => ApiResults.From(await EndAsync(actors, request, ct))),
+            ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(actors, await EndAsync(actors, request, ct), ct)),
             ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(actors, request, ct)),
         ];
+
+    private static async Task<Dto.Session> ToApiAsync(PeerActors actors, SessionView session, CancellationToken ct) =>
+        ApiResults.From(
+            session.Trace.Any(step => step.Kind == StepKinds.Task)
+                ? await TaskText.ResolveAsync(session, await actors.GetAsync<ActorKeys.Tasks>(ct), ct)
+                : session
+        );
 
     private static Task<SessionView> BeginAsync(PeerActors actors, ActorSystem system, Dto.StateBegin request, CancellationToken ct)
     {

@@ -238,7 +238,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Sharing = GetSharing(request, audience),
             Traceparent = TraceContext.Current,
         };
-        var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key, actors.Scope)) : system.NewTaskId();
+        var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key, actors.Scope)) : system.NewTaskId(taskRequest.SessionId);
         var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
         return ToApi(request.Wait ? await WaitInHandlerAsync(request, task, client, cancellationToken) : task);
     }

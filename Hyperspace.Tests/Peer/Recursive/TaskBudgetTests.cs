@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Recursive;
-using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts.Money;
@@ -10,189 +8,196 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Tests.Recursive;
 
-/// <summary>
-/// Tests that the subtasks of a task tree never spend or reserve more than the root budget, regardless of how they are interleaved, retried after crashes and
-/// settled.
-/// </summary>
+/// <summary>Tests that tasks, subtasks and calls share one session's budget exactly, however they are interleaved, repeated and recovered.</summary>
 public class TaskBudgetTests
 {
-    private const int MaxTasks = 12;
+    private static readonly SessionId Root = new("ses_user");
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
-    private static readonly GuardPolicy Policy = new();
+    private static readonly TraceStep Step = new(0, StepKinds.Tool, "seller/t", Start, TimeSpan.Zero, Micro(0), true, null, null, null);
 
     [Fact]
-    public void Task_tree_never_exceeds_its_root_budget()
+    public void Tasks_and_calls_are_admitted_exactly_while_all_their_budgets_allow()
     {
-        for (var seed = 0; seed < Thorough.Of(10_000, 500); seed++)
+        for (var seed = 0; seed < Thorough.Of(5_000, 200); seed++)
         {
             new Tree(seed).Grow();
         }
     }
 
-    private static TraceStep Step(Amount cost) => new(0, "tool", "t", Start, TimeSpan.Zero, cost, true, null, null, null);
-
-    /// <summary>The state of one task in the simulated tree.</summary>
-    private sealed class Node(TaskEvents.Begun begun)
+    [Fact]
+    public void Session_with_65536_waiting_tasks_accepts_calls_and_forgets_settled_accounts()
     {
-        public TaskEvents.Begun Begun { get; } = begun;
+        var session = new Journal(1);
+        var tasks = Enumerable.Range(0, 65_536).Select(i => Open(i, Root, 1, draws: true)).ToList();
+        Assert.True(tasks.TrueForAll(session.Send));
+        Assert.True(session.Send(new SessionCommands.Reserve(Root, "call", Micro(1), "tool", null)));
 
-        public SessionId Session { get; } = TaskServices.GetSessionId(begun.Id);
+        Assert.True(tasks.Take(1000).All(task => session.Send(End(task.SessionId))));
+        Assert.Equal(tasks.Count - 1000 + SessionLimits.MaxClosedAccounts, session.State.Accounts.Count);
+    }
 
-        public bool IsOpen { get; set; }
+    private static Amount Micro(long units) => Amount.MicroUsdc((ulong)units);
+
+    private static SessionCommands.Begin Open(int number, SessionId payer, long budget, bool draws)
+    {
+        var request = new TaskRequest("1", null, null, payer, null, TimeSpan.FromHours(1)) { DrawsOnSession = draws };
+        return TaskBudget.CreateBeginCommand(new TaskEvents.Begun(new TaskId($"task_{number}"), request, Micro(budget), Start), TaskLineage.None);
+    }
+
+    private static SessionCommands.End End(SessionId account) =>
+        new(account, null) { Charge = Step with { Kind = StepKinds.Task, Name = TaskAccounts.GetTask(account) } };
+
+    private sealed class Journal
+    {
+        private static readonly GuardPolicy Policy = new() { MaxOperationsPerSecond = int.MaxValue };
+        private readonly List<ISessionEvent> _events = [];
+
+        public Journal(long budget) => Send(new SessionCommands.Begin(Root, null, Micro(budget), null));
+
+        public SessionState State { get; private set; } = null!;
+
+        public bool Send(ISessionMessage command)
+        {
+            var (events, refusal) = TaskAccounts.Decide(State, command, Policy, Start);
+            _events.AddRange(events);
+            State = events.Aggregate(State, TaskAccounts.Apply);
+            return refusal is null;
+        }
+
+        public void Recover(bool fromSnapshot) =>
+            State = fromSnapshot ? Reread(State) : _events.Select(Reread).Aggregate((SessionState?)null, TaskAccounts.Apply)!;
+
+        private static T Reread<T>(T record)
+            where T : notnull => (T)SessionJournal.Format.FromBytes(SessionJournal.Format.GetManifest(record), SessionJournal.Format.ToBytes(record));
+    }
+
+    /// <summary>The model of the session or a task.</summary>
+    private sealed class Node(SessionId id, Node? parent, long max, bool draws)
+    {
+        public SessionId Id => id;
+
+        public List<Node> Children { get; } = [];
+
+        public long Paid { get; set; }
+
+        public long Calling { get; set; }
+
+        public bool HasEnded { get; set; }
 
         public bool IsSettled { get; set; }
 
-        public SessionFunding Funding { get; set; } = SessionFunding.Initial;
+        public long Reserved => Calling + Children.Where(child => !child.IsSettled).Sum(child => child.Held);
+
+        public long Used => Paid + Calling + Children.Sum(child => child.Held);
+
+        public long Available => HasEnded ? 0 : Math.Min(max - Used, ParentAllows);
+
+        private long ParentAllows => draws ? parent!.Available : long.MaxValue;
+
+        private long Held => draws || IsSettled ? Used : max;
     }
 
-    private sealed class Tree(int seed)
+    private sealed class Tree
     {
-        private readonly Random _random = new(seed);
-        private readonly List<Node> _tasks = [];
-        private readonly List<(SessionId Session, string Id, Amount Amount)> _calls = [];
-        private readonly List<SessionCommands.Draw> _delayed = [];
-        private readonly Amount _max = Amount.MicroUsdc((ulong)new Random(seed).Next(0, 1000));
-        private ImmutableDictionary<SessionId, SessionState> _sessions = ImmutableDictionary<SessionId, SessionState>.Empty;
-        private Amount _paid = Amount.MicroUsdc(0);
+        private readonly Random _random;
+        private readonly Journal _session;
+        private readonly List<Node> _nodes;
+        private readonly List<(Node Payer, string Id, long Price)> _calls = [];
+
+        public Tree(int seed)
+        {
+            _random = new(seed);
+            var max = _random.Next(1000);
+            _session = new(max);
+            _nodes = [new(Root, null, max, draws: false)];
+        }
 
         public void Grow()
         {
-            var root = new SessionId("root");
-            Assert.True(Send(new SessionCommands.Begin(root, null, _max, null)));
             for (var i = 0; i < 120; i++)
             {
-                Act(root, i);
-                var held = _calls.Aggregate(Amount.MicroUsdc(0), (sum, call) => sum + call.Amount);
-                Assert.True(_paid + held <= _max, $"seed {seed}, action {i}: {_paid} paid and {held} reserved exceed the budget of {_max}");
-                Assert.All(_sessions.Values, s => Assert.True(s.Spent + s.Reserved <= s.Begun.Max, $"seed {seed}, action {i}"));
+                Act(_nodes[_random.Next(_nodes.Count)], i);
+                Assert.Equal(Micro(_nodes[0].Used), _session.State.Spent + _session.State.Reserved);
             }
 
-            // After everything is settled, the root session has spent exactly the amount that was paid.
             while (_calls.Count > 0)
             {
                 EndCall();
             }
 
-            foreach (var task in Enumerable.Reverse(_tasks))
-            {
-                Settle(task);
-            }
-
-            Assert.Equal((_paid, Amount.MicroUsdc(0)), (_sessions[root].Spent, _sessions[root].Reserved));
+            _nodes.Skip(1).Reverse().ToList().ForEach(Settle);
+            var paid = Micro(_nodes.Sum(node => node.Paid));
+            var state = _session.State;
+            Assert.True(paid <= state.Begun.Max);
+            Assert.Equal((paid, 0, 0, _nodes.Count - 1), (state.Spent, state.Open.Count, state.OpenTasks, state.ClosedAccounts.Count));
+            Assert.Equal(paid, state.Trace.Totals.GetValueOrDefault((Step.Kind, Step.Name), Micro(0)));
         }
 
-        private void Act(SessionId root, int i)
+        private void Act(Node node, int i)
         {
-            switch (_random.Next(8))
+            var amount = _random.Next(4) == 0 ? node.Available + _random.Next(2) : _random.Next(60);
+            switch (_random.Next(10))
             {
-                case 0 when _tasks.Count < MaxTasks:
-                    var payer = _tasks.Where(t => t.IsOpen).Select(t => t.Session).Append(root).ElementAt(_random.Next(_tasks.Count(t => t.IsOpen) + 1));
-                    var request = new TaskRequest("1", null, null, payer, null, TimeSpan.FromHours(1)) { DrawsOnSession = _random.Next(3) > 0 };
-                    Fund(new Node(new TaskEvents.Begun(new TaskId($"task_{_tasks.Count}"), request, RandomAmount(payer), Start)));
+                case 0 or 1 when _nodes.Count < 12:
+                    Begin(node, i, amount, draws: _random.Next(3) > 0);
                     break;
-                case 1 or 2 when _tasks.Exists(t => t.IsOpen):
-                    var worker = _tasks.Where(t => t.IsOpen).ElementAt(_random.Next(_tasks.Count(t => t.IsOpen)));
-                    var call = (worker.Session, $"c{i}", RandomAmount(worker.Session));
-                    if (Send(new SessionCommands.Reserve(call.Session, call.Item2, call.Item3, "tool", null)))
+                case 2 or 3 or 4:
+                    if (Send(new SessionCommands.Reserve(node.Id, $"c{i}", Micro(amount), "tool", null), !node.HasEnded && amount <= node.Available))
                     {
-                        _calls.Add(call);
+                        node.Calling += amount;
+                        _calls.Add((node, $"c{i}", amount));
                     }
 
                     break;
-                case 3 when _calls.Count > 0:
+                case 5 or 6 or 7 when _calls.Count > 0:
                     EndCall();
                     break;
-                case 4 when _tasks.Count > 0:
-                    Settle(_tasks[_random.Next(_tasks.Count)]);
+                case 8 when node.Id != Root:
+                    Settle(node);
                     break;
-                case 5 when _tasks.Count > 0:
-                    _tasks[_random.Next(_tasks.Count)].Funding = SessionFunding.Unknown;
-                    break;
-                case 6 when _tasks.Find(t => t.Funding.IsOutdated(_sessions[t.Session])) is { } outdated:
-                    Draw(outdated, []);
-                    break;
-                case 7 when _delayed.Count > 0:
-                    SendOnce(_delayed[_random.Next(_delayed.Count)]);
+                case 9:
+                    _session.Recover(fromSnapshot: _random.Next(2) == 0);
                     break;
             }
         }
 
-        /// <summary>Returns a random amount, which sometimes exceeds the session's budget.</summary>
-        private Amount RandomAmount(SessionId session) => Amount.MicroUsdc((ulong)_random.NextInt64((long)_sessions[session].Begun.Max.MicroUnits + 2));
-
-        private void Fund(Node task)
+        private void Begin(Node payer, int number, long amount, bool draws)
         {
-            if (Send(TaskBudget.CreateReserveCommand(task.Begun)!))
+            var budget = draws ? amount * 10 : amount;
+            var open = Open(number, payer.Id, budget, draws);
+            if (Send(open, !payer.HasEnded && (draws || budget <= payer.Available)))
             {
-                task.IsOpen = Send(TaskBudget.CreateBeginCommand(task.Begun, TaskLineage.None));
-                _tasks.Add(task);
+                _nodes.Add(new(open.SessionId, payer, budget, draws));
+                payer.Children.Add(_nodes[^1]);
             }
         }
 
         private void EndCall()
         {
             var call = _calls[_random.Next(_calls.Count)];
-            var cost = _random.Next(3) == 0 ? Amount.MicroUsdc(0) : call.Amount;
-            Assert.True(Send(new SessionCommands.Commit(call.Session, call.Id, cost, Step(cost))));
+            var cost = _random.Next(3) == 0 ? 0 : call.Price;
+            Assert.True(_session.Send(new SessionCommands.Commit(call.Payer.Id, call.Id, Micro(cost), Step)));
             _calls.Remove(call);
-            _paid += cost;
+            call.Payer.Calling -= call.Price;
+            call.Payer.Paid += cost;
         }
 
-        /// <summary>Ends the task's session and settles the task once the session has no open reservation, as the peer does.</summary>
         private void Settle(Node task)
         {
-            Assert.True(Send(new SessionCommands.End(task.Session, null)));
-            task.IsOpen = false;
-            var session = _sessions[task.Session];
-            if (session.Reserved.IsZero && !task.IsSettled)
-            {
-                task.IsSettled = Send(TaskBudget.CreateCommitCommand(task.Begun, session.Spent, Step(session.Spent))!);
-                Assert.True(task.IsSettled);
-            }
+            Send(End(task.Id), isAllowed: true);
+            task.HasEnded = true;
+            task.IsSettled = task.Reserved == 0;
         }
 
-        /// <summary>Sends a command, and sometimes sends it again to simulate a retry after a crash. The retry must change nothing.</summary>
-        private bool Send(ISessionMessage command)
+        // Sometimes sends the command again, as after a crash.
+        private bool Send(ISessionMessage command, bool isAllowed)
         {
-            var isAccepted = SendOnce(command);
-            if (isAccepted && _random.Next(4) == 0 && command is not SessionCommands.Reserve { ChannelKey: null })
+            for (var tries = _random.Next(1, 3); tries > 0; tries--)
             {
-                var before = _sessions[command.SessionId];
-                Assert.True(SendOnce(command));
-                Assert.Equal((before.Spent, before.Reserved), (_sessions[command.SessionId].Spent, _sessions[command.SessionId].Reserved));
+                Assert.Equal(isAllowed, _session.Send(command));
             }
 
-            return isAccepted;
-        }
-
-        /// <summary>Draws on a task's parent. The request or its reply may be lost, and the request may arrive again at any later time.</summary>
-        private void Draw(Node task, ISessionMessage[] commands)
-        {
-            (task.Funding, var draw) = task.Funding.Request(_sessions[task.Session], commands);
-            _delayed.Add(draw);
-            if (_random.Next(8) > 0 && SendOnce(draw) && _random.Next(8) > 0)
-            {
-                var held = _sessions[draw.SessionId].Open[draw.ReservationId];
-                task.Funding = task.Funding.OnDrawn(new Drawn(held.Amount, held.Revision));
-            }
-        }
-
-        private bool SendOnce(ISessionMessage command)
-        {
-            var state = _sessions.GetValueOrDefault(command.SessionId);
-            var task = _tasks.Find(t => t.Session == command.SessionId);
-            if (task?.Funding.Covers(state, command) == false)
-            {
-                Draw(task, [command]);
-            }
-
-            var decision = SessionState.Decide(task?.Funding.Limit(state, command) ?? state, command, Policy, Start);
-            if (decision.Event is { } evt)
-            {
-                _sessions = _sessions.SetItem(command.SessionId, SessionState.Apply(state, evt));
-            }
-
-            return decision.Refusal is null;
+            return isAllowed;
         }
     }
 }

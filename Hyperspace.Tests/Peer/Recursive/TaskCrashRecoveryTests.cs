@@ -123,8 +123,7 @@ public sealed class TaskCrashRecoveryTests : IAsyncLifetime
         );
         var parts = (await CallAsync("middle", "recursive.list", new { }))!.AsArray().Select(t => t!["taskId"]!.GetValue<string>());
         var inner = await Task.WhenAll(parts.Select(id => CallAsync("middle", "recursive.get", new { taskId = id })));
-        var trace = await CallAsync("caller", "state.get", new { sessionId = $"ses_{task["taskId"]}" });
-        var diagnostics = $"{task}\n{string.Join('\n', inner.Select(t => t!.ToJsonString()))}\n{trace}";
+        var diagnostics = $"{task}\n{string.Join('\n', inner.Select(t => t!.ToJsonString()))}";
         Assert.True(task["output"]?.ToJsonString() == "\"x, first, second\"", diagnostics);
 
         // The step that was in flight on the killed peer may run again. Finished steps must not.

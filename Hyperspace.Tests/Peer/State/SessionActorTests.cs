@@ -39,19 +39,21 @@ public class SessionActorTests
     }
 
     [Fact]
-    public async Task Task_returns_its_surplus_to_the_parent_after_a_failed_draw()
+    public async Task Nested_task_sessions_from_before_accounts_stay_within_their_parents_budget()
     {
         await using var engine = await EngineFixture.StartAsync(builder => builder.WithSessions());
-        var child = new SessionId("ses_task_1");
+        var (outer, inner) = (new SessionId("ses_task_1"), new SessionId("ses_task_2"));
         await Ask<SessionView>(engine, new SessionCommands.Begin(Id, null, Micro(100), null));
-        await Ask<Reserved>(engine, Reserve("task_1", 0));
-        await Ask<SessionView>(engine, new SessionCommands.Begin(child, null, Micro(100), null) { Parent = Id });
-        await Ask<Reserved>(engine, Reserve("r", 30) with { SessionId = child });
+        await Ask<Reserved>(engine, Reserve("task_1", 0) with { ChannelKey = "task:task_1" });
+        await Ask<SessionView>(engine, new SessionCommands.Begin(outer, null, Micro(100), null) { Parent = Id });
+        await Ask<Reserved>(engine, Reserve("task_2", 0) with { SessionId = outer, ChannelKey = "task:task_2" });
+        await Ask<SessionView>(engine, new SessionCommands.Begin(inner, null, Micro(100), null) { Parent = outer });
+        await Ask<Reserved>(engine, Reserve("r", 30) with { SessionId = inner });
+        await Ask<SessionView>(engine, new SessionCommands.Commit(inner, "r", Micro(10), Work()));
 
-        var sessions = engine.Get<ActorKeys.Sessions>();
-        ActorRegistry.For(engine.System).Register<ActorKeys.Sessions>(engine.System.ActorOf(Props.Create(() => new FirstDrawFails(sessions))), overwrite: true);
-        await Ask<SessionView>(engine, new SessionCommands.Commit(child, "r", Micro(10), Work()));
-        Assert.Equal(Micro(10), (await EventuallyView(engine, view => view.Budget.Reserved != Micro(30))).Budget.Reserved);
+        await engine.RestartAsync();
+        Assert.Equal(Micro(10), (await Ask<Reserved>(engine, Reserve("call", 80))).Remaining);
+        Assert.Equal(ErrorCodes.BudgetExceeded, (await Ask<Refusal>(engine, Reserve("s", 11) with { SessionId = inner })).Code);
     }
 
     [Fact]
@@ -398,19 +400,6 @@ public class SessionActorTests
                 queries.Enqueue(resolve.RequestId);
                 Sender.Tell(outcomes[resolve.RequestId]);
             });
-    }
-
-    private sealed class FirstDrawFails : ReceiveActor
-    {
-        public FirstDrawFails(IActorRef sessions)
-        {
-            Receive<SessionCommands.Draw>(_ =>
-            {
-                Sender.Tell(new Refusal(ErrorCodes.JournalFailed, "The disk is full."));
-                Become(() => ReceiveAny(sessions.Forward));
-            });
-            ReceiveAny(sessions.Forward);
-        }
     }
 
     private sealed class Watcher : ReceiveActor

@@ -47,6 +47,8 @@ public class SessionJournalTests
         ["session-refunded:1"] = new SessionEvents.Refunded("r-1", Micro(3000)),
         ["session-released:1"] = new SessionEvents.Released("r-1", Full with { Cost = Micro(0), Error = null, Input = null, Output = null }),
         ["session-usage-reported:1"] = new SessionEvents.UsageReported("m", Micro(3000), 7),
+        ["session-account:1"] = new SessionEvents.InAccount("t", new SessionEvents.RefundClaimed("k")),
+        ["session-adopted:1"] = new SessionEvents.Adopted(Begun(100).State!),
         ["session-ended:1"] = new SessionEvents.Ended("done", Start),
         ["session-restored:1"] = new SessionEvents.Restored("k", Full, StoredResult),
     };
@@ -61,6 +63,7 @@ public class SessionJournalTests
     )]
     [InlineData("session-released:1", "0a03722d3112290a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a06120455534443")]
     [InlineData("session-resized:1", "0a03722d31120908b817120455534443")]
+    [InlineData("session-account:1", "0a0174121873657373696f6e2d726566756e642d636c61696d65643a311a030a016b")]
     [InlineData("session-refund-claimed:1", "0a016b")]
     [InlineData("session-refunded:1", "0a03722d31120908b817120455534443")]
     [InlineData("session-usage-reported:1", "0a016d120908b8171204555344431807")]

@@ -24,12 +24,17 @@ internal abstract class JournalReader(string events, string snapshots) : IDispos
     public virtual IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue) =>
         Query($"SELECT {Columns} FROM {events} WHERE ordering > $1 AND ordering <= $2 ORDER BY ordering LIMIT $3", ToRow, ordering, last, limit);
 
-    /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>, ordered by their first event, newest first.</summary>
-    public IReadOnlyList<string> GetNewestPersistenceIds(string prefix, int limit) =>
+    /// <summary>Returns the persistence ids that start with one prefix and not with another, ordered by their first event, newest first.</summary>
+    /// <remarks>The range and the unary plus make the query use the index of ids, instead of reading every event. One letter suits every collation.</remarks>
+    public IReadOnlyList<string> GetNewestPersistenceIds(string prefix, string except, int limit) =>
         Query(
-            $"SELECT persistence_id FROM {events} WHERE sequence_number = 1 AND substr(persistence_id, 1, length($1)) = $1 ORDER BY ordering DESC LIMIT $2",
+            $"SELECT persistence_id FROM {events} WHERE persistence_id > $1 AND persistence_id < $2 AND sequence_number = 1 "
+                + "AND substr(persistence_id, 1, length($3)) = $3 AND substr(persistence_id, 1, length($4)) <> $4 ORDER BY +ordering DESC LIMIT $5",
             row => row.GetString(0),
+            prefix[..1],
+            $"{(char)(prefix[0] + 1)}",
             prefix,
+            except,
             limit
         );
 

@@ -2,12 +2,12 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.JsonRpc;
@@ -195,7 +195,7 @@ public sealed class InterruptedCallTests(McpServersFixture servers) : RealTimeTe
 
         answer.SetResult("done");
         Assert.Equal(Price, (decimal)(await _buyer.CallAsync("recursive.get", new { taskId, wait = true }))["spent"]!);
-        var session = TaskServices.GetSessionId(TaskValidation.GetSubtaskId(new(taskId), "outer", 1));
+        var session = TaskCommands.GetAccount(TaskValidation.GetSubtaskId(new(taskId), "outer", 1), new(_session));
         await _buyer.Get<PeerActors>().AskAsync<ActorKeys.Sessions, PayerChannelView>(new SessionCommands.Abandon(session, "a.1"));
         await _buyer.CallAsync("recursive.cancel", new { taskId });
         await WaitForSpentAsync(0, task);
