@@ -26,6 +26,12 @@ async function countTransactions(afterBlock) {
   return total
 }
 
+// A payment from a deposit is no debt, so the channels are compared instead of the balances.
+async function sumFundedVouchers(peers) {
+  const channels = (await Promise.all(peers.map(peer => peer.api.micropayments.channel.list()))).flat()
+  return Number(channels.reduce((sum, { onChain, accepted }) => sum + (onChain ? accepted : 0), 0).toFixed(6))
+}
+
 export async function funded(bed, { batch, connect, runTask }) {
   if (!CHAIN_URL) throw new Error("This scenario needs the chain that 'bench jobs' starts.")
   const urls = ['--rpc-url', CHAIN_URL, '--facilitator-url', FACILITATOR_URL]
@@ -51,5 +57,7 @@ export async function funded(bed, { batch, connect, runTask }) {
   const transactions = await countTransactions(firstBlock)
   if (transactions > maxTransactions) throw new Error(`The job took ${result.seconds.toFixed(1)} s and ${transactions} transactions, over ${maxTransactions}.`)
   const ideal = (count * ms) / 1000 / atOnce / sellers.length
-  return { ...result, ideal, note: `${transactions} transactions`, target: { value: result.seconds / ideal, max: 1.6, unit: '×' } }
+  const [owed, claimed] = await Promise.all([[caller], sellers].map(sumFundedVouchers))
+  const ledgers = { owed, claimed, agree: owed > 0 && owed === claimed }
+  return { ...result, ideal, ledgers, note: `${transactions} transactions`, target: { value: result.seconds / ideal, max: 1.6, unit: '×' } }
 }

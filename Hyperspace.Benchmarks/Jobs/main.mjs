@@ -56,7 +56,7 @@ async function measure(name) {
     const result = await scenarios[name](testbed)
     const { seconds, ideal, down = 0, done, count } = result
     const { value, max, unit } = result.target ?? { value: seconds, max: 1.25 * ideal + 3 + down, unit: ' s' }
-    const ledgers = await testbed.compareLedgers()
+    const ledgers = result.ledgers ?? (await testbed.compareLedgers())
     return { name, ...result, target: { value, max, unit }, ledgers, isMet: value <= max && done === count && ledgers?.agree !== false }
   } catch (error) {
     return { name, error: error.message, isMet: false }

@@ -124,7 +124,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
             args.MaxCost ?? DefaultMaxCost,
             Wait: false,
             IdempotencyKey: Caller.CallId ?? Guid.CreateVersion7().ToString("N"),
-            Reserve: false,
+            Reserve: args.MaxCost is not null,
             ConversationId: NullIfBlank(args.Conversation)
         );
         try
