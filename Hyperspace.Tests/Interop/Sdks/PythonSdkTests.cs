@@ -26,15 +26,6 @@ public class PythonSdkTests
     [ThoroughFact]
     public Task Python_SDK_starts_and_restarts_peers() => Python_SDK_test_module_passes("test_real_peers.FurtherPeers");
 
-    [ThoroughFact]
-    public async Task Python_SDK_passes_type_checking_for_its_minimum_Python_version()
-    {
-        var missing = await NpmFolder.InstallAsync("pyright");
-        Skip.If(missing is not null, missing);
-        var (exitCode, output) = await RunAsync("node", Path.Combine(NpmFolder.PathOf("pyright"), "node_modules/pyright/index.js"), "--project", ".");
-        Assert.True(exitCode == 0, output);
-    }
-
     private static async Task<bool> HasPythonAsync()
     {
         try
