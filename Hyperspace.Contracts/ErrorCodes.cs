@@ -72,9 +72,6 @@ public static class ErrorCodes
     /// <summary>A concurrency limit or rate limit was exceeded.</summary>
     public const string RateLimited = "RATE_LIMITED";
 
-    /// <summary>Too many of the buyer's calls to a tool failed, so the seller refuses further calls for now. Nothing was charged.</summary>
-    public const string RefundLimitReached = "REFUND_LIMIT_REACHED";
-
     /// <summary>The operation is not permitted, for example because of this peer's allow and deny lists.</summary>
     public const string OperationDenied = "OPERATION_DENIED";
 

@@ -62,7 +62,6 @@ public static class MicropaymentsExtensions
                         options.RefundsFailedCalls,
                         async (payer, stop) => !quotas.IsStranger(payer.Value) || getOffers is null || (await getOffers(stop).ConfigureAwait(false)).HasPrices,
                         PaidOutcomes.For(system),
-                        quotas.Refunds,
                         payer => resolver.GetService<Libp2pSwitch>()?.LimitedPeers.Contains(PeerId.Parse(payer.Value)) == true,
                         resolver.GetService<TimeProvider>()
                     ).Register(resolver.GetService<IRpc>());

@@ -28,6 +28,13 @@ internal sealed class StepAttempts
         }
     }
 
+    /// <summary>Stores the turn for a step's backup. The turn ends with the slow attempt at the latest.</summary>
+    public void SetBackupTurn(StepState step, QueueTurn turn)
+    {
+        End((step.Step.Id, StepBackups.Attempt));
+        _open[(step.Step.Id, StepBackups.Attempt)] = (new CancellationTokenSource(), turn);
+    }
+
     /// <summary>Removes and returns the turn for the first call of a step's attempt. An answer, and an attempt from before a restart, have none.</summary>
     public QueueTurn? RemoveTurn(StepState step)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Plans;
@@ -34,6 +35,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     /// </summary>
     public static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(10);
 
+    private const int AgeToCheckIntervalRatio = 8;
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan EndCallTimeout = TaskLimits.DeadlineGracePeriod - TimeSpan.FromSeconds(2);
     private static readonly TimeSpan EndCallRetryDelay = TimeSpan.FromSeconds(1);
@@ -46,6 +48,15 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     public async Task<Reply<Assignment>> RouteAsync(TaskState state, TaskEffects.Route route, Action<string> onWaiting, CancellationToken cancellationToken)
     {
         var step = route.Step;
+        if (route.Delay > TimeSpan.Zero)
+        {
+            onWaiting($"waiting to retry after {step.Error?.ToErrorText()}");
+            if (!await DelayAsync(route.Delay, cancellationToken).ConfigureAwait(false))
+            {
+                return CallQueue.Canceled;
+            }
+        }
+
         if (step.Step.Kind is StepKind.Plan or StepKind.Approval)
         {
             return Assign(state, step, turn: null);
@@ -55,9 +66,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             ReadyAt = services.Time.GetTimestamp(),
             Only = messages.FindWorker(state, step),
+            OwnBudgetMicro = GetOwnBudget(state, step),
         };
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
-        if (step.IsPinned && (route.Excluded.Contains(pinned) || (step.Question is null && !step.FailedWorkers.IsEmpty)))
+        if (step.IsPinned && (route.Excluded.Contains(pinned) || (step.Question is null && step.Failures > 0)))
         {
             var cause = step.Error?.ToErrorText() ?? "The tool is unreachable.";
             return new Refusal(ErrorCodes.ToolFailed, step.Question is null ? cause : $"The worker declined the answer. {cause}");
@@ -91,6 +103,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var query = new WorkerQuery(search.Step, state.Begun.Request, available < limit ? available : limit, search.Excluded)
         {
             Only = messages.FindWorker(state, search.Step),
+            OwnBudgetMicro = GetOwnBudget(state, search.Step),
         };
         var turn = await WaitForReplacementAsync(state.Begun.Id, query, cancellationToken).ConfigureAwait(false);
         if (turn.IsRefused)
@@ -111,6 +124,50 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         turn.Value.End(TurnOutcome.Absent);
         return new Refusal(ErrorCodes.PeerUnreachable, "No other worker responded.");
     }
+
+    /// <summary>Waits until a stranger's step is slow, another worker is idle and the budget covers both. Returns null if the attempt ends first.</summary>
+    /// <param name="getState">Returns the current state of the task. It is called on any thread.</param>
+    /// <param name="step">The running step.</param>
+    /// <param name="cancellationToken">Canceled when the attempt ends.</param>
+    public async Task<Assignment?> RouteBackupAsync(Func<TaskState> getState, StepState step, CancellationToken cancellationToken)
+    {
+        var worker = step.Worker!.Value;
+        var begun = getState().Begun;
+        var started = services.Time.GetTimestamp();
+        var isStranger = GetRemotePeer(worker) is { } peer && !services.Directory.IsTrusted(peer.ToString());
+        for (var delay = TaskLimits.MinBackupDelay; isStranger && await DelayAsync(delay, cancellationToken).ConfigureAwait(false); )
+        {
+            var age = services.Time.GetElapsedTime(started);
+            delay = age / AgeToCheckIntervalRatio;
+            var query = new WorkerQuery(step, begun.Request, GetCostLimit(getState(), step), step.FailedWorkers.Add(worker)) { IsBackup = true };
+            var entered = workers.IsSlow(begun, step, age)
+                ? await workers.WaitAsync(begun.Id, query, _ => { }, cancellationToken).ConfigureAwait(false)
+                : default;
+            if (entered.Value is { } turn && await AssignIfPayableAsync(getState(), step, turn, isBackup: true).ConfigureAwait(false) is { Value: { } backup })
+            {
+                return backup;
+            }
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc cref="TaskEffects.EndSlowerCall"/>
+    public async Task EndSlowerCallAsync(TaskState state, TaskEffects.EndSlowerCall end, CancellationToken cancellationToken)
+    {
+        var (call, delay) = end;
+        await Task.Delay(delay, services.Time, cancellationToken).ConfigureAwait(false);
+        if (
+            await EndCallAsync(state, call, call.Worker!.Value).ConfigureAwait(false) is { Refusal: { } lost }
+            && StepRetryPolicy.ClassifyError(lost.Code) is null
+        )
+        {
+            await AbandonAsync(state, new TaskEffects.Abandon(call.Step.Id, call.Attempt, call.Worker.Value), cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc cref="TaskEffects.ReportSlow"/>
+    public void ReportSlow(ToolId worker) => workers.ReportSlow(worker);
 
     /// <summary>Returns true when a worker stops responding to heartbeats, or false if the step ends first or the worker is on this peer.</summary>
     public Task<bool> WaitUntilLostAsync(ToolId worker, TimeSpan age, CancellationToken cancellationToken) =>
@@ -191,8 +248,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
-    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, QueueTurn? turn)
+    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, QueueTurn? turn, TimeSpan delay)
     {
+        await Task.Delay(delay, services.Time).ConfigureAwait(false);
+        var onEnded = workers.BeginCall(state.Begun, turn);
         var remaining = GetTimeToDeadline(state);
         var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
@@ -212,8 +271,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var reply = await services
             .AskAsync<ActorKeys.Tools, InvocationResult>(Observe(invoke, state.Begun.Id, step.Step.Id), timeout + GracePeriod)
             .ConfigureAwait(false);
-        held?.End(StepRetryPolicy.GetTurnOutcome(reply));
-
+        var (outcome, error) = StepRetryPolicy.GetTurnOutcome(reply, step);
+        onEnded?.Invoke(outcome == TurnOutcome.Served);
+        held?.End(outcome, error);
         return await messages.ReceiveAsync(state, step, worker, reply).ConfigureAwait(false);
     }
 
@@ -319,20 +379,22 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     // Other tasks may have used the budget on which this task draws.
-    private async Task<Reply<Assignment>> AssignIfPayableAsync(TaskState state, StepState step, QueueTurn turn)
+    private async Task<Reply<Assignment>> AssignIfPayableAsync(TaskState state, StepState step, QueueTurn turn, bool isBackup = false)
     {
         if (turn.Provider is WorkerCandidate { Tool: { Definition.Price: { IsZero: false } price } tool })
         {
-            var check = new SessionCommands.Check(state.SessionId, tool.Id.Value, price);
+            var check = new SessionCommands.Check(state.SessionId, tool.Id.Value, isBackup ? StepBackups.GetRequiredBudget(state, price) : price);
             var verdict = await services.AskSessionAsync<GuardVerdict>(check).ConfigureAwait(false);
-            if (verdict.Value is not { Allowed: true })
+            var exceedsStepBudget = isBackup && step.Step.Budget?.MicroUnits < step.PriceMicro + price.MicroUnits;
+            if (verdict.Value is not { Allowed: true } || exceedsStepBudget)
             {
                 turn.Dispose();
                 return verdict.Refusal ?? new Refusal(ErrorCodes.BudgetExceeded, "The session cannot pay another worker.");
             }
         }
 
-        return Assign(state, step, turn);
+        // The work ID is that of the step's next attempt.
+        return Assign(state, isBackup ? step with { Attempt = StepBackups.Attempt - 1 } : step, turn);
     }
 
     // The input is resolved only now, so that waiting steps hold no copies of large outputs.
@@ -369,6 +431,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
                 .Registry.Get<ActorKeys.Tasks>()
                 .Tell(new TaskMessages.Progressed(task, stepId, invoke.ToolId.Value.Split('/')[0], text), ActorRefs.NoSender);
         });
+
+    // Most delays are canceled, and an exception would slow down each step.
+    private async Task<bool> DelayAsync(TimeSpan delay, CancellationToken cancellationToken)
+    {
+        await Task.Delay(delay, services.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !cancellationToken.IsCancellationRequested;
+    }
+
+    private static ulong GetOwnBudget(TaskState state, StepState step) =>
+        step.Step.Budget?.MicroUnits ?? (state.Begun.Request.DrawsOnSession ? 0 : state.Begun.Budget.MicroUnits / (ulong)state.Steps.Count);
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
 

@@ -7,6 +7,7 @@ using Akka.Persistence;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
@@ -91,7 +92,12 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             SetAwaited(true);
             Execute(_execution.OnWaiting(m.StepId, m.Reason));
         });
-        Command<ToolReplied>(m => Execute(_execution.OnToolReplied(m.StepId, m.Attempt, m.Reply, Now)));
+        Command<ToolReplied>(m => Execute(_execution.OnToolReplied(m.StepId, m.Attempt, m.Reply, Now, m.Call)));
+        Command<BackupRouted>(m =>
+        {
+            _attempts.SetBackupTurn(m.Step, m.Backup.Turn!);
+            Execute(_execution.OnBackupRouted(m.Step.Step.Id, m.Step.Attempt, m.Backup.Route, Now));
+        });
         Command<SubtaskReplied>(m => Execute(_execution.OnSubtaskReplied(m.StepId, m.Attempt, m.Reply, Now)));
         Command<ReplacementRouted>(m => Execute(_execution.OnReplacementRouted(m.Search, TakeTurn(m.Search.Step, m.Route), Now)));
         Command<WorkerLost>(m => Execute(_execution.OnWorkerLost(m.StepId, m.Attempt)));
@@ -213,12 +219,25 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             case TaskEffects.ReportUnresponsive(var worker):
                 _executor.ReportUnresponsive(state, worker);
                 break;
-            case TaskEffects.CallTool(var step, var worker):
-                PipeToSelf(_executor.CallToolAsync(state, step, worker, _attempts.RemoveTurn(step)), reply => new ToolReplied(
-                    step.Step.Id,
-                    step.Attempt,
-                    reply
-                ));
+            case TaskEffects.CallTool(var step, var worker, var delay):
+                var turn = _attempts.RemoveTurn(step);
+                var call = new CallCircumstances(turn is { IsProbe: true }, IsStranger: turn?.Provider is WorkerCandidate { Tool.IsTrusted: false });
+                PipeToSelf(_executor.CallToolAsync(state, step, worker, turn, delay), reply => new ToolReplied(step.Step.Id, step.Attempt, reply, call));
+                break;
+            case TaskEffects.RouteBackup(var step):
+                _executor
+                    .RouteBackupAsync(() => _execution.State!, step, _attempts.GetToken(step.Step.Id, step.Attempt))
+                    .PipeTo(
+                        Self,
+                        success: backup => backup is null ? new BackgroundWorkEnded() : new BackupRouted(step, backup),
+                        failure: ReportUnlessCanceled
+                    );
+                break;
+            case TaskEffects.EndSlowerCall end:
+                _executor.EndSlowerCallAsync(state, end, _stopping.Token).PipeTo(Self, success: () => new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
+                break;
+            case TaskEffects.ReportSlow(var worker):
+                _executor.ReportSlow(worker);
                 break;
             case TaskEffects.EndCall(var step, var worker):
                 PipeToSelf(_executor.EndCallAsync(state, step, worker), reply => new CallEnded(step.Step.Id, step.Attempt, reply));
@@ -428,7 +447,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void CancelSteps(IEnumerable<StepState> steps)
     {
-        foreach (var step in steps)
+        foreach (var step in steps.Concat(steps.Select(StepBackups.GetCall).OfType<StepState>()))
         {
             _notifiesWorkers = true;
             _executor
@@ -540,7 +559,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private sealed record WorkerLost(string StepId, int Attempt);
 
-    private sealed record ToolReplied(string StepId, int Attempt, Reply<InvocationResult> Reply);
+    private sealed record ToolReplied(string StepId, int Attempt, Reply<InvocationResult> Reply, CallCircumstances Call);
+
+    private sealed record BackupRouted(StepState Step, Assignment Backup);
 
     private sealed record SubtaskReplied(string StepId, int Attempt, Reply<TaskView> Reply);
 

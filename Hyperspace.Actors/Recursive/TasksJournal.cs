@@ -25,6 +25,7 @@ internal static class TasksJournal
             .Map<TaskEvents.Begun, TaskBegunV1>("task-begun:1", ToMessage, ToRecord)
             .Map<TaskEvents.StepStarted, StepStartedV1>("task-step-started:1")
             .Map<TaskEvents.StepEnded, StepEndedV1>("task-step-ended:1")
+            .Map<TaskEvents.BackupStarted, BackupStartedV1>("task-backup-started:1")
             .Map<TaskEvents.SubtaskAsked, SubtaskAskedV1>("task-subtask-asked:1")
             .Map<TaskEvents.Ended, TaskEndedV1>("task-ended:1")
             .Map<TaskEvents.Settled, TaskSettledV1>("task-settled:1")

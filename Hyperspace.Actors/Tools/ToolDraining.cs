@@ -15,6 +15,7 @@ public static class ToolDraining
     public static async Task DrainAsync(IServiceProvider services)
     {
         var tools = services.GetRequiredService<ToolsRuntime>().Components;
+        tools.Services.Queue.OnStopping();
         using var limit = new TimedCancellation(ToolLimits.ShutdownGracePeriod, tools.Seller.Peer.Time);
 
         // An accepted sale may not have reached its worker yet, so the workers stop last.

@@ -207,6 +207,7 @@ public static class ToolsExtensions
         var queue = new CallQueue(system.StartChild(Component.Tools, ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync)), "queue"));
         store.Changed += queue.OnProvidersChanged;
         catalog.Changed += queue.OnProvidersChanged;
+        resolver.GetService<OutcomeLog>()?.WorkerRated += queue.OnProvidersChanged;
         var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster)
         {
             Observed = resolver.GetService<ObservedCalls>(),

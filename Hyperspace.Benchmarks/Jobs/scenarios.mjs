@@ -115,6 +115,36 @@ const calls = (count, { hasCircle, fallback } = {}) => async bed => {
   return { ...result, ideal: Math.max(1, count / toolSlots) }
 }
 
+/** Runs public tasks in a new session. The cost includes the prices that slower workers may still earn. */
+async function runJob(bed, caller, count, msOf = () => stepMs) {
+  const { id } = await caller.api.state.begin({ budget: 1 })
+  const tasks = []
+  const request = item => ({ task: { item, ms: msOf(item) }, taskType: 'convert', audience: 'public', sessionId: id })
+  const result = await batch(bed, count, async item => tasks.push(await runTask(bed, caller, request(item))))
+  const { spent, reserved } = (await caller.api.state.get({ sessionId: id })).budget
+  return [{ ...result, cost: (spent + reserved) / count / price }, tasks]
+}
+
+const strangers = { atOnce: 4, audience: 'public' }
+
+/** Compares a job among two honest strangers and a bad one with the same job before the bad one joined. */
+const badStranger = offer => async bed => {
+  const { caller, sellers } = await setUp(bed, 3, strangers, 2)
+  const [control] = await runJob(bed, caller, 200)
+  await bed.startService(sellers[2], { price, ...strangers, ...offer })
+  await until('the bad worker', async () => (await caller.api.tool.discover({ query: 'convert' })).length === 3)
+  const [result] = await runJob(bed, caller, 200)
+  const target = result.cost > 1.15 ? { value: result.cost, max: 1.15, unit: '× the cost' } : { value: result.seconds / control.seconds, max: 1.5, unit: '×' }
+  return { ...result, ideal: control.seconds, target, note: `${result.cost.toFixed(3)}× the cost` }
+}
+
+const outage = seconds => async bed => {
+  const { caller, services } = await setUp(bed, 1, { ...strangers, atOnce: 12 })
+  const failing = delay(2000).then(() => services[0].send({ outageMs: 1000 * seconds }))
+  const [result] = await Promise.all([batch(bed, 1, () => runTask(bed, caller, { ...planOf(60, stepMs), audience: 'public' })), failing])
+  return { ...result, ideal: 5, target: { value: result.seconds - 5, max: 2 * seconds, unit: ' s late' } }
+}
+
 const bullmq = (count, workerCount, concurrency) => async bed => {
   await run('npm', ['install', '--no-package-lock', '--no-audit', '--no-fund'], { cwd: new URL('.', import.meta.url) })
   const { Queue, QueueEvents, Worker } = await import('bullmq')
@@ -173,6 +203,37 @@ export const scenarios = {
     const result = await batch(bed, 96, async item => done.push(await runTask(bed, caller, taskOf(item))))
     const note = `after ${rated.filter(isBad).length} ratings of 0 among ${rated.length}`
     return { ...result, ideal: 96 / 8, note, target: { value: (100 * done.filter(isBad).length) / done.length, max: 12.5, unit: '%' } }
+  },
+
+  'stranger-throws': badStranger({ fault: 'throws' }),
+  'stranger-hangs': badStranger({ fault: 'hangs' }),
+  'stranger-sleeps': badStranger({ fault: 'sleeps' }),
+  'stranger-overcharges': badStranger({ price: 100 * price }),
+  'outage-10': outage(10),
+  'outage-60': outage(60),
+
+  async 'uneven-steps'(bed) {
+    const { caller } = await setUp(bed, 3, strangers)
+    // From 0.5 to 10 seconds, evenly on a logarithmic scale, in an order that is the same for every build.
+    const msOf = item => Math.round(500 * 20 ** (((37 * item) % 100) / 99))
+    const [result] = await runJob(bed, caller, 100, msOf)
+    return { ...result, ideal: times(100, msOf).reduce((a, b) => a + b) / 12_000, target: { value: result.cost, max: 1.05, unit: '× the cost' } }
+  },
+
+  async 'new-buyer'(bed) {
+    const { caller, sellers } = await setUp(bed, 3, strangers)
+    const isWrong = ({ output }) => output === sellers[0].name
+    const [, first] = await runJob(bed, caller, 100)
+    for (const { name } of sellers) {
+      const rated = first.filter(({ output }) => output === name).filter((_, index) => index % 5 === 0)
+      for (const task of rated) await caller.api.recursive.rate({ taskId: task.taskId, reward: isWrong(task) ? 0 : 1 })
+    }
+    // Ratings are published with a delay.
+    await delay(30_000)
+    const buyer = await bed.startPeer('buyer')
+    await Promise.all([caller, ...sellers].map(peer => connect(buyer, peer)))
+    const [result, second] = await runJob(bed, buyer, 100)
+    return { ...result, ideal: 100 / 8, target: { value: second.filter(isWrong).length, max: 10, unit: '%' } }
   },
 
   async 'cpu-per-step'(bed) {

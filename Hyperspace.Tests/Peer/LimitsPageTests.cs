@@ -8,6 +8,7 @@ using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p;
 
@@ -56,9 +57,9 @@ public partial class LimitsPageTests
             ("A member's debt", $"{Amount.MicroUsdc(defaults.MaxCreditMicro)}", "Run `hyperspace ledger settle`. A seller can [raise it](payments.md#credit)."),
             ("A seller's daily free calls for all strangers", TextOf(defaults.StrangerCalls), "As a seller, set a price or raise `stranger-calls`."),
             (
-                "A stranger's daily failed calls to a tool, beyond its successful calls",
-                TextOf(ChannelLimits.RefundsPerWindow),
-                "Try a few inputs before a batch. See [Failed calls](payments.md#failed-calls)."
+                "The wait for a provider that keeps failing",
+                $"{TextOf(QueueLimits.OutageTimeout.TotalMinutes)} minutes",
+                "Add a provider, or resume the task later. See [Failing providers](waiting.md#failing-providers)."
             ),
             ("A worker's concurrent tasks", "Its `atOnce`", "Further tasks wait. Raise `atOnce`, or start more workers."),
             ("A step's time without progress", $"{TextOf(TaskLimits.StandstillTimeout.TotalMinutes)} minutes", "Report progress, or pass `timeoutMs`."),

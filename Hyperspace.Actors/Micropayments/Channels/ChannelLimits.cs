@@ -53,8 +53,7 @@ internal static class ChannelLimits
     public const int MaxVoidedPerVoucher = 1000;
 
     /// <summary>
-    /// The size of a buyer's two allowances per <see cref="RefundWindow"/>. One counts failed calls to a tool, beyond the amount paid for successful calls.
-    /// When it is used up, calls are refused before payment. The other counts claims that a result was lost. When it is used up, the result is sent instead.
+    /// The number of results that a buyer can claim as lost per <see cref="RefundWindow"/>. Beyond that, the result is sent instead of a refund.
     /// </summary>
     public const int RefundsPerWindow = 20;
 
@@ -64,7 +63,7 @@ internal static class ChannelLimits
     /// <summary>The time that a payer allows for the download of a result that replaces a refund.</summary>
     public static readonly TimeSpan LostResultTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>The part of a refund that a trusted buyer's failed call, or a result that was never sent, counts as. No claim counts as less.</summary>
+    /// <summary>The smallest part of a refund that a claim of a lost result counts as.</summary>
     public const double MinRefundWeight = 0.125;
 
     /// <summary>The amount from which a claim of a lost result counts as a whole refund, in micro-units. A smaller claim counts in proportion.</summary>

@@ -25,7 +25,6 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="refunds">Whether failed calls are refunded.</param>
 /// <param name="acceptsNewChannels">Returns whether a payer is trusted, or can buy something from this peer.</param>
 /// <param name="outcomes">The stored results of paid calls.</param>
-/// <param name="allowances">The buyers' refund allowances.</param>
 /// <param name="isCapped">Returns whether a payer has only a limited relay circuit, which may not carry a result.</param>
 /// <param name="time">The time provider.</param>
 internal sealed partial class ChannelRpc(
@@ -38,7 +37,6 @@ internal sealed partial class ChannelRpc(
     bool refunds,
     Func<PayerId, CancellationToken, Task<bool>> acceptsNewChannels,
     PaidOutcomes outcomes,
-    RefundAllowances allowances,
     Func<PayerId, bool> isCapped,
     TimeProvider time
 )
@@ -207,9 +205,9 @@ internal sealed partial class ChannelRpc(
         {
             streams.Unsent.Release(view.ChannelId, query.RequestId);
         }
-        else if (isUnsent && streams.Unsent.TakeTool(view.ChannelId, query.RequestId) is { } tool)
+        else if (isUnsent)
         {
-            await allowances.SpendUnsentAsync(RefundAllowances.GetKey(view.PayerPeerId, tool), amount.MicroUnits).ConfigureAwait(false);
+            streams.Unsent.OnRefunded(view.ChannelId, query.RequestId, view.PayerPeerId);
         }
 
         var after = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false);

@@ -11,6 +11,9 @@ internal sealed class UnsentResults
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<(ChannelId, string), Entry> _results = [];
 
+    /// <summary>Raised with the payer and the tool when a result has been refunded.</summary>
+    public event Action<string, string>? Refunded;
+
     /// <summary>Adds a result, before any request can read it.</summary>
     public void Add(ChannelId channel, string requestId, string tool)
     {
@@ -43,15 +46,16 @@ internal sealed class UnsentResults
         }
     }
 
-    /// <summary>Returns a refunded result's tool once, so that concurrent claims count as one. Returns null afterwards.</summary>
-    public string? TakeTool(ChannelId channel, string requestId)
+    /// <summary>Reports a result's refund. Concurrent claims count as one.</summary>
+    public void OnRefunded(ChannelId channel, string requestId, PayerId payer)
     {
         lock (_gate)
         {
-            var entry = _results.GetValueOrDefault((channel, requestId));
-            var tool = entry?.Tool;
-            entry?.Tool = null;
-            return tool;
+            if (_results.GetValueOrDefault((channel, requestId)) is { Tool: { } tool } entry)
+            {
+                entry.Tool = null;
+                Refunded?.Invoke(payer.Value, tool);
+            }
         }
     }
 

@@ -32,7 +32,7 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
     public DailyQuota RelayGas { get; } = new(QuotaKind.RelayGas, ChannelLimits.RelayGasPerDay, registry, time);
 
     /// <summary>The buyers' allowances for refunds.</summary>
-    public RefundAllowances Refunds { get; } = new(registry, time);
+    public RefundAllowances Refunds { get; } = new(registry);
 
     private IEnumerable<DailyQuota> All => [Spending, StrangerCredit, StrangerCalls, StrangerJournal, RelayGas];
 

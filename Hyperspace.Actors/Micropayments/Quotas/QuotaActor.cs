@@ -69,11 +69,11 @@ internal sealed class QuotaActor : JournaledActor
     {
         var now = _time.GetUtcNow();
         var allowance = _allowances.GetValueOrDefault(spend.Key) ?? new(spend.Key);
-        if (spend.Weight <= 0 || _admittedClaims.Contains(spend))
+        if (_admittedClaims.Contains(spend))
         {
             Sender.Tell(new AllowanceStored(allowance.FullAt));
         }
-        else if (spend.ClaimId is not null && !allowance.Covers(spend.Weight, now))
+        else if (!allowance.Covers(spend.Weight, now))
         {
             Sender.Tell(new Refusal(ErrorCodes.RateLimited, "Too many results were claimed as lost."));
         }
@@ -96,10 +96,7 @@ internal sealed class QuotaActor : JournaledActor
             _admittedClaims.Clear();
         }
 
-        if (spend.ClaimId is not null)
-        {
-            _admittedClaims.Add(spend);
-        }
+        _admittedClaims.Add(spend);
     }
 
     private void Store(RefundAllowance allowance)

@@ -4,7 +4,7 @@ using Hyperspace.Actors.Runtime.Cluster.Transport;
 namespace Hyperspace.Actors.Micropayments.Quotas;
 
 /// <summary>An allowance of <see cref="ChannelLimits.RefundsPerWindow"/> refunds that refills continuously. Each change is persisted whole.</summary>
-/// <param name="Key">A payer for its claims, or a payer and a tool for its failed calls.</param>
+/// <param name="Key">The payer.</param>
 /// <param name="FullAt">The time at which the allowance is full again.</param>
 internal sealed record RefundAllowance(string Key, DateTimeOffset FullAt = default)
 {
@@ -14,7 +14,7 @@ internal sealed record RefundAllowance(string Key, DateTimeOffset FullAt = defau
     /// <summary>Returns whether the allowance has room for a number of refunds, which can be a fraction.</summary>
     public bool Covers(double weight, DateTimeOffset now) => Spend(weight, now).FullAt - now <= Window;
 
-    /// <summary>Counts a number of refunds. Concurrent calls can overdraw the allowance, which then needs up to a day to recover.</summary>
+    /// <summary>Counts a number of refunds.</summary>
     public RefundAllowance Spend(double weight, DateTimeOffset now)
     {
         var used = Math.Max(0, (FullAt - now).Ticks) + (Window * weight / ChannelLimits.RefundsPerWindow).Ticks;
@@ -24,9 +24,9 @@ internal sealed record RefundAllowance(string Key, DateTimeOffset FullAt = defau
 
 /// <summary>Counts a refund in <see cref="QuotaActor"/>. Replies with <see cref="AllowanceStored"/>, or with a refusal.</summary>
 /// <param name="Key">The allowance's key.</param>
-/// <param name="Weight">The number of refunds, or 0 to read the allowance.</param>
-/// <param name="ClaimId">Identifies a claim, which counts once and is refused beyond the allowance. Null for a refund that is never refused.</param>
-internal sealed record SpendAllowance(string Key, double Weight, string? ClaimId = null) : IInternalMessage;
+/// <param name="Weight">The number of refunds.</param>
+/// <param name="ClaimId">Identifies a claim, which counts once and is refused beyond the allowance.</param>
+internal sealed record SpendAllowance(string Key, double Weight, string ClaimId) : IInternalMessage;
 
 /// <summary>The time at which a stored allowance is full again. The event cannot be the reply, because only the leader has its serializer.</summary>
 internal sealed record AllowanceStored(DateTimeOffset FullAt) : IInternalMessage;

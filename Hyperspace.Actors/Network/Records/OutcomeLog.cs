@@ -48,6 +48,9 @@ public sealed partial class OutcomeLog : IDisposable
         _feed = records.Subscribe([EnvelopeTypes.Outcomes], ApplyAsync);
     }
 
+    /// <summary>Raised when the ratings of a worker may have changed. A handler must not block.</summary>
+    public event Action? WorkerRated;
+
     /// <summary>This peer's ID.</summary>
     public string Self { get; }
 
@@ -308,9 +311,14 @@ public sealed partial class OutcomeLog : IDisposable
 
     private void Put(OutcomeHistory history)
     {
-        if (history.Reporter != Self || history.Wire.Revision >= (FindSame(history)?.Wire.Revision ?? 0))
+        var earlier = FindSame(history);
+        if (history.Reporter != Self || history.Wire.Revision >= (earlier?.Wire.Revision ?? 0))
         {
             Change(history, all => all.RemoveAll(other => IsSame(history, other)).Add(history));
+            if (history.Kind == OutcomeKind.Worker && !history.Judgements.SequenceEqual(earlier?.Judgements ?? []))
+            {
+                WorkerRated?.Invoke();
+            }
         }
     }
 

@@ -45,6 +45,9 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     public double GetReputation(string peerId) => _current.Table.GetReputation(peerId);
 
     /// <inheritdoc/>
+    public double GetRating(string peerId) => _current.Table.GetRating(peerId);
+
+    /// <inheritdoc/>
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);
 
     /// <inheritdoc/>

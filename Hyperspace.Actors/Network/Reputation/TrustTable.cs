@@ -20,7 +20,8 @@ internal sealed class TrustTable
     }
 
     /// <summary>The trust values of one peer.</summary>
-    internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence) : IInternalMessage;
+    internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence, double Rating)
+        : IInternalMessage;
 
     /// <summary>The replicated entry of one peer.</summary>
     internal sealed record PeerEntry(string Peer, Row Row) : IInternalMessage;
@@ -86,7 +87,7 @@ internal sealed class TrustTable
             var isJudged = earned > 0 || AuthorTrustRules.HasEvidence(evidence, state.RequiredConfirmations) || AuthorTrustRules.IsDoubted(evidence);
             var weight = isJudged ? earned : strangerWeight;
             var provider = ProviderReputation.From(state, peerId, Verified, now);
-            return new Row(earned, weight, provider.Score, Verified(peerId), provider.HasNegativeEvidence);
+            return new Row(earned, weight, provider.Score, Verified(peerId), provider.HasNegativeEvidence, (provider with { Calls = default }).Score);
         }
     }
 
@@ -133,6 +134,9 @@ internal sealed class TrustTable
 
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
     public double GetReputation(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : MinReputationFilter.Unknown;
+
+    /// <inheritdoc cref="ITrust.GetRating"/>
+    public double GetRating(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Rating : MinReputationFilter.Unknown;
 
     /// <inheritdoc cref="ITrust.HasNegativeEvidence"/>
     public bool HasNegativeEvidence(string peerId) => _rows.TryGetValue(peerId, out var row) && row.HasNegativeEvidence;

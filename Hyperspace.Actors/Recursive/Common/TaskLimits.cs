@@ -18,6 +18,18 @@ internal static class TaskLimits
     /// <summary>The maximum size of a task's input or of an answer, in UTF-8 bytes.</summary>
     public const int MaxInputBytes = 1024 * 1024;
 
+    /// <summary>The multiple of the usual price above which a worker gets a step only if the step's own budget covers it.</summary>
+    public const int MaxPriceRatio = 4;
+
+    /// <summary>The multiple of its slowest siblings' duration after which a stranger's step gets a backup. It is higher while few have ended.</summary>
+    public const int SlowStepRatio = 3;
+
+    /// <summary>The part of the steps that all unrated strangers get beside a well-rated worker.</summary>
+    public const double UnprovenShare = 0.1;
+
+    /// <summary>The part of the steps that all workers with clearly lower ratings get.</summary>
+    public const double LaggingShare = 0.02;
+
     /// <summary>The maximum size of a plan, in UTF-8 bytes.</summary>
     public const int MaxPlanBytes = 4 * 1024 * 1024;
 
@@ -49,6 +61,12 @@ internal static class TaskLimits
 
     /// <summary>The time window for <see cref="MaxOffersReceived"/>.</summary>
     public static readonly TimeSpan OfferBudgetWindow = TimeSpan.FromHours(6);
+
+    /// <summary>The minimum time after which a stranger's step gets a backup.</summary>
+    public static readonly TimeSpan MinBackupDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time for which the slower of a step's two workers can still answer and be paid. It is then stopped, and refunds its price.</summary>
+    public static readonly TimeSpan SlowerCallGracePeriod = TimeSpan.FromMinutes(5);
 
     /// <summary>The minimum timeout of a heartbeat.</summary>
     public static readonly TimeSpan MinHeartbeatTimeout = TimeSpan.FromSeconds(1.5);

@@ -32,6 +32,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     /// <inheritdoc cref="TaskEvents.StepEnded.NestedFailures"/>
     public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
 
+    /// <inheritdoc cref="TaskEvents.StepEnded.IsFromBackup"/>
+    public bool IsFromBackup { get; init; }
+
     /// <summary>Whether the worker may have been paid for a result that it cannot deliver.</summary>
     public bool IsUndeliverable { get; init; }
 
@@ -90,7 +93,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 
     private static StepResult From(Refusal refusal, Amount zero) =>
         new(
-            refusal.IsUnsent && CallQueue.Classify(refusal.Code) is not null ? StepOutcome.Declined : StepRetryPolicy.ClassifyError(refusal.Code),
+            refusal.IsUnsent && TurnOutcomes.OfDeferral(refusal.Code) is not null ? StepOutcome.Declined : StepRetryPolicy.ClassifyError(refusal.Code),
             null,
             refusal,
             zero

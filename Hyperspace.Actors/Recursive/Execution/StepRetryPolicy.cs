@@ -7,6 +7,11 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Recursive.Execution;
 
+/// <summary>The circumstances of a step's call.</summary>
+/// <param name="IsProbe">Whether the worker was paused, so that its failure says nothing about the step.</param>
+/// <param name="IsStranger">Whether the worker is a stranger that this peer selected.</param>
+internal readonly record struct CallCircumstances(bool IsProbe, bool IsStranger);
+
 /// <summary>Decides what happens after a step fails: either another worker retries it, or it has failed for good.</summary>
 internal static class StepRetryPolicy
 {
@@ -15,23 +20,6 @@ internal static class StepRetryPolicy
 
     /// <summary>The maximum delay between retries.</summary>
     public static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
-
-    // The worker did not start the step or is temporarily unavailable. These errors do not count as failures of the step.
-    private static readonly FrozenSet<string> DeclinedCodes = FrozenSet.ToFrozenSet(
-        [
-            ErrorCodes.RateLimited,
-            ErrorCodes.RefundLimitReached,
-            ErrorCodes.PriceChanged,
-            ErrorCodes.PaymentRequired,
-            ErrorCodes.PaymentInsufficient,
-            ErrorCodes.PaymentOverDeposit,
-            ErrorCodes.StrangerQuotaExceeded,
-            ErrorCodes.ChannelRefused,
-            ErrorCodes.ToolNotFound,
-            ErrorCodes.BridgeStarting,
-        ],
-        StringComparer.Ordinal
-    );
 
     // Any other worker would fail with the same error.
     private static readonly FrozenSet<string> FatalCodes = FrozenSet.ToFrozenSet(
@@ -62,7 +50,7 @@ internal static class StepRetryPolicy
             return null;
         }
 
-        if (DeclinedCodes.Contains(code))
+        if (TurnOutcomes.IsUnavailable(code))
         {
             return StepOutcome.Declined;
         }
@@ -75,20 +63,46 @@ internal static class StepRetryPolicy
         return StepOutcome.Failed;
     }
 
-    /// <summary>Returns whether a step may wait for a worker that has declined it, because the worker was busy or absent, or its record was outdated.</summary>
-    public static bool MayWait(StepState step, string code) => CallQueue.Classify(code) is not null || (IsOutdated(code) && !step.IsPinned);
+    /// <summary>Returns whether a step may wait for a worker that has not run it.</summary>
+    public static bool MayWait(StepState step, string code) =>
+        TurnOutcomes.OfRefusal(code) switch
+        {
+            TurnOutcome.Declined => false,
+            TurnOutcome.Outdated => !step.IsPinned,
+            _ => true,
+        };
 
-    /// <summary>Returns the outcome of a step's turn after a call.</summary>
-    public static TurnOutcome GetTurnOutcome(Reply<InvocationResult> reply) =>
+    /// <summary>Returns the outcome of a step's turn after a call, and the error that pauses the worker if it recurs.</summary>
+    public static (TurnOutcome Outcome, string? Error) GetTurnOutcome(Reply<InvocationResult> reply, StepState step) =>
         reply switch
         {
-            // The worker will refuse the next steps too, so they should try the other workers first.
-            { Refusal.Code: ErrorCodes.StrangerQuotaExceeded or ErrorCodes.ChannelRefused } => TurnOutcome.Failed,
-            { Refusal.Code: var code } => IsOutdated(code) ? TurnOutcome.Absent : CallQueue.Classify(code) ?? TurnOutcome.Unused,
-            { Value.IsLost: true } => TurnOutcome.Unused,
-            { Value.Ok: true } => TurnOutcome.Served,
-            _ => TurnOutcome.Failed,
+            { Refusal: { } refusal } => (
+                ClassifyError(refusal.Code) == StepOutcome.Failed ? TurnOutcome.Failed : TurnOutcomes.OfRefusal(refusal.Code),
+                refusal.ToErrorText()
+            ),
+            { Value.Ok: true } when step.Step.OutputSchema is not null && StepResult.From(reply, step.Step, step.Cost).End == StepOutcome.Failed => (
+                TurnOutcome.Failed,
+                null
+            ),
+            _ => (TurnOutcomes.OfResult(reply.Value!), reply.Value!.Error),
         };
+
+    /// <summary>Applies the circumstances of a call to its result. Also returns whether the step must not return to the worker.</summary>
+    public static (StepResult Result, bool ExcludesWorker) Judge(StepState step, StepResult result, CallCircumstances call) =>
+        result switch
+        {
+            { End: StepOutcome.Declined } => (result, step.Worker is not null && !MayWait(step, result.Error!.Code)),
+            _ when step.Step.Tries == 1 || step.Question is not null || !result.Cost.IsZero => (result, false),
+            { End: StepOutcome.Failed } or { Error.Code: ErrorCodes.LoopDetected } when call.IsProbe => (result with { End = StepOutcome.Probed }, false),
+
+            // No stranger has the last word on a step while another worker can be asked.
+            { End: StepOutcome.Rejected or StepOutcome.Fatal } when call.IsStranger => (result with { End = StepOutcome.Failed }, true),
+            _ => (result, false),
+        };
+
+    /// <summary>Returns the delay before a step's next call: one second after a probe or its first failure, and twice as long after each further one.</summary>
+    public static TimeSpan GetRetryDelay(StepState step, StepOutcome last) =>
+        last is StepOutcome.Failed or StepOutcome.Probed ? InitialBackoff * Math.Pow(2, last == StepOutcome.Probed ? 1 : step.Failures) : TimeSpan.Zero;
 
     /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
     public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) =>
@@ -106,7 +120,4 @@ internal static class StepRetryPolicy
                 : $"The worker {step.Worker} reported nothing for {TaskLimits.StandstillTimeout.TotalMinutes:0} minutes. "
                     + "Have it report progress, or set the timeoutMs of the step or the task."
         );
-
-    private static bool IsOutdated(string code) =>
-        code is ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired or ErrorCodes.PaymentInsufficient or ErrorCodes.ToolNotFound;
 }

@@ -40,7 +40,16 @@ internal static class TaskEffects
     public sealed record Fund(TaskState Task) : ITaskEffect;
 
     /// <summary>Waits for a worker with a free slot, and passes the result to <see cref="TaskExecution.OnRouted"/>.</summary>
-    public sealed record Route(StepState Step, ImmutableHashSet<ToolId> Excluded) : ITaskEffect;
+    public sealed record Route(StepState Step, ImmutableHashSet<ToolId> Excluded, TimeSpan Delay = default) : ITaskEffect;
+
+    /// <summary>Waits until a stranger's step is slow and another worker is idle, and calls <see cref="TaskExecution.OnBackupRouted"/>.</summary>
+    public sealed record RouteBackup(StepState Step) : ITaskEffect;
+
+    /// <summary>Ends the slower of a step's two calls after a delay. Its worker is paid only if it has answered by then.</summary>
+    public sealed record EndSlowerCall(StepState Call, TimeSpan Delay) : ITaskEffect;
+
+    /// <summary>Gives less work to a worker whose step timed out or lost to its backup.</summary>
+    public sealed record ReportSlow(ToolId Worker) : ITaskEffect;
 
     /// <summary>Selects a replacement for an unreachable worker and passes the result to <see cref="TaskExecution.OnReplacementRouted"/>.</summary>
     /// <param name="Step">The step whose worker is unreachable.</param>
@@ -64,7 +73,7 @@ internal static class TaskEffects
     public sealed record ReportUnresponsive(ToolId Worker) : ITaskEffect;
 
     /// <summary>An action that calls a step's worker and passes the reply to <see cref="TaskExecution.OnToolReplied"/>.</summary>
-    public sealed record CallTool(StepState Step, ToolId Worker) : ITaskEffect;
+    public sealed record CallTool(StepState Step, ToolId Worker, TimeSpan Delay = default) : ITaskEffect;
 
     /// <summary>Ends the call to a step's worker, and passes the late result or the refund to <see cref="TaskExecution.OnCallEnded"/>.</summary>
     public sealed record EndCall(StepState Step, ToolId Worker) : ITaskEffect;

@@ -17,6 +17,7 @@ internal static class TaskEndings
             Workers = result.Workers,
             Blocks = result.Blocks,
             NestedFailures = result.NestedFailures,
+            IsFromBackup = result.IsFromBackup,
         };
         var exceeded = CheckLimits(state, step, ended, isOverdue);
         if (exceeded is not null)
@@ -31,13 +32,17 @@ internal static class TaskEndings
             ? new TaskEffects.Persist([ended, taskEnded]) { StepsToCancel = [.. next.GetRunningSteps()] }
             : new TaskEffects.Persist([ended]);
 
+        var after = next.GetStep(step.Step.Id);
+        var other = after.Status is WorkStatus.Completed or WorkStatus.Failed ? StepBackups.EndOtherCall(after, TaskLimits.SlowerCallGracePeriod) : [];
+
         // The caller ends with either the result or the price.
-        if ((exceeded is not null || result.IsUndeliverable) && step.Worker is { } worker)
+        var call = result.IsFromBackup ? StepBackups.GetCall(step)! : step;
+        if ((exceeded is not null || result.IsUndeliverable) && call.Worker is { } worker)
         {
-            return [new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker), write];
+            return [new TaskEffects.Abandon(step.Step.Id, call.Attempt, worker), .. other, write];
         }
 
-        return [write];
+        return [.. other, write];
     }
 
     /// <summary>Returns the error for a step's result that exceeds a limit of its task, or null.</summary>

@@ -46,7 +46,13 @@ internal static class TaskEvents
 
         /// <summary>The failed steps of the step's nested plan.</summary>
         public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
+
+        /// <summary>Whether the result came from the step's backup.</summary>
+        public bool IsFromBackup { get; init; }
     }
+
+    /// <summary>A second worker was given a slow step. The first answer completes the step.</summary>
+    public sealed record BackupStarted(string StepId, ToolId Worker, string Input, ulong PriceMicro, DateTimeOffset At) : ITaskEvent;
 
     /// <summary>A subtask's open questions changed. The subtask runs the step's nested plan.</summary>
     public sealed record SubtaskAsked(string StepId, int Version, IReadOnlyList<TaskQuestion> Questions, DateTimeOffset At) : ITaskEvent;
@@ -82,6 +88,9 @@ internal enum StepOutcome
     /// <summary>An approval was denied. The step is never retried, and the task cannot be resumed.</summary>
     Denied = 11,
 
-    /// <summary>The worker rejected the step's input. The step is not retried, because each refund would use the caller's allowance.</summary>
+    /// <summary>The worker rejected the step's input. The step is not retried.</summary>
     Rejected = 12,
+
+    /// <summary>The call probed a paused worker, failed and cost nothing. It does not use up one of the step's tries.</summary>
+    Probed = 13,
 }

@@ -312,8 +312,21 @@ internal sealed record TaskExecution(TaskId Id)
             : this;
 
     /// <summary>Handles a worker's reply to an attempt at a step.</summary>
-    public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now) =>
-        FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step, Zero), now) : this;
+    public TaskExecution OnToolReplied(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now, CallCircumstances call = default)
+    {
+        if (attempt == StepBackups.Attempt && ActiveSteps.ContainsKey(stepId))
+        {
+            return OnBackupReplied(State!.GetStep(stepId), reply, now);
+        }
+
+        return FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step, Zero), now, call) : this;
+    }
+
+    /// <summary>Starts the backup of a slow attempt, unless that attempt has ended meanwhile.</summary>
+    public TaskExecution OnBackupRouted(string stepId, int attempt, StepRouted route, DateTimeOffset now) =>
+        route is { Worker: { } worker, Price: { } price } && FindActiveAttempt(stepId, attempt) is { } step && !IsEnding(step)
+            ? Persist(new TaskEvents.BackupStarted(stepId, worker, route.Input, price.MicroUnits, now))
+            : this;
 
     /// <summary>Handles the reply from a subtask that was started to run a step. A subtask replies when it ends or its questions change.</summary>
     public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now)
@@ -441,7 +454,8 @@ internal sealed record TaskExecution(TaskId Id)
             return EndStep(step, failed, now);
         }
 
-        return Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value)).EndStep(step, failed, now);
+        var reported = IsOverdue ? this : Emit(new TaskEffects.ReportSlow(step.Worker!.Value));
+        return reported.Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value)).EndStep(step, failed, now);
     }
 
     /// <summary>Handles the caller's answer. The answer is persisted, forwarded to the subtask that asked, or refused.</summary>
@@ -481,6 +495,7 @@ internal sealed record TaskExecution(TaskId Id)
         {
             _ when write.Events[0] is TaskEvents.Begun => this,
             TaskEvents.SubtaskAsked => this,
+            TaskEvents.BackupStarted backup => CallBackup(State!.GetStep(backup.StepId)),
             TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => OnWorkerReplaced(replaced, started),
             TaskEvents.StepStarted started => OnStepStarted(started),
             TaskEvents.StepEnded ended => OnStepEnded(ended),
@@ -498,6 +513,7 @@ internal sealed record TaskExecution(TaskId Id)
         var next = this;
         foreach (var step in State!.Steps)
         {
+            next = step.Status == WorkStatus.Working ? next : next.EmitAll(StepBackups.EndOtherCall(step, TimeSpan.Zero));
             foreach (var (attempt, worker) in step.Replaced)
             {
                 next = next.Emit(new TaskEffects.Abandon(step.Step.Id, attempt, worker));
@@ -545,7 +561,7 @@ internal sealed record TaskExecution(TaskId Id)
         {
             if (step.Status == WorkStatus.Working && Funding == FundingPhase.Funded)
             {
-                next = next.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step);
+                next = next.Call(step, new ActiveStep { StartedAt = now - age }).Watch(step, age).StartTimeout(step).CallBackup(step).AwaitBackup(step);
             }
             else if (step.IsReady && !IsOverdue)
             {
@@ -566,7 +582,7 @@ internal sealed record TaskExecution(TaskId Id)
 
         var previous = ActiveSteps.GetValueOrDefault(started.StepId) ?? new ActiveStep();
         var active = previous with { Backoff = StepRetryPolicy.InitialBackoff, Progress = null, StartedAt = started.At };
-        return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step);
+        return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step).AwaitBackup(step);
     }
 
     private TaskExecution OnWorkerReplaced(TaskEvents.StepEnded replaced, TaskEvents.StepStarted started)
@@ -579,13 +595,13 @@ internal sealed record TaskExecution(TaskId Id)
     {
         if (!IsOverdue && ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step)
         {
-            return Route(step, active);
+            return Route(step, active, StepRetryPolicy.GetRetryDelay(step, ended.End));
         }
 
         return WithoutActive(ended.StepId);
     }
 
-    private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now)
+    private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now, CallCircumstances call = default)
     {
         var id = step.Step.Id;
         var active = ActiveSteps[step.Step.Id];
@@ -601,17 +617,31 @@ internal sealed record TaskExecution(TaskId Id)
             return ScheduleRetry(id, active);
         }
 
-        if (result.End == StepOutcome.Declined && step.Worker is { } worker && !StepRetryPolicy.MayWait(step, result.Error!.Code))
-        {
-            return WithActive(id, active with { Declined = active.Declined.Add(worker) }).EndStep(step, result, now);
-        }
-
-        return EndStep(step, result, now);
+        var (judged, excludesWorker) = StepRetryPolicy.Judge(step, result, call);
+        return (excludesWorker ? WithActive(id, active with { Declined = active.Declined.Add(step.Worker!.Value) }) : this).EndStep(step, judged, now);
     }
+
+    // A backup's failure never affects its step.
+    private TaskExecution OnBackupReplied(StepState step, Reply<InvocationResult> reply, DateTimeOffset now) =>
+        StepResult.From(reply, step.Step, Zero) switch
+        {
+            _ when step.Backup is null => this,
+            { End: StepOutcome.Done } done => Emit(new TaskEffects.ReportSlow(step.Worker!.Value)).EndStep(step, done with { IsFromBackup = true }, now),
+            { End: StepOutcome.Declined } when step.Status == WorkStatus.Working => AwaitBackup(step with { Backup = null }),
+            { End: null } => CallBackup(step, TaskLimits.MinBackupDelay),
+            _ => this,
+        };
+
+    private TaskExecution AwaitBackup(StepState step) =>
+        step.Backup is null && StepBackups.IsAllowed(State!.Begun.Request, step) ? Emit(new TaskEffects.RouteBackup(step)) : this;
+
+    private TaskExecution CallBackup(StepState step, TimeSpan delay = default) =>
+        StepBackups.GetCall(step) is { Worker: { } worker } call ? Emit(new TaskEffects.CallTool(call, worker, delay)) : this;
 
     private TaskExecution EndStep(StepState step, StepResult result, DateTimeOffset now) => EmitAll(TaskEndings.EndStep(State!, step, result, IsOverdue, now));
 
-    private TaskExecution Route(StepState step, ActiveStep active) => WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined));
+    private TaskExecution Route(StepState step, ActiveStep active, TimeSpan delay = default) =>
+        WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined, delay));
 
     private TaskExecution Call(StepState step, ActiveStep active) =>
         WithActive(step.Step.Id, active).Emit(step.Worker is { } worker ? new TaskEffects.CallTool(step, worker) : new TaskEffects.RunSubtask(step));

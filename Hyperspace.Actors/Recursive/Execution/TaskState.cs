@@ -39,6 +39,15 @@ internal sealed record StepState(
     /// <summary>The workers that failed this step and are avoided on retries.</summary>
     public ImmutableHashSet<ToolId> FailedWorkers { get; init; } = [];
 
+    /// <summary>The start of the step's first call that failed, or null.</summary>
+    public DateTimeOffset? FirstFailedAt { get; init; }
+
+    /// <summary>The step's backup, unless it has answered first. See <see cref="StepBackups"/>.</summary>
+    public TaskEvents.BackupStarted? Backup { get; init; }
+
+    /// <summary>The step as it was when its backup answered first, or null.</summary>
+    public StepState? OutrunCall { get; init; }
+
     /// <summary>The attempts whose worker was replaced.</summary>
     public ImmutableList<(int Attempt, ToolId Worker)> Replaced { get; init; } = [];
 
@@ -84,7 +93,7 @@ internal sealed record StepState(
     /// <summary>The number of calls that carried an answer, across all attempts.</summary>
     public int AnswerCalls { get; init; }
 
-    /// <summary>The number of other calls that a worker declined without running them.</summary>
+    /// <summary>The number of other calls that a worker declined without running them, or that were failed probes.</summary>
     public int DeclinedCalls { get; init; }
 
     /// <summary>The latest questions of the subtask that is running, or null if it has not asked.</summary>
@@ -229,7 +238,10 @@ internal sealed record TaskState
             (null, TaskEvents.Begun begun) => Create(begun),
             (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {evt.GetType().Name}."),
             (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step => ApplyStepStarted(step, StepText.Unpack(state, started))),
-            (_, TaskEvents.StepEnded ended) => state.UpdateStep(ended.StepId, step => ApplyStepEnded(step, ended)).ReleaseDependents(ended),
+            (_, TaskEvents.StepEnded ended) => state
+                .UpdateStep(ended.StepId, step => ApplyStepEnded(ended.IsFromBackup ? StepBackups.Promote(step, ended.At) : step, ended))
+                .ReleaseDependents(ended),
+            (_, TaskEvents.BackupStarted backup) => state.UpdateStep(backup.StepId, step => StepBackups.Start(step, backup)),
             (_, TaskEvents.SubtaskAsked asked) => state.UpdateStep(asked.StepId, step => step with { SubtaskQuestions = asked }),
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
             (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent, MayBeRefunded = settled.MayBeRefunded },
@@ -354,7 +366,7 @@ internal sealed record TaskState
         }
 
         var attempt = last with { Cost = last.Cost + ended.Cost, EndedAt = isOpen ? null : ended.At, Error = isOpen ? null : ended.Error?.ToErrorText() };
-        return step.History.SetItem(step.History.Count - 1, (attempt, !isOpen && ended.End == StepOutcome.Declined));
+        return step.History.SetItem(step.History.Count - 1, (attempt, !isOpen && ended.End is StepOutcome.Declined or StepOutcome.Probed));
     }
 
     private static StepState ApplyStepStarted(StepState step, TaskEvents.StepStarted started) =>
@@ -371,7 +383,14 @@ internal sealed record TaskState
             PriceMicro = started.PriceMicro,
         };
 
-    private static int CountDeclined(StepState step, TaskEvents.StepEnded ended) => ended.End == StepOutcome.Declined && step.Question is null ? 1 : 0;
+    private static int CountDeclined(StepState step, TaskEvents.StepEnded ended) =>
+        ended.End is StepOutcome.Declined or StepOutcome.Probed && step.Question is null ? 1 : 0;
+
+    private static DateTimeOffset? GetFirstFailure(StepState step, TaskEvents.StepEnded ended)
+    {
+        var hasFailed = ended is { End: StepOutcome.Failed or StepOutcome.Probed } or { Error.Code: ErrorCodes.BridgeFailed };
+        return step.FirstFailedAt ?? (hasFailed && step.History is [.., var last] ? last.Attempt.StartedAt : null);
+    }
 
     private static StepState ApplyStepEnded(StepState step, TaskEvents.StepEnded ended)
     {
@@ -383,7 +402,7 @@ internal sealed record TaskState
         var questionCount = step.QuestionCount + (isAsked ? 1 : 0);
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
         var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
-        var hasWorkerFailed = ended.End is StepOutcome.Failed or StepOutcome.Replaced or StepOutcome.Rejected;
+        var hasWorkerFailed = ended.End is StepOutcome.Failed or StepOutcome.Probed or StepOutcome.Replaced or StepOutcome.Rejected;
         var hasTried = step.Worker is not null && (hasWorkerFailed || ended.End == StepOutcome.Done);
         return step with
         {
@@ -394,6 +413,7 @@ internal sealed record TaskState
                 _ => isExhausted ? WorkStatus.Failed : WorkStatus.Waiting,
             },
             Failures = failures,
+            FirstFailedAt = GetFirstFailure(step, ended),
             DeclinedCalls = step.DeclinedCalls + CountDeclined(step, ended),
             Output = isAsked ? null : ended.Output,
             Text = ended.Text,

@@ -54,6 +54,9 @@ internal sealed class TaskNetwork(
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => identity.PeerId;
 
+    /// <inheritdoc cref="ITrust.GetRating"/>
+    public double GetRating(string peerId) => trust.GetRating(peerId);
+
     /// <summary>Registers the RPC handlers for bids, heartbeats and cancellations.</summary>
     public void RegisterHandlers()
     {

@@ -19,6 +19,22 @@ internal static class WorkerRanking
     // One answer that is rated 0 puts a worker behind an untried one, and ten ratings tolerate a difference of 0.2.
     private const double RatingMargin = 0.65;
 
+    private const double GoodScore = 0.7;
+    private const double MinProvingRatings = 2.5;
+
+    // An unrated worker's reputation is only approximately neutral.
+    private const double ReputationMargin = 0.02;
+
+    /// <summary>Returns whether about three or more ratings show that a worker is good.</summary>
+    public static bool IsWellRated((double Sum, double Count) ratings) => ratings.Count >= MinProvingRatings && ratings.Sum / ratings.Count >= GoodScore;
+
+    /// <summary>Returns the lower median of some workers' prices in micro-units, or null if all are free. A free worker says nothing about prices.</summary>
+    public static ulong? GetUsualPrice(IEnumerable<DiscoveredTool> workers)
+    {
+        var prices = workers.Select(worker => worker.Definition.Price.MicroUnits).Where(price => price > 0).Order().ToList();
+        return prices.Count == 0 ? null : prices[(prices.Count - 1) / 2];
+    }
+
     /// <summary>Returns the workers whose ratings do not show that another is better. Errors say nothing about quality, and do not count.</summary>
     /// <param name="workers">The candidates, at least one.</param>
     /// <param name="weigh">Returns the sum of the recent ratings of a worker's answers, and their number.</param>
@@ -35,8 +51,8 @@ internal static class WorkerRanking
         ];
     }
 
-    /// <summary>Returns whether other callers have already tried a stranger, with poor results.</summary>
-    public static bool HasPoorReputation(DiscoveredTool worker) => !worker.IsTrusted && worker.Reputation < MinReputationFilter.Unknown;
+    /// <summary>Returns whether a reputation is worse than that of a newcomer.</summary>
+    public static bool IsPoor(double reputation) => reputation < MinReputationFilter.Unknown - ReputationMargin;
 
     /// <summary>Returns the worker for the next step.</summary>
     /// <param name="workers">The candidates, at least one.</param>
@@ -53,7 +69,7 @@ internal static class WorkerRanking
             let scores = weigh(worker)
             let mean = (scores.Sum + (priorWeight * worker.Reputation)) / (scores.Count + priorWeight)
             let jitter = scores.Count > 0 ? Jitter * (random.NextDouble() - 0.5) : 0
-            let isKnownBad = scores.Count == 0 && HasPoorReputation(worker)
+            let isKnownBad = scores.Count == 0 && !worker.IsTrusted && IsPoor(worker.Reputation)
             let bound = isKnownBad ? mean : mean + ((1 + jitter) * optimism / Math.Sqrt(scores.Count + 1))
             orderby Math.Min(1, bound) descending, worker.Definition.Price.MicroUnits, mean descending
             select worker

@@ -34,11 +34,17 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
     /// <summary>The worker that the task's conversation must stay with, or null.</summary>
     public ToolId? Only { get; init; }
 
+    /// <summary>The step's part of a budget that the caller set for its task, in micro-units. Such a budget also approves an unusual price.</summary>
+    public ulong OwnBudgetMicro { get; init; }
+
+    /// <inheritdoc cref="QueuedWork.IsBackup"/>
+    public bool IsBackup { get; init; }
+
     public bool CanAfford(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(MaxPrice));
 }
 
 /// <summary>Finds and ranks the workers for a step, busy or not. A waiting line repeats the search of its first step. This type is not thread-safe.</summary>
-internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, Predicate<ToolId> wasTried, WorkerQuery query)
+internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, RecentSteps recent, CallQueue queue, WorkerQuery query)
 {
     private const int MaxCandidates = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
@@ -49,6 +55,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     private bool _hasOffered;
     private bool _hasFoundWorkers;
     private bool? _isPriceBinding;
+    private ulong? _approvedPriceMicro;
     private string? _kind;
 
     /// <summary>
@@ -65,6 +72,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             query.Only,
             Scope.ToKey(),
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
+            _approvedPriceMicro,
             Join(query.Excluded),
             Join(query.Step.FailedWorkers)
         );
@@ -82,6 +90,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     public bool HasOnlyStrangers =>
         query.Only is null && (Request.Audience is null || Step.Kind == StepKind.Tool) && _listed.Count > 0 && !_listed.Any(MayReceive);
 
+    /// <summary>Whether the last search found only workers that cost far more than those that have just left.</summary>
+    public bool HasOnlyOverpriced { get; private set; }
+
     private PlanStep Step => query.Step.Step;
     private TaskRequest Request => query.Request;
     private ProjectScope Scope => Request.Scope with { TokenId = Request.TokenId };
@@ -97,6 +108,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
         await OfferAsync().ConfigureAwait(false);
         var allowed = Allowed;
+
+        // Budgets that approve the same workers share a line.
+        _approvedPriceMicro ??= allowed.Count == 0 ? query.OwnBudgetMicro : allowed.Max(tool => GetPrice(tool) <= query.OwnBudgetMicro ? GetPrice(tool) : 0);
         _isPriceBinding ??= allowed.Count == 0 || !allowed.TrueForAll(query.CanAfford);
         var usable = allowed.FindAll(IsUsable);
         if (usable.Count == 0)
@@ -107,7 +121,16 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
         _hasFoundWorkers = true;
         await services.Outcomes.WaitAsync().ConfigureAwait(false);
-        return Rank(usable);
+        var favorites = FindFavorites(usable);
+        var ofKind = usable.FindAll(IsOfKind);
+        var fairlyPriced = ofKind.Count == 0 ? [] : await RemoveOverpricedAsync(ofKind).ConfigureAwait(false);
+        HasOnlyOverpriced = fairlyPriced.Count == 0 && ofKind.Count > 0;
+        if (HasOnlyOverpriced && query.Excluded.Count > 0)
+        {
+            return ExplainUnusable(allowed);
+        }
+
+        return fairlyPriced.Count == 0 ? [] : Rank(fairlyPriced, favorites);
     }
 
     /// <summary>Returns whether a worker is in the task's audience. A tool's name never selects a stranger.</summary>
@@ -137,12 +160,15 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             }
         );
 
+    private static ulong GetPrice(DiscoveredTool tool) => tool.Definition.Price.MicroUnits;
+
     private static string Join(IEnumerable<ToolId> workers) => string.Join(' ', workers.Select(worker => worker.Value).Order(StringComparer.Ordinal));
 
     private static List<DiscoveredTool> Prefer(List<DiscoveredTool> workers, Predicate<DiscoveredTool> condition) =>
         workers.FindAll(condition) is { Count: > 0 } preferred ? preferred : workers;
 
-    private bool IsUsable(DiscoveredTool tool) => (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id);
+    private bool IsUsable(DiscoveredTool tool) =>
+        (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id) && (!query.IsBackup || recent.HasAnswered(tool.Id));
 
     private async Task<Refusal?> DiscoverAsync()
     {
@@ -172,19 +198,17 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         var known = Allowed;
         var isRepeat = _isPriceBinding is not null;
         var isWanted = known.Exists(IsUsable) ? isRepeat && !_hasOffered : isRepeat || known.Count > 0;
-        if (isPublic && isWanted)
+        if (isPublic && isWanted && !query.IsBackup)
         {
             _hasOffered = true;
             _bidders = await network.OfferAsync(Step.Work, query.MaxPrice, known.Count).ConfigureAwait(false);
         }
     }
 
-    private List<QueueCandidate> Rank(List<DiscoveredTool> usable)
+    private List<DiscoveredTool> FindFavorites(List<DiscoveredTool> usable)
     {
-        var untried = Prefer(usable, tool => !query.Step.FailedWorkers.Contains(tool.Id));
-
         // Trust comes first, so that a slow response of a trusted worker does not send the step to a stranger.
-        var favorites = Prefer(Prefer(untried, IsTrusted), IsResponsive);
+        var favorites = Prefer(Prefer(Prefer(usable, IsUntried), IsTrusted), IsResponsive);
 
         // Without a task type, the description selects the kind of worker, and the outcomes select among the workers of that kind.
         if (Step.Work.Length == 0 && new DiscoveredToolRanker(Request.Input, []).Rank(favorites) is [var match, ..])
@@ -192,29 +216,100 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             _kind ??= match.Definition.Name;
         }
 
-        var ofKind = usable.FindAll(IsOfKind);
-        if (ofKind.Count == 0)
+        return favorites;
+    }
+
+    // A low price counts only if its worker may deliver. Otherwise a free identity could exclude all honest workers.
+    private async Task<List<DiscoveredTool>> RemoveOverpricedAsync(List<DiscoveredTool> workers)
+    {
+        var proven = recent.ListRecentWorkers(workers[0].Definition.Name).Where(tool => MayReceive(tool) && !query.Excluded.Contains(tool.Id));
+        var market = workers.Concat(proven).DistinctBy(tool => tool.Id).ToList();
+        var lowest = market.Select(GetPrice).Where(price => price > 0).DefaultIfEmpty().Min();
+        if (workers.TrueForAll(tool => IsFair(tool, lowest)))
         {
-            return [];
+            return workers;
         }
 
-        var first = WorkerRanking.Choose(Prefer(ofKind, favorites.Contains), tool => Weigh(tool, countsErrors: true), random);
-        var present = Prefer(Prefer(ofKind, untried.Contains), tool => tool == first || (IsResponsive(tool) && !IsKnownBad(tool)));
-        var contenders = WorkerRanking.FindContenders(present, tool => Weigh(tool, countsErrors: false));
-        var ordered = ofKind.OrderBy(tool => (tool != first, !IsTrusted(tool), tool.Definition.Price.MicroUnits, -tool.Reputation));
-        return [.. ordered.Select(tool => new WorkerCandidate(tool, GetPreference(tool)))];
-
-        Preference GetPreference(DiscoveredTool tool)
+        var credible = new List<DiscoveredTool>();
+        foreach (var tool in FindContenders(market))
         {
-            if (!contenders.Contains(tool))
+            var health = await queue.GetHealthAsync(new(tool.PeerId, tool.Definition.Name)).ConfigureAwait(false);
+            if ((!health.IsFailing && !query.Step.FailedWorkers.Contains(tool.Id) && IsResponsive(tool)) || proven.Any(other => other.Id == tool.Id))
             {
-                return Preference.Standby;
+                credible.Add(tool);
+            }
+        }
+
+        var usual = WorkerRanking.GetUsualPrice(credible.Where(IsTrusted)) ?? WorkerRanking.GetUsualPrice(credible);
+        return usual is { } price ? workers.FindAll(tool => IsFair(tool, price)) : workers;
+
+        bool IsFair(DiscoveredTool tool, ulong usualPrice) =>
+            GetPrice(tool) <= (decimal)usualPrice * TaskLimits.MaxPriceRatio || GetPrice(tool) <= _approvedPriceMicro;
+    }
+
+    /// <summary>Returns the workers that get a full share: those that could be the best, without the unrated strangers if another is well rated.</summary>
+    private List<DiscoveredTool> FindContenders(List<DiscoveredTool> workers)
+    {
+        var contenders = WorkerRanking.FindContenders(Prefer(workers, tool => !IsKnownBad(tool)), GetRatings);
+        return contenders.Exists(tool => WorkerRanking.IsWellRated(GetRatings(tool)))
+            ? contenders.FindAll(tool => IsTrusted(tool) || GetRatings(tool).Count > 0)
+            : contenders;
+    }
+
+    private List<QueueCandidate> Rank(List<DiscoveredTool> workers, List<DiscoveredTool> favorites)
+    {
+        var contenders = FindContenders(Prefer(workers, IsResponsive));
+        var untried = Prefer(contenders, IsUntried);
+        var first = WorkerRanking.Choose(Prefer(untried, favorites.Contains), tool => Weigh(tool, countsErrors: true), random);
+        var promising = workers.FindAll(tool => !contenders.Contains(tool) && IsPromising(tool));
+
+        // Without siblings at other workers, a cheap stranger could hold a whole job unnoticed.
+        var overflowShare = IsTrusted(first) || recent.HasAnswered(first.Id) ? 0 : 2 * TaskLimits.UnprovenShare / contenders.Count;
+        return [.. workers.OrderBy(tool => (tool != first, !IsTrusted(tool), GetPrice(tool), -tool.Reputation)).Select(ToCandidate)];
+
+        WorkerCandidate ToCandidate(DiscoveredTool tool)
+        {
+            if (untried.Contains(tool))
+            {
+                var isEqual = IsTrusted(tool) == IsTrusted(first) && GetPrice(tool) <= GetPrice(first);
+                return isEqual ? new(tool, Preference.Preferred) : new(tool, Preference.Overflow) { TrialShare = overflowShare };
             }
 
-            var isEqual = IsTrusted(tool) == IsTrusted(first) && tool.Definition.Price.MicroUnits <= first.Definition.Price.MicroUnits;
-            return isEqual ? Preference.Preferred : Preference.Overflow;
+            if (contenders.Contains(tool) || !IsResponsive(tool))
+            {
+                return new(tool, Preference.Standby);
+            }
+
+            var (sum, count) = GetRatings(tool);
+            var share = promising.Contains(tool)
+                ? TaskLimits.UnprovenShare / promising.Count
+                : TaskLimits.LaggingShare / (workers.Count - contenders.Count - promising.Count);
+            return new(tool, IsKnownBad(tool) || sum < count / 2 ? Preference.LastResort : Preference.Standby)
+            {
+                TrialShare = query.Step.FailedWorkers.IsEmpty ? share : 0,
+            };
         }
     }
+
+    // A retry avoids its failed workers, but does not wait long for a stranger that has never answered.
+    private bool IsUntried(DiscoveredTool tool) =>
+        !query.Step.FailedWorkers.Contains(tool.Id)
+        && (
+            query.Step.FailedWorkers.IsEmpty
+            || IsTrusted(tool)
+            || recent.HasAnswered(tool.Id)
+            || services.Time.GetElapsedTime(query.ReadyAt) < TaskLimits.MinBackupDelay
+        );
+
+    // A worker whose latest rating is well above its average may have been repaired.
+    private bool IsPromising(DiscoveredTool tool)
+    {
+        var (sum, count) = GetRatings(tool);
+        var own = services.Outcomes.Find(OutcomeKind.Worker, tool.Id.Value).Where(history => history.Reporter == services.Outcomes.Self);
+        return count == 0 ? !IsKnownBad(tool) : own.SelectMany(history => history.Judgements.Take(1)).Any(latest => latest.Score > (1 + (sum / count)) / 2);
+    }
+
+    private (double Sum, double Count) GetRatings(DiscoveredTool tool) => Weigh(tool, countsErrors: false);
 
     private bool IsOfKind(DiscoveredTool tool) => _kind is null || tool.Definition.Name == _kind;
 
@@ -222,8 +317,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     private bool IsResponsive(DiscoveredTool tool) => !network.IsUnresponsive(tool.PeerId);
 
-    // A crash during this peer's own job also lowers a reputation, and must not exclude the worker from the rest of the job.
-    private bool IsKnownBad(DiscoveredTool tool) => !wasTried(tool.Id) && WorkerRanking.HasPoorReputation(tool) && Weigh(tool, countsErrors: true).Count == 0;
+    // Only ratings count, because a crash also lowers a reputation, and must not exclude a worker that has recovered.
+    private bool IsKnownBad(DiscoveredTool tool) => !tool.IsTrusted && WorkerRanking.IsPoor(network.GetRating(tool.PeerId)) && GetRatings(tool).Count == 0;
 
     private (double Sum, double Count) Weigh(DiscoveredTool tool, bool countsErrors) =>
         services.Outcomes.Weigh(OutcomeKind.Worker, tool.Id.Value, tool.PeerId, countsErrors);

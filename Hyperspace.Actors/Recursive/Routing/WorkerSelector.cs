@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -24,7 +24,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <summary>The tag that marks a tool as a worker.</summary>
     public const string AgentTag = WorkerTags.Agent;
 
-    private readonly ConcurrentDictionary<ToolId, bool> _tried = new();
+    private readonly RecentSteps _recent = new(services.Time);
 
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => network.LocalPeerId;
@@ -43,7 +43,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     {
         while (true)
         {
-            var search = new WorkerSearch(services, network, random, _tried.ContainsKey, query);
+            var search = new WorkerSearch(services, network, random, _recent, getQueue(), query);
             var found = await search.RunAsync().ConfigureAwait(false);
             if (found.IsRefused)
             {
@@ -51,25 +51,25 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             }
 
             var hasWorkers = true;
-            var work = CreateWork(task, query, search.Line, found.Value, search, reason =>
+            var work = CreateWork(task, query, search.Line, found.Value, search, (reason, error) =>
             {
                 hasWorkers = reason != WaitReason.NoProvider;
-                onWaiting(hasWorkers ? Describe(reason) : DescribeNoWorker(search));
+                onWaiting(hasWorkers ? Describe(reason, error) : DescribeNoWorker(search));
             });
             var entered = await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
             if (entered.Value is not { Provider: WorkerCandidate { Tool: var worker } } turn)
             {
+                if (entered.Refusal == CallQueue.Absent && query is { Excluded.Count: > 0, Step.Error: { } verdict })
+                {
+                    return verdict;
+                }
+
                 return (entered.Refusal == CallQueue.Standstill || entered.Refusal == CallQueue.Absent) && !hasWorkers ? search.ExplainNoWorker() : entered;
             }
 
             // Prices and members can change during a wait.
             if (query.CanAfford(worker) && search.MayReceive(worker))
             {
-                if (_tried.TryAdd(worker.Id, true) && _tried.Count > QueueLimits.MaxRememberedTargets)
-                {
-                    _tried.Clear();
-                }
-
                 return turn;
             }
 
@@ -86,7 +86,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         }
 
         var target = new SlotTarget(provider.ToString(), name);
-        var work = CreateWork(task, query, target, [new QueueCandidate(target)], search: null, reason => onWaiting(Describe(reason)));
+        var work = CreateWork(task, query, target, [new QueueCandidate(target)], search: null, (reason, error) => onWaiting(Describe(reason, error)));
         return await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
     }
 
@@ -100,6 +100,23 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
 
         var work = new QueuedWork(worker, job: "", [new QueueCandidate(new SlotTarget(provider.ToString(), name))]) { IsRunning = true };
         return (await getQueue().EnterAsync(work, CancellationToken.None).ConfigureAwait(false)).Value;
+    }
+
+    /// <inheritdoc cref="RecentSteps.Begin"/>
+    public Action<bool>? BeginCall(TaskEvents.Begun task, QueueTurn? turn) =>
+        turn?.Provider is WorkerCandidate worker ? _recent.Begin(GetJob(task.Id, task.Request), worker.Tool) : null;
+
+    /// <inheritdoc cref="RecentSteps.IsSlow"/>
+    public bool IsSlow(TaskEvents.Begun task, StepState step, TimeSpan age) =>
+        _recent.IsSlow(GetJob(task.Id, task.Request), GetToolName(step.Step.Work), step.Worker!.Value, age);
+
+    /// <inheritdoc cref="CallQueue.OnSlow"/>
+    public void ReportSlow(ToolId worker)
+    {
+        if (ToolDefinitionValidation.ParseId(worker) is var (provider, name))
+        {
+            getQueue().OnSlow(new(provider.ToString(), name));
+        }
     }
 
     /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
@@ -116,31 +133,51 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     }
 
     // A plan is a job, and so are the single tasks of one session.
-    private static QueuedWork CreateWork(
+    private static string GetJob(TaskId task, TaskRequest request) => request.Plan is null ? request.SessionId?.Value ?? request.TokenId ?? "" : task.Value;
+
+    private QueuedWork CreateWork(
         TaskId task,
         WorkerQuery query,
         object line,
         IReadOnlyList<QueueCandidate> workers,
         WorkerSearch? search,
-        Action<WaitReason> onWaiting
+        Action<WaitReason, string?> onWaiting
     ) =>
-        new(line, query.Request.Plan is null ? query.Request.SessionId?.Value ?? query.Request.TokenId ?? "" : task.Value, workers)
+        new(line, GetJob(task, query.Request), workers)
         {
             Depth = query.Request.Lineage.Path.Count,
             Order = query.ReadyAt,
             IsRepeat = query.Step.Attempt > 0,
+            IsDurable = true,
+            IsBackup = query.IsBackup,
+            RunsOnce = query.Step.Step.Tries == 1,
+            FailedAgo = services.Time.GetUtcNow() - query.Step.FirstFailedAt,
+            Owner = (query.Request.Scope.Audience, query.Request.Scope.Tenant),
 
             // A stranger's tool that is named without its ID is a mistake in the plan, unless a trusted provider is restarting.
-            AbsenceTimeout = query.Step.Step.Kind == StepKind.Tool && search is { HasOnlyStrangers: true } ? QueueLimits.RestartTimeout : null,
+            // A second opinion on a rejected step is not worth a longer wait either.
+            AbsenceTimeout =
+                (query.Step.Step.Kind == StepKind.Tool && search is { HasOnlyStrangers: true }) || query.Excluded.Overlaps(query.Step.FailedWorkers)
+                    ? QueueLimits.RestartTimeout
+                    : null,
             EndsAtStandstill = !query.Request.HasDeadline,
             SearchAsync = search is null ? null : search.RunAsync,
             OnWaiting = onWaiting,
         };
 
-    private static string Describe(WaitReason reason) => reason == WaitReason.Busy ? "waiting for a free worker" : "waiting for a worker that is offline";
+    private static string Describe(WaitReason reason, string? error) =>
+        reason switch
+        {
+            WaitReason.Busy => "waiting for a free worker",
+            WaitReason.Failing => $"waiting for a worker that keeps failing: {error}",
+            _ => "waiting for a worker that is offline",
+        };
 
     private static string DescribeNoWorker(WorkerSearch search) =>
-        search.HasOnlyStrangers
-            ? $"no trusted worker is known for {search.Subject}; strangers need the audience 'public' or a full ID"
-            : $"no worker is known for {search.Subject}";
+        search switch
+        {
+            { HasOnlyStrangers: true } => $"no trusted worker is known for {search.Subject}; strangers need the audience 'public' or a full ID",
+            { HasOnlyOverpriced: true } => "waiting for a worker at the usual price; a budget for the task allows a higher one",
+            _ => $"no worker is known for {search.Subject}",
+        };
 }

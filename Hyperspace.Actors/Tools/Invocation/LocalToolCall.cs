@@ -104,7 +104,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
                         runner.RunAsync(tool.Definition, configuration, json, call, limit)
                     )
                     .ConfigureAwait(false);
-                return await CommitAsync(run, free).ConfigureAwait(false);
+                return run.IsUnsent ? await DeferUnrunAsync(run).ConfigureAwait(false) : await CommitAsync(run, free).ConfigureAwait(false);
             }
 
             await foreach (var token in runner.StreamAsync(tool.Definition, configuration, parameters, call, limit).ConfigureAwait(false))

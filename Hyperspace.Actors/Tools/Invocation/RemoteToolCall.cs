@@ -45,7 +45,6 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         ErrorCodes.PriceChanged,
         ErrorCodes.PeerUnreachable,
         ErrorCodes.BridgeFailed,
-        ErrorCodes.RefundLimitReached,
     ];
 
     private static readonly Refusal LostTrust = new(
@@ -54,6 +53,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     );
 
     private Offer? _challenge;
+    private (ToolDefinition? Tool, Offer? Offer) _lastOffer;
     private bool _expectsRefunds;
     private bool _isListed;
     private bool _wasTrusted;
@@ -76,6 +76,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         while (true)
         {
             var (tool, offer) = await FindOfferAsync().ConfigureAwait(false);
+            _lastOffer = (tool, offer);
             var price = offer?.Price ?? new ToolPrice(Amount.Zero(tool?.Price.Currency ?? Currency.Usdc));
             if (price == lastPrice && Declined is { Code: ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient })
             {
@@ -87,6 +88,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Declined = null;
             _challenge = null;
             _settlement = null;
+            _receipt = null;
             if (await AdmitAsync(tool, price).ConfigureAwait(false) is { } rejected)
             {
                 return await Reservation.RejectAsync(rejected).ConfigureAwait(false);
@@ -216,7 +218,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     /// <summary>Records a provider's refusal, which may mean that its cached record is outdated.</summary>
     protected Refusal Decline(ToolRefused refused)
     {
-        if (CallQueue.Classify(refused.Code) is null)
+        if (TurnOutcomes.OfDeferral(refused.Code) is null)
         {
             Services.Store.Remove(provider);
         }
@@ -228,7 +230,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
     /// <summary>Returns whether waiting can help a call that neither ran nor paid. A peer that never offered the tool is not restarting.</summary>
     protected bool CanWait(Purchase purchase, Refusal error) =>
-        CallQueue.Classify(error.Code) is not null
+        TurnOutcomes.OfDeferral(error.Code) is not null
         && !purchase.IsCapped
         && (Declined is not null || ((error.IsUnsent || purchase.IsInterrupted) && (_isListed || Services.WasQuoted(Command.ToolId))));
 
@@ -275,7 +277,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             return (tool, new Offer(ToolPrice.From(tool), terms, binding));
         }
 
-        return (tool, null);
+        // A provider does not list a tool whose server is down, and a waiting call must not ask for its price each time.
+        return tool is null && (Declined is null || TurnOutcomes.OfDeferral(Declined.Code) is not null) ? _lastOffer : (tool, null);
     }
 
     private Refusal? ValidateCall(ToolDefinition? tool, ToolPrice price)
@@ -341,9 +344,14 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var outcome = answer?.Outcome;
+        if (outcome is { Ok: false, NotRun: true } && (await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false) ?? payment) is { Cost.IsZero: true })
+        {
+            return await DeferUnrunAsync(ToolRunResult.FromOutcome(outcome)).ConfigureAwait(false);
+        }
+
         if (outcome is not null)
         {
-            EndTurn(TurnOutcome.Served);
+            EndTurn(TurnOutcomes.OfRun(outcome.Ok, outcome.Rejected), Truncation.ToLength(outcome.Error, MaxRefusalLength));
         }
         else if (purchase.IsSellerLost)
         {
@@ -476,7 +484,6 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
-            HasAlternative = Command.Waiting == CallWaiting.WhileBusy,
             ResultTag = ResultTag,
             MaxFileBytes = Services.Files.Store.MaxBytes,
             WantsProgress = OnProgress is not null,

@@ -202,7 +202,8 @@ internal abstract class ToolCall : IDisposable
         {
             IsRepeat = _lastDeferral is not null,
             AbsenceTimeout = Command.Waiting == CallWaiting.WhileBusy ? TimeSpan.Zero : QueueLimits.RestartTimeout,
-            OnWaiting = current => reason = current,
+            Owner = (Command.Scope.Audience, Command.Scope.Tenant),
+            OnWaiting = (current, _) => reason = current,
         };
         var entered = await Services.Queue.EnterAsync(work, Deadline).ConfigureAwait(false);
         Turn = entered.Value;
@@ -212,15 +213,24 @@ internal abstract class ToolCall : IDisposable
     /// <summary>Ends the turn of a try that neither ran nor paid, because the provider was busy or absent.</summary>
     protected Refusal Defer(Refusal refusal)
     {
-        EndTurn(CallQueue.Classify(refusal.Code)!.Value);
+        EndTurn(TurnOutcomes.OfDeferral(refusal.Code)!.Value);
         IsDeferred = true;
         _lastDeferral = refusal with { IsUnsent = true };
         return _lastDeferral;
     }
 
-    protected void EndTurn(TurnOutcome outcome)
+    /// <summary>Frees the key of an accepted call that did not reach its tool and has cost nothing, so that it can wait or go to another provider.</summary>
+    protected async Task<Refusal> DeferUnrunAsync(ToolRunResult run)
     {
-        Turn?.End(outcome);
+        var deferred = Defer(new(ErrorCodes.PeerUnreachable, $"{ErrorText.Parse(run.Error!).Message} Nothing was run or paid."));
+        await Reservation.WithdrawAsync().ConfigureAwait(false);
+        return deferred;
+    }
+
+    protected void EndTurn(TurnOutcome outcome, string? error = null)
+    {
+        // A call that its caller stopped says nothing about the provider.
+        Turn?.End(outcome == TurnOutcome.Failed && Deadline.IsCancellationRequested ? TurnOutcome.Unused : outcome, error);
         Turn = null;
     }
 
@@ -315,12 +325,11 @@ internal abstract class ToolCall : IDisposable
         var hasTimedOut = ended == CallQueue.Canceled && !Aborted.IsCompleted;
         if (ended == CallQueue.Absent || (hasTimedOut && reason == WaitReason.Absent))
         {
-            return CallQueue.Classify(_lastDeferral?.Code) == TurnOutcome.Absent ? _lastDeferral! : CallQueue.Absent;
+            return TurnOutcomes.OfDeferral(_lastDeferral?.Code) == TurnOutcome.Absent ? _lastDeferral! : CallQueue.Absent;
         }
 
-        return ended == CallQueue.Canceled
-            ? Append(TimedOut(), _lastDeferral?.Message ?? "It was waiting for a free slot, so nothing was run or paid.")
-            : ended;
+        var awaited = reason == WaitReason.Failing ? "a tool that keeps failing" : "a free slot";
+        return ended == CallQueue.Canceled ? Append(TimedOut(), _lastDeferral?.Message ?? $"It was waiting for {awaited}, so nothing was run or paid.") : ended;
     }
 
     private async Task<Reply<InvocationResult>> ExecuteWithFilesAsync()
@@ -357,7 +366,7 @@ internal abstract class ToolCall : IDisposable
                     : await ExecuteAsync().ConfigureAwait(false);
             }
 
-            EndTurn(reply.IsRefused ? TurnOutcome.Unused : TurnOutcome.Served);
+            EndTurn(reply.IsRefused ? TurnOutcome.Unused : TurnOutcomes.OfResult(reply.Value), reply.Value?.Error);
             return reply;
         }
         finally

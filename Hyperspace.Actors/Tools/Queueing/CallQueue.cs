@@ -23,14 +23,15 @@ internal sealed class CallQueue(IActorRef actor)
         $"No provider had a free slot for {QueueLimits.StandstillTimeout.TotalMinutes:0} minutes. Nothing was paid. Add a provider, or try again later."
     );
 
-    /// <summary>Returns the meaning of an error with which work was rejected before it ran or paid, or null if waiting does not help.</summary>
-    public static TurnOutcome? Classify(string? code) =>
-        code switch
-        {
-            ErrorCodes.RateLimited or ErrorCodes.PaymentPending => TurnOutcome.Busy,
-            ErrorCodes.PeerUnreachable or ErrorCodes.BridgeStarting => TurnOutcome.Absent,
-            _ => null,
-        };
+    /// <summary>The refusal for work that would have to wait while this peer stops.</summary>
+    public static readonly Refusal Stopping = new(ErrorCodes.PeerUnreachable, "This peer is stopping. Nothing was run or paid. Try again when it has started.");
+
+    /// <summary>Returns the refusal for work whose providers have kept failing.</summary>
+    public static Refusal Unrecovered(string error) =>
+        new(
+            ErrorCodes.ToolFailed,
+            $"The provider kept failing for {QueueLimits.OutageTimeout.TotalMinutes:0} minutes. Try again later, or add a provider. Last error: {error}"
+        );
 
     /// <summary>Waits until it is the work's turn at one of its providers. The turn lasts until it is ended or the token is canceled.</summary>
     public async Task<Reply<QueueTurn>> EnterAsync(QueuedWork work, CancellationToken cancellationToken)
@@ -52,7 +53,17 @@ internal sealed class CallQueue(IActorRef actor)
         return new QueueTurn(actor, start.Value, canceling);
     }
 
-    /// <summary>Makes the waiting work search again, because a provider may have appeared or left.</summary>
+    /// <summary>Returns the recent behavior of a provider.</summary>
+    public Task<ProviderHealth> GetHealthAsync(SlotTarget target) =>
+        actor.AskAsync<ProviderHealth>(new CallQueueActor.GetHealth(target), QueueLimits.RestartTimeout);
+
+    /// <inheritdoc cref="CallQueueState.OnSlow"/>
+    public void OnSlow(SlotTarget target) => actor.Tell(new CallQueueActor.Slow(target), ActorRefs.NoSender);
+
+    /// <inheritdoc cref="CallQueueState.OnStopping"/>
+    public void OnStopping() => actor.Tell(new CallQueueActor.Stopping(), ActorRefs.NoSender);
+
+    /// <summary>Makes the waiting work search again, because a provider may have appeared, left or been rated.</summary>
     public void OnProvidersChanged() => actor.Tell(new CallQueueActor.ProvidersChanged(), ActorRefs.NoSender);
 }
 
@@ -66,13 +77,18 @@ internal sealed class QueueTurn(IActorRef queue, QueueEffect.Start start, Cancel
     /// <summary>Whether the provider holds a slot for the work.</summary>
     public bool IsGranted => start.IsGranted;
 
+    /// <summary>Whether the provider keeps failing, so that a failure says nothing about the work.</summary>
+    public bool IsProbe => start.IsProbe;
+
     /// <summary>Ends the turn. Only the first call has an effect.</summary>
-    public void End(TurnOutcome outcome)
+    /// <param name="outcome">The outcome.</param>
+    /// <param name="error">The error of a failure. Without one, a failing provider yields to others, but is never paused.</param>
+    public void End(TurnOutcome outcome, string? error = null)
     {
         if (!Interlocked.Exchange(ref _hasEnded, true))
         {
             canceling.Unregister();
-            queue.Tell(new CallQueueActor.Leave(start.Work, outcome), ActorRefs.NoSender);
+            queue.Tell(new CallQueueActor.Leave(start.Work, outcome, error, Provider.Target.Peer), ActorRefs.NoSender);
         }
     }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Google.Protobuf;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
@@ -16,6 +17,7 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
 {
     // A request is queued, finds its program gone and back a few times, and is granted. More frames would only flood the mailbox.
     private const int MaxFrames = 16;
+    private const string StrangerError = $"{ErrorCodes.ToolFailed}: A stranger returned an error.";
     private static readonly TimeSpan FirstFrameTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<QueuedWork, TaskCompletionSource<Reply<QueueEffect.Start>>> _callers = [];
@@ -46,7 +48,10 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
         On<Leave>(leave =>
         {
             _callers.Remove(leave.Work);
-            _state.Leave(leave.Work, leave.Outcome, Now);
+
+            // Waiting work shows the error, and its reader has not chosen to read a stranger's text.
+            var error = leave.Error is null || peer.Directory.IsTrusted(leave.Provider) ? leave.Error : StrangerError;
+            _state.Leave(leave.Work, leave.Outcome, Now, error);
         });
         On<StatusReceived>(received =>
         {
@@ -62,6 +67,9 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
         On<Searched>(searched => _state.OnSearched(searched.Line, searched.Found, Now));
         On<ProvidersChanged>(_ => _state.OnProvidersChanged());
         On<Connected>(connected => _state.OnConnected(connected.Peer, Now));
+        On<Slow>(slow => _state.OnSlow(slow.Target, Now));
+        On<Stopping>(_ => _state.OnStopping());
+        Receive<GetHealth>(get => Sender.Tell(_state.GetHealth(get.Target, Now)));
         On<Wake>(_ => _wakeAt = null);
     }
 
@@ -108,8 +116,8 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
             case QueueEffect.Refuse(var work, var refusal):
                 Reply(work, refusal);
                 break;
-            case QueueEffect.Report(var work, var reason):
-                work.OnWaiting?.Invoke(reason);
+            case QueueEffect.Report(var work, var reason, var error):
+                work.OnWaiting?.Invoke(reason, error);
                 break;
             case QueueEffect.Request request:
                 var stop = new TimedCancellation(FirstFrameTimeout, _peer.Time);
@@ -175,9 +183,17 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
 
     internal sealed record Enter(QueuedWork Work, TaskCompletionSource<Reply<QueueEffect.Start>> Turn) : INoSerializationVerificationNeeded;
 
-    internal sealed record Leave(QueuedWork Work, TurnOutcome Outcome) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+    internal sealed record Leave(QueuedWork Work, TurnOutcome Outcome, string? Error = null, string Provider = "")
+        : INoSerializationVerificationNeeded,
+            IDeadLetterSuppression;
 
     internal sealed record ProvidersChanged : IDeadLetterSuppression;
+
+    internal sealed record GetHealth(SlotTarget Target);
+
+    internal sealed record Slow(SlotTarget Target) : IDeadLetterSuppression;
+
+    internal sealed record Stopping : IDeadLetterSuppression;
 
     private sealed record StatusReceived(QueueEffect.Request Request, SlotStatus Status);
 

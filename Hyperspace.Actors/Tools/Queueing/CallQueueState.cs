@@ -8,13 +8,13 @@ namespace Hyperspace.Actors.Tools.Queueing;
 internal abstract record QueueEffect
 {
     /// <summary>Gives work its turn at a provider.</summary>
-    public sealed record Start(QueuedWork Work, QueueCandidate Candidate, bool IsGranted) : QueueEffect;
+    public sealed record Start(QueuedWork Work, QueueCandidate Candidate, bool IsGranted, bool IsProbe) : QueueEffect;
 
     /// <summary>Ends the wait of work that never ran.</summary>
     public sealed record Refuse(QueuedWork Work, Refusal Refusal) : QueueEffect;
 
     /// <summary>Reports why work is waiting.</summary>
-    public sealed record Report(QueuedWork Work, WaitReason Reason) : QueueEffect;
+    public sealed record Report(QueuedWork Work, WaitReason Reason, string? Error) : QueueEffect;
 
     /// <summary>Opens a slot request.</summary>
     public sealed record Request(long Id, SlotTarget Target) : QueueEffect;
@@ -45,15 +45,17 @@ internal sealed class CallQueueState(string self)
     private static readonly TimeSpan MinSearchInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxSearchInterval = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<(object, int, TimeSpan?, bool), WaitingLine> _lines = [];
+    private readonly Dictionary<object, WaitingLine> _lines = [];
     private readonly Dictionary<QueuedWork, WaitingLine> _waiting = [];
-    private readonly Dictionary<QueuedWork, (TargetState State, bool IsGranted)> _running = [];
+    private readonly Dictionary<QueuedWork, (TargetState State, bool IsGranted, TimeSpan StartedAt)> _running = [];
+    private readonly Dictionary<QueuedWork, TimeSpan> _failedAt = [];
     private readonly Dictionary<SlotTarget, TargetState> _targets = [];
     private readonly Dictionary<string, int> _runningByPeer = [];
     private readonly HashSet<TargetState> _requested = [];
     private readonly List<QueuedWork> _arrived = [];
     private List<QueueEffect> _effects = [];
     private long _sequence;
+    private bool _isStopping;
 
     /// <summary>The time at which <see cref="Advance"/> must be called without an input, or null.</summary>
     public TimeSpan? WakeAt { get; private set; }
@@ -70,7 +72,7 @@ internal sealed class CallQueueState(string self)
         var providers = Resolve(work.Candidates);
         if (work.IsRunning)
         {
-            Start(work, providers[0].Candidate, providers[0].State);
+            Start(work, providers[0].Candidate, providers[0].State, now);
             return;
         }
 
@@ -80,6 +82,11 @@ internal sealed class CallQueueState(string self)
             {
                 state.AssumeIdle(now);
             }
+        }
+
+        if (work.FailedAgo is { } ago)
+        {
+            _failedAt[work] = now - ago;
         }
 
         var line = _lines.GetValueOrDefault(GetKey(work)) ?? new WaitingLine(work, now);
@@ -93,12 +100,25 @@ internal sealed class CallQueueState(string self)
     }
 
     /// <summary>Removes work that is waiting, or ends its turn. Unknown work is ignored.</summary>
-    public void Leave(QueuedWork work, TurnOutcome outcome, TimeSpan now)
+    public void Leave(QueuedWork work, TurnOutcome outcome, TimeSpan now, string? error = null)
     {
+        var hasFailedBefore = _failedAt.Remove(work, out var failedAt);
         if (!_running.Remove(work, out var turn))
         {
             StopWaiting(work);
             return;
+        }
+
+        // Work that keeps failing while other work succeeds is itself the cause.
+        var isBadItem = hasFailedBefore && outcome == TurnOutcome.Failed && turn.State.Breaker.WasHealthySince(failedAt);
+        if (outcome == TurnOutcome.Served)
+        {
+            turn.State.Breaker.OnSucceeded(turn.StartedAt, now);
+        }
+        else if (outcome is TurnOutcome.Failed or TurnOutcome.Broken or TurnOutcome.Rejected or TurnOutcome.Declined && !isBadItem)
+        {
+            var pauses = outcome is TurnOutcome.Failed or TurnOutcome.Broken && error is not null;
+            turn.State.OnFailed(pauses ? new(error!, work.Owner) : null, turn.StartedAt, now);
         }
 
         AddRunning(turn.State, -1);
@@ -108,6 +128,16 @@ internal sealed class CallQueueState(string self)
             _effects.Add(new QueueEffect.Withdraw(turn.State.Withdraw()));
         }
     }
+
+    /// <summary>Records that a provider's step timed out or lost to its backup.</summary>
+    public void OnSlow(SlotTarget target, TimeSpan now) => _targets.GetValueOrDefault(target)?.OnSlow(now);
+
+    /// <summary>Returns the recent behavior of a provider.</summary>
+    public ProviderHealth GetHealth(SlotTarget target, TimeSpan now) =>
+        _targets.GetValueOrDefault(target) is { Breaker.IsOpen: true } state ? new(IsFailing: true, Yields: now < state.YieldsUntil) : default;
+
+    /// <summary>Records that this peer is stopping. Steps other than subtasks then wait for its next start, and calls no longer wait.</summary>
+    public void OnStopping() => _isStopping = true;
 
     /// <summary>Applies a frame of a slot request.</summary>
     public void OnStatus(QueueEffect.Request request, SlotStatus status, TimeSpan now)
@@ -164,12 +194,14 @@ internal sealed class CallQueueState(string self)
     public List<QueueEffect> Advance(TimeSpan now)
     {
         WakeAt = null;
+        _lines.Values.Where(line => line.Error is not null).ToList().ForEach(line => ExpireOutage(line, now));
         while (FindNext(now) is var (line, candidate, state))
         {
-            var work = line.Next();
+            var work = line.Next(isProbe: state.IsPaused);
             StopWaiting(work);
             line.LastTurn = ++_sequence;
-            Start(work, candidate, state);
+            line.Providers.ForEach(provider => provider.State.TrialCredit += provider.Candidate.TrialShare);
+            Start(work, candidate, state, now);
         }
 
         foreach (var line in _lines.Values.ToList())
@@ -186,24 +218,29 @@ internal sealed class CallQueueState(string self)
         return effects;
     }
 
-    private static (object, int, TimeSpan?, bool) GetKey(QueuedWork work) => (work.Line, work.Depth, work.AbsenceTimeout, work.EndsAtStandstill);
+    private static object GetKey(QueuedWork work) =>
+        (work.Line, work.Depth, work.AbsenceTimeout, work.EndsAtStandstill, work.RunsOnce, work.IsBackup, work.IsDurable);
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
-    private void Start(QueuedWork work, QueueCandidate candidate, TargetState state)
+    private static Preference GetRank(QueueCandidate candidate, TargetState state) =>
+        state.Breaker.IsOpen && candidate.Preference < Preference.Failing ? Preference.Failing : candidate.Preference;
+
+    private void Start(QueuedWork work, QueueCandidate candidate, TargetState state, TimeSpan now)
     {
         var isGranted = state.Start(needsSlot: !work.IsRunning);
+        var isProbe = !work.IsRunning && state.Breaker.OnStarted(now) && state.IsPaused;
+        state.TrialCredit = 0;
         AddRunning(state, 1);
-        _running[work] = (state, isGranted);
-        _effects.Add(new QueueEffect.Start(work, candidate, isGranted));
+        _running[work] = (state, isGranted, now);
+        _effects.Add(new QueueEffect.Start(work, candidate, isGranted, isProbe));
     }
 
     private (WaitingLine, QueueCandidate, TargetState)? FindNext(TimeSpan now)
     {
-        foreach (var line in _lines.Values.OrderBy(line => (-line.Terms.Depth, line.LastTurn)))
+        foreach (var line in _lines.Values.OrderBy(line => (line.Terms.IsBackup, -line.Terms.Depth, line.LastTurn)))
         {
-            var isTrial = line.Count == 1 && line.Providers.TrueForAll(provider => provider.State.IsIdle);
-            foreach (var (candidate, state) in line.Providers.Take(isTrial ? 1 : 0).Concat(GetAcceptable(line, now)))
+            foreach (var (candidate, state) in GetAcceptable(line, now))
             {
                 if (state.HasSlot && !IsAtLimit(state, line))
                 {
@@ -215,24 +252,40 @@ internal sealed class CallQueueState(string self)
         return null;
     }
 
+    /// <summary>Returns the providers that may get a line's next item. Those that are due for a trial come first.</summary>
     private List<(QueueCandidate Candidate, TargetState State)> GetAcceptable(WaitingLine line, TimeSpan now)
     {
-        var lowest = Preference.Standby;
-        foreach (var provider in line.Providers.Where(provider => !provider.State.IsAbsent && GetPreference(provider) != Preference.Standby))
+        if (_isStopping && line.Terms is { IsDurable: true, Depth: 0 })
         {
-            if (GetPreference(provider) == Preference.Preferred && !provider.State.IsFull && !IsAtLimit(provider.State, line))
-            {
-                lowest = Preference.Preferred;
-                break;
-            }
-
-            lowest = Preference.Overflow;
+            return [];
         }
 
-        return line.Providers.FindAll(provider => GetPreference(provider) <= lowest);
+        var lowest = GetLowestRank(line);
+        var mayExperiment = line.Terms is { RunsOnce: false, IsBackup: false };
+        var acceptable = line.Providers.FindAll(provider => provider.Candidate.Preference <= lowest || IsTrial(provider));
+        acceptable.RemoveAll(provider => provider.State.Breaker.IsOpen && !MayProbe(provider.State));
+        return acceptable.Exists(IsTrial) ? [.. acceptable.OrderByDescending(IsTrial)] : acceptable;
 
-        Preference GetPreference((QueueCandidate Candidate, TargetState State) provider) =>
-            IsDue(provider.State.StandbyUntil, now) ? provider.Candidate.Preference : Preference.Standby;
+        bool IsTrial((QueueCandidate Candidate, TargetState State) provider) =>
+            mayExperiment && provider is { Candidate.TrialShare: > 0, State.TrialCredit: >= 1 };
+
+        bool MayProbe(TargetState state) =>
+            lowest < Preference.Failing
+                ? mayExperiment && state.Running == 0 && IsDue(state.YieldsUntil, now)
+                : !state.IsPaused || IsDue(state.Breaker.ProbeAt, now);
+    }
+
+    private Preference GetLowestRank(WaitingLine line)
+    {
+        var lowest = line.Terms.IsBackup ? Preference.Standby : Preference.LastResort;
+        foreach (var (candidate, state) in line.Providers.Where(provider => !provider.State.IsAbsent && !provider.State.Breaker.HasTimedOut()))
+        {
+            var rank = GetRank(candidate, state);
+            rank = rank == Preference.Preferred && (state.IsFull || IsAtLimit(state, line)) ? Preference.Overflow : rank;
+            lowest = rank < lowest ? rank : lowest;
+        }
+
+        return lowest;
     }
 
     // The first call to a tool has the room of one more level, so that long calls to a peer's other tools cannot block it.
@@ -262,7 +315,10 @@ internal sealed class CallQueueState(string self)
         foreach (var (state, count) in demand)
         {
             // Each request takes one of the streams that a peer allows.
-            var max = state.IsAbsent ? 1 : Math.Clamp(2 * QueueLimits.MaxSlotRequests / targetsPerPeer[state.Target.Peer], 1, QueueLimits.MaxSlotRequests);
+            var max =
+                state.IsAbsent || state.IsPaused
+                    ? 1
+                    : Math.Clamp(2 * QueueLimits.MaxSlotRequests / targetsPerPeer[state.Target.Peer], 1, QueueLimits.MaxSlotRequests);
             SetRequests(state, Math.Min(count, max), now);
         }
     }
@@ -283,9 +339,39 @@ internal sealed class CallQueueState(string self)
         _ = state.Requests.Count > 0 ? _requested.Add(state) : _requested.Remove(state);
     }
 
+    // Work that has not run yet gets the whole timeout, or a probe.
+    private void ExpireOutage(WaitingLine line, TimeSpan now)
+    {
+        if (HasTimedOut(since: default))
+        {
+            var expired = line.ByAge.Where(item => item.Work.FailedAgo is not null || HasTimedOut(item.At)).ToList();
+            expired.ForEach(item => Refuse(item.Work, CallQueue.Unrecovered(line.Error!.ShowTo(item.Work))));
+        }
+
+        bool HasTimedOut(TimeSpan since) =>
+            line.Providers.TrueForAll(provider =>
+                provider.State.IsAbsent ? !(now - provider.State.TroubleSince < QueueLimits.OutageTimeout) : provider.State.Breaker.HasTimedOut(since)
+            );
+    }
+
     private void Expire(WaitingLine line, TimeSpan now)
     {
-        if (line.Terms.AbsenceTimeout is { } timeout && line.Reason != WaitReason.Busy)
+        if (
+            _isStopping
+            && !line.Terms.IsDurable
+            && line.Providers.TrueForAll(provider => provider.State.IsFull || provider.State.IsPaused || IsAtLimit(provider.State, line))
+        )
+        {
+            RefuseAll(line, CallQueue.Stopping);
+        }
+
+        // The first item may be waiting for the slot of its probe.
+        if (line.Terms.AbsenceTimeout == TimeSpan.Zero && line.Error is not null && GetAcceptable(line, now).Count == 0)
+        {
+            RefuseAll(line, CallQueue.Absent);
+        }
+
+        if (line.Terms.AbsenceTimeout is { } timeout && line.Reason is WaitReason.Absent or WaitReason.NoProvider)
         {
             var since = line.Providers.Max(provider => provider.State.TroubleSince) ?? line.HadProvidersAt;
             if (IsDue(since + timeout, now))
@@ -304,7 +390,7 @@ internal sealed class CallQueueState(string self)
         }
     }
 
-    // Neither the index nor a new rating notifies the queue, so a line also repeats its search, less often as it ages.
+    // The index does not notify the queue, so a line also repeats its search, less often as it ages.
     private void SearchIfDue(WaitingLine line, TimeSpan now)
     {
         var age = line.IsOutdated ? TimeSpan.Zero : line.SearchedAt - line.CreatedAt;
@@ -321,7 +407,7 @@ internal sealed class CallQueueState(string self)
     {
         var reason = line.Reason;
         var uninformed = reason == line.ReportedReason ? _arrived.Where(work => _waiting.GetValueOrDefault(work) == line) : line.Items;
-        _effects.AddRange(uninformed.Select(work => new QueueEffect.Report(work, reason)));
+        _effects.AddRange(uninformed.Select(work => new QueueEffect.Report(work, reason, line.Error?.ShowTo(work))));
         line.ReportedReason = reason;
     }
 
@@ -341,6 +427,7 @@ internal sealed class CallQueueState(string self)
     private void Refuse(QueuedWork work, Refusal refusal)
     {
         StopWaiting(work);
+        _failedAt.Remove(work);
         _effects.Add(new QueueEffect.Refuse(work, refusal));
     }
 

@@ -24,8 +24,17 @@ internal static class QueueLimits
     /// <summary>The maximum number of idle tools, workers and models whose number of slots this peer remembers.</summary>
     public const int MaxRememberedTargets = 4096;
 
-    /// <summary>The number of consecutive failed steps after which a worker briefly gets steps only if no other worker is present.</summary>
-    public const int FailuresBeforeStandby = 5;
+    /// <summary>The number of consecutive failures after which a caller pauses a tool or worker. It exceeds the attempts of one bad step.</summary>
+    public const int FailuresBeforePause = 4;
+
+    /// <summary>The number of consecutive refunded calls to a tool after which a provider pauses their caller.</summary>
+    public const int RefundsBeforePause = 20;
+
+    /// <summary>The number of refunded calls to a tool that all strangers together can cause before <see cref="StrangerRefundInterval"/> applies.</summary>
+    public const int StrangerRefundBurst = 100;
+
+    /// <summary>The maximum number of callers, counted for each tool, whose failures a provider remembers.</summary>
+    public const int MaxRememberedCallers = 4096;
 
     /// <summary>The share of a backend's time that all strangers together can hold with grants that they do not use.</summary>
     public const double MaxUnusedGrantShare = 0.1;
@@ -35,6 +44,21 @@ internal static class QueueLimits
 
     /// <summary>The time for which calls wait for a provider that is stopped or unreachable.</summary>
     public static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The maximum pause between two probes of a provider that keeps failing.</summary>
+    public static readonly TimeSpan MaxProbeInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>The time after which waiting work fails if all its providers keep failing.</summary>
+    public static readonly TimeSpan OutageTimeout = TimeSpan.FromMinutes(3);
+
+    /// <summary>The time after a model's failure during which its requests go to other providers.</summary>
+    public static readonly TimeSpan ModelCooldown = TimeSpan.FromSeconds(30);
+
+    /// <summary>The time for which a worker that hangs, or keeps losing to a backup, gets work only if no healthy worker is present.</summary>
+    public static readonly TimeSpan SlowWorkerCooldown = TimeSpan.FromMinutes(5);
+
+    /// <summary>The average time between strangers' refunded calls to a tool. Beyond that rate, strangers wait unless their calls mostly succeed.</summary>
+    public static readonly TimeSpan StrangerRefundInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>The time after which waiting work without a deadline fails, if its providers have run none of this peer's work.</summary>
     public static readonly TimeSpan StandstillTimeout = TimeSpan.FromMinutes(10);

@@ -14,12 +14,33 @@ internal enum Preference
     /// <summary>Only while all preferred providers are busy or absent.</summary>
     Overflow,
 
-    /// <summary>Only while all other providers are absent. If it is the first candidate, it also gets one trial whenever all are idle.</summary>
+    /// <summary>Only while the providers above are absent or keep failing.</summary>
     Standby,
+
+    /// <summary>Only while no healthy provider above is present. The queue gives this rank to a provider whose breaker is open.</summary>
+    Failing,
+
+    /// <summary>Only while all other providers are absent, or have not recovered in time.</summary>
+    LastResort,
 }
 
 /// <summary>A provider that can run some work.</summary>
-internal record QueueCandidate(SlotTarget Target, Preference Preference = Preference.Preferred);
+internal record QueueCandidate(SlotTarget Target, Preference Preference = Preference.Preferred)
+{
+    /// <summary>The part of a line's work, from 0 to 1, that the provider gets whatever its preference, so that it can prove itself.</summary>
+    public double TrialShare { get; init; }
+}
+
+/// <summary>The recent behavior of a provider.</summary>
+/// <param name="IsFailing">Whether its breaker is open.</param>
+/// <param name="Yields">Whether it is failing, and not yet due for a probe.</param>
+internal readonly record struct ProviderHealth(bool IsFailing, bool Yields);
+
+/// <summary>The error of a provider, and the <see cref="QueuedWork.Owner"/> of the work that received it.</summary>
+internal sealed record ProviderError(string Text, object? Owner)
+{
+    public string ShowTo(QueuedWork work) => Equals(work.Owner, Owner) ? Text : "The request of another project or tenant failed.";
+}
 
 /// <summary>The reason that work is waiting.</summary>
 internal enum WaitReason
@@ -27,25 +48,7 @@ internal enum WaitReason
     NoProvider,
     Absent,
     Busy,
-}
-
-/// <summary>The outcome of a turn.</summary>
-internal enum TurnOutcome
-{
-    /// <summary>The work was canceled, lost or rejected, which says nothing about the provider's load.</summary>
-    Unused,
-
-    /// <summary>The provider ran the work.</summary>
-    Served,
-
-    /// <summary>The provider returned an error, or gives this peer no more credit.</summary>
-    Failed,
-
-    /// <summary>The provider had no slot.</summary>
-    Busy,
-
-    /// <summary>The provider was stopped or unreachable.</summary>
-    Absent,
+    Failing,
 }
 
 /// <summary>A call, step or model request that needs a slot.</summary>
@@ -58,6 +61,9 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCan
     public string Job => job;
     public IReadOnlyList<QueueCandidate> Candidates => candidates;
 
+    /// <summary>The project and tenant of the work. An error can quote its input, so only work with the same owner is shown it.</summary>
+    public object? Owner { get; init; }
+
     /// <summary>The number of tasks that await this work through subtasks. Deeper work goes first.</summary>
     public int Depth { get; init; }
 
@@ -67,10 +73,22 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCan
     /// <summary>Whether the work already had a turn that it could not use. It then goes before its job's other work.</summary>
     public bool IsRepeat { get; init; }
 
+    /// <summary>The time since the start of the work's first failed run, or null if it has not failed.</summary>
+    public TimeSpan? FailedAgo { get; init; }
+
+    /// <summary>Whether a failure would be final. Such work is no probe while a healthy provider is present.</summary>
+    public bool RunsOnce { get; init; }
+
+    /// <summary>Whether the work repeats a slow step. It gets only a healthy provider's slot that no other work can use.</summary>
+    public bool IsBackup { get; init; }
+
+    /// <summary>Whether the work is persisted, so that it keeps waiting while this peer stops.</summary>
+    public bool IsDurable { get; init; }
+
     /// <summary>Whether the only candidate is already running the work, so that the queue merely counts it.</summary>
     public bool IsRunning { get; init; }
 
-    /// <summary>The time after which the work fails if all its providers are absent, or null to wait for another provider.</summary>
+    /// <summary>The time after which the work fails if all its providers are absent, or null. Zero also skips a paused provider.</summary>
     public TimeSpan? AbsenceTimeout { get; init; }
 
     /// <summary>Whether the work fails after <see cref="QueueLimits.StandstillTimeout"/>, because it has no deadline.</summary>
@@ -79,6 +97,6 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCan
     /// <summary>Finds the current providers of the work's line, or is null if they are fixed. A refusal ends all work in the line.</summary>
     public Func<Task<Reply<IReadOnlyList<QueueCandidate>>>>? SearchAsync { get; init; }
 
-    /// <summary>Called when the work starts to wait, and when the reason changes. It must not block.</summary>
-    public Action<WaitReason>? OnWaiting { get; init; }
+    /// <summary>Called when the work starts to wait, and when the reason changes. It receives a failing provider's error, and must not block.</summary>
+    public Action<WaitReason, string?>? OnWaiting { get; init; }
 }

@@ -2,14 +2,14 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Queueing;
 
-/// <summary>The caller's knowledge of one provider's slots. Times are durations since the queue started.</summary>
+/// <summary>The caller's knowledge of one provider's slots and failures. Times are durations since the queue started.</summary>
 /// <remarks>A provider gives a caller's oldest grant to that caller's next call, so grants are counted instead of being assigned to calls.</remarks>
 internal sealed class TargetState(SlotTarget target)
 {
     private const int TroubleToPauseRatio = 8;
     private const int MaxBrokenOffers = 3;
+    private const int CooldownToRunRatio = 4;
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan StandbyPerFailure = TimeSpan.FromMilliseconds(500);
 
     // The number of concurrent calls that need no grant, because the provider probably has slots for them.
     private int _window = 1;
@@ -25,7 +25,6 @@ internal sealed class TargetState(SlotTarget target)
 
     // The number of times that the provider has refused calls after offering slots, since it last ran one.
     private int _brokenOffers;
-    private int _failures;
 
     public SlotTarget Target => target;
 
@@ -50,8 +49,20 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>The time before which no slot request is sent.</summary>
     public TimeSpan PausedUntil { get; private set; }
 
-    /// <summary>The time until which other providers are preferred, because this one keeps failing.</summary>
-    public TimeSpan StandbyUntil { get; private set; }
+    /// <summary>The breaker. A model's opens at once, because its clients retry only a few times.</summary>
+    public CircuitBreaker Breaker { get; } = new(target.IsModel ? 1 : QueueLimits.FailuresBeforePause);
+
+    /// <summary>The error of the latest failure. Null if the provider was only slow or rejected its input, which waiting does not repair.</summary>
+    public ProviderError? Error { get; private set; }
+
+    /// <summary>Whether the provider gets only probes, even if there is no other.</summary>
+    public bool IsPaused => Breaker.IsOpen && Error is not null;
+
+    /// <summary>The time before which a failing provider gets no probe while a healthy one is present.</summary>
+    public TimeSpan YieldsUntil { get; private set; }
+
+    /// <summary>The sum of <see cref="QueueCandidate.TrialShare"/> over the work that others have had since this provider's last turn.</summary>
+    public double TrialCredit { get; set; }
 
     /// <summary>The time at which the provider last had some of this peer's work.</summary>
     public TimeSpan ServedAt { get; private set; }
@@ -95,11 +106,11 @@ internal sealed class TargetState(SlotTarget target)
     {
         Running--;
         _interrupted = Math.Max(0, _interrupted - 1);
-        var isGrantLeft = wasGranted && outcome == TurnOutcome.Unused;
+        var isGrantLeft = wasGranted && outcome is TurnOutcome.Unused or TurnOutcome.Broken;
         _claims = Math.Clamp(isGrantLeft ? _claims - 1 : _claims, 0, Running);
-        if (outcome is TurnOutcome.Busy or TurnOutcome.Absent)
+        if (outcome is TurnOutcome.Busy or TurnOutcome.Absent or TurnOutcome.Outdated)
         {
-            return OnRefused(outcome == TurnOutcome.Absent, wasGranted, now);
+            return OnRefused(outcome != TurnOutcome.Busy, wasGranted, now);
         }
 
         ServedAt = now;
@@ -108,11 +119,26 @@ internal sealed class TargetState(SlotTarget target)
             _brokenOffers = 0;
             RefusingSince = null;
             TroubleSince = IsAbsent ? now : null;
-            _failures = outcome == TurnOutcome.Failed ? _failures + 1 : 0;
-            StandbyUntil = _failures < QueueLimits.FailuresBeforeStandby ? default : now + Clamp(StandbyPerFailure * _failures);
         }
 
         return true;
+    }
+
+    /// <summary>Counts a failure. The longer it held its work, the later the provider may delay other work with a probe.</summary>
+    public void OnFailed(ProviderError? error, TimeSpan startedAt, TimeSpan now)
+    {
+        Breaker.OnFailed(startedAt, now);
+        Error = error;
+        var cooldown = TimeSpan.FromTicks(Math.Min(CooldownToRunRatio * (now - startedAt).Ticks, QueueLimits.SlowWorkerCooldown.Ticks));
+        YieldsUntil = target.IsModel ? now + QueueLimits.ModelCooldown : Breaker.ProbeAt + cooldown;
+    }
+
+    /// <summary>Counts a step that timed out or lost to its backup. It counts twice, because it cost more time than an error.</summary>
+    public void OnSlow(TimeSpan now)
+    {
+        OnFailed(error: null, now, now);
+        OnFailed(error: null, now, now);
+        YieldsUntil = now + QueueLimits.SlowWorkerCooldown;
     }
 
     /// <summary>Applies a frame of an open slot request.</summary>

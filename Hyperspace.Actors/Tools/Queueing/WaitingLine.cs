@@ -17,6 +17,7 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
     public int Count => _positions.Count;
     public IEnumerable<QueuedWork> Items => _positions.Keys;
     public (QueuedWork Work, TimeSpan At) Oldest => _byAge.First().Value;
+    public IEnumerable<(QueuedWork Work, TimeSpan At)> ByAge => _byAge.Values;
 
     /// <summary>The providers, best first.</summary>
     public List<(QueueCandidate Candidate, TargetState State)> Providers { get; set; } = [];
@@ -40,8 +41,15 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
         {
             [] => WaitReason.NoProvider,
             _ when Providers.TrueForAll(provider => provider.State.IsAbsent) => WaitReason.Absent,
+            _ when Error is not null => WaitReason.Failing,
             _ => WaitReason.Busy,
         };
+
+    /// <summary>A paused provider's error, if the line has no healthy provider to wait for. Otherwise null.</summary>
+    public ProviderError? Error =>
+        Providers.TrueForAll(provider => provider.State.IsAbsent || provider.State.IsPaused || provider.Candidate.Preference == Preference.LastResort)
+            ? Providers.Find(provider => provider.State is { IsAbsent: false, IsPaused: true }).State?.Error
+            : null;
 
     public void Add(QueuedWork work, TimeSpan since)
     {
@@ -53,12 +61,14 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
     }
 
     /// <summary>Returns the item whose turn it is, and moves its job to the end of the line.</summary>
-    public QueuedWork Next()
+    public QueuedWork Next(bool isProbe = false)
     {
         var (job, items) = _jobsByTurn.GetAt(0);
         _jobsByTurn.RemoveAt(0);
         _jobsByTurn[job] = items;
-        return items.First().Value;
+
+        // Bad items are often neighbors, so a probe comes from the job's other end.
+        return isProbe && items.Last().Value is { IsRepeat: false } last ? last : items.First().Value;
     }
 
     public void Remove(QueuedWork work)

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Http.Headers;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -121,7 +120,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
             return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}") with
             {
                 Backend = BackendStatus.Down,
-                IsUnsent = e is HttpRequestException { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } },
+                IsUnsent = e is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError },
             };
         }
     }

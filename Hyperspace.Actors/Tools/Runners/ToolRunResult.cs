@@ -141,6 +141,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             ContentIsStructured = IsLargeJson,
             Error = Error ?? "",
             Rejected = IsRejected || ErrorText.HasCode(Error ?? "", ErrorCodes.InvalidParams),
+            NotRun = IsUnsent,
             Blocks = { Blocks },
             LeftOut = TruncationNote ?? "",
             DurationUs = (ulong)duration.TotalMicroseconds,

@@ -23,8 +23,9 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog, 
     private const string Strangers = "strangers";
     private const int UncountedServerErrors = ToolLimits.ServerErrorsBeforeOutage - ToolLimits.FailuresBeforeOutage;
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RecoveryPollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly Refusal Unavailable = new(
-        ErrorCodes.BridgeFailed,
+        ErrorCodes.PeerUnreachable,
         "The tool is unavailable, because its backend is down. Nothing was charged. Try again later, or use another tool."
     );
 
@@ -82,6 +83,27 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog, 
         if (hasImproved || (hasLapsed && status != BackendStatus.Down))
         {
             Clear(tool.Definition.Name);
+        }
+    }
+
+    /// <summary>Probes an unavailable tool until its outage ends. All waiting callers share the probes.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
+    public async Task WaitForRecoveryAsync(RegisteredTool tool, CancellationToken cancellationToken)
+    {
+        while (Find(tool) is { IsDown: true } failures && catalog.FindRegistered(tool.Definition.Name)?.Provider == tool.Provider)
+        {
+            lock (failures)
+            {
+                failures.Poll = failures.Poll.IsCompleted ? PollAsync() : failures.Poll;
+            }
+
+            await failures.Poll.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        async Task PollAsync()
+        {
+            await Task.Delay(RecoveryPollInterval, peer.Time, CancellationToken.None).ConfigureAwait(false);
+            await RecheckAsync(tool).ConfigureAwait(false);
         }
     }
 
@@ -203,5 +225,6 @@ internal sealed class BackendHealth(ProviderServices peer, ToolCatalog catalog, 
         public long DownAt { get; set; }
         public Dictionary<string, long> TriedAt { get; } = [];
         public Task<BackendStatus>? Probe { get; set; }
+        public Task Poll { get; set; } = Task.CompletedTask;
     }
 }

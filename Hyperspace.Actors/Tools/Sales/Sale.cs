@@ -4,7 +4,6 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Metering;
-using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
@@ -40,18 +39,12 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         ErrorCodes.RateLimited,
         "This peer has reached its limit of concurrent paid calls. Nothing was charged. Try again later."
     );
-    private static readonly Refusal NoAllowance = new(
-        ErrorCodes.RefundLimitReached,
-        "Too many of your calls to this tool failed or were canceled, so the provider would not refund another. Nothing was charged. "
-            + "Check the arguments, and try again later: the allowance refills over a day."
-    );
     private static readonly Refusal Unreadable = new(ErrorCodes.PaymentPending, "The stored result is temporarily unavailable. Retry with the same payment.");
 
     private readonly string _fingerprint = order.Fingerprint + payment.ResultScope;
     private readonly TaskCompletionSource _canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Lazy<Task<Reply<ToolOutcome>>> _result = null!;
     private Slot? _slot;
-    private bool _isOutage;
 
     /// <summary>Receives the tool's progress reports. A retry that joins a running sale takes them over.</summary>
     public Action<ToolProgress>? OnProgress { get; set; }
@@ -65,8 +58,6 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private RegisteredTool Tool => order.Tool!;
     private string Parameters => order.Parameters.Length == 0 ? "{}" : order.Parameters;
     private TimeProvider Time => seller.Peer.Time;
-    private string AllowanceKey => RefundAllowances.GetKey(new(payment.Account), order.Name);
-    private double RefundWeight => order.Caller is null || seller.IsStranger(payment.Account) ? 1 : ChannelLimits.MinRefundWeight;
 
     /// <summary>Starts the sale and waits for its result. Cancellation stops only the wait for a paid run.</summary>
     public async Task<Reply<ToolOutcome>> RunAsync(CancellationToken cancellationToken)
@@ -194,25 +185,24 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             refusal ??= Full;
         }
 
-        // The allowance is enforced only here, so every accepted call that fails is refunded.
-        if (
-            refusal is null
-            && IsPaid
-            && !await seller.Quotas.Refunds.CoversAsync(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight).ConfigureAwait(false)
-        )
-        {
-            return NoAllowance;
-        }
-
         // An HTTP client must not mistake the tool's state for an error in its request.
         return refusal is not null && order.Caller is null ? refusal with { Code = ErrorCodes.PeerUnreachable } : refusal;
     }
 
     private async ValueTask<Refusal?> TakeSlotAsync(CancellationToken cancellationToken)
     {
+        // A peer waits in its own queue, so only an HTTP buyer waits here.
+        var pause = order.Caller is null ? seller.Refunds.GetDelay(payment.Account, order.Name) : default;
+        if (pause > TimeSpan.Zero && pause < payment.GetTimeLeft(QueueLimits.HttpWaitTimeout) / 2)
+        {
+            await seller.Refunds.WaitAsync(payment.Account, order.Name, cancellationToken).ConfigureAwait(false);
+        }
+
         var taken = await seller.TakeSlotAsync(order, payment, cancellationToken).ConfigureAwait(false);
         _slot = taken.Value;
-        return taken.Refusal;
+
+        // The pause is enforced only here, so every accepted call that fails is refunded.
+        return taken.Refusal ?? (seller.Refunds.TryStart(payment.Account, order.Name) ? null : RefundThrottle.Paused);
     }
 
     private async Task<bool> WasPaidAsync() =>
@@ -294,8 +284,12 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     {
         outcome.Tag = order.ResultTag;
         var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
-        await UpdateAllowanceAsync(outcome, cost).ConfigureAwait(false);
-        if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
+        if (IsPaid && !outcome.NotRun && order.Tool is not null && seller.Peer.Options.RefundsFailedCalls)
+        {
+            seller.Refunds.Record(payment.Account, order.Name, TurnOutcomes.OfRun(outcome.Ok, outcome.Rejected));
+        }
+
+        if (!outcome.Ok && (outcome.NotRun || seller.Peer.Options.RefundsFailedCalls))
         {
             var isCanceled = order.Cancels || _canceled.Task.IsCompleted;
             outcome = await payment.RefundAsync(new FailedCall(outcome, cost, isCanceled, Store)).ConfigureAwait(false);
@@ -327,23 +321,6 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
     }
 
-    private async ValueTask UpdateAllowanceAsync(ToolOutcome outcome, Amount cost)
-    {
-        if (!IsPaid || _isOutage || order.Tool is null || !seller.Peer.Options.RefundsFailedCalls)
-        {
-            return;
-        }
-
-        if (outcome.Ok)
-        {
-            seller.Quotas.Refunds.Earn(AllowanceKey, cost.MicroUnits);
-        }
-        else
-        {
-            await seller.Quotas.Refunds.SpendAsync(AllowanceKey, payment.Authorized.MicroUnits, RefundWeight).ConfigureAwait(false);
-        }
-    }
-
     private void ObserveSilence(TimeSpan duration)
     {
         if (duration >= ToolLimits.SuspiciousSilence && Tool.Provider.Type != AgentRunner.TypeName)
@@ -356,7 +333,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     {
         if (status != BackendStatus.Up)
         {
-            _isOutage = await seller.Backends.RecordFailureAsync(Tool, payment.Account, error!, status).ConfigureAwait(false);
+            await seller.Backends.RecordFailureAsync(Tool, payment.Account, error!, status).ConfigureAwait(false);
         }
         else if (error is null || ErrorText.HasCode(error, ErrorCodes.ToolFailed))
         {
@@ -414,15 +391,12 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     {
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
-        var server = order.HasAlternative ? null : seller.Slots.Find(order.Name, Tool.Provider);
-        var run = await (server is null ? RunToolAsync() : seller.Restarts.RunAsync(server, RunToolAsync, stop)).ConfigureAwait(false);
+        var parameters = runner.WithCaller(Parameters, order.Caller);
+        var run = await FileCalls
+            .RunAsync(seller.Files, runner, parameters, json => runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, json, call, stop))
+            .ConfigureAwait(false);
         await ObserveBackendAsync(run.Backend, run.Error).ConfigureAwait(false);
         return run;
-
-        Task<ToolRunResult> RunToolAsync() =>
-            FileCalls.RunAsync(seller.Files, runner, runner.WithCaller(Parameters, order.Caller), json =>
-                runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, json, call, stop)
-            );
     }
 
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)

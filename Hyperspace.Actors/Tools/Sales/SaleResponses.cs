@@ -43,7 +43,7 @@ internal static class SaleResponses
             ErrorCodes.InvalidParams or ErrorCodes.InvalidAmount => (400, "Bad Request"),
             ErrorCodes.TooLarge => (413, "Content Too Large"),
             ErrorCodes.Conflict or ErrorCodes.AlreadyServed => (409, "Conflict"),
-            ErrorCodes.RateLimited or ErrorCodes.RefundLimitReached => (429, "Too Many Requests"),
+            ErrorCodes.RateLimited => (429, "Too Many Requests"),
             _ => (503, "Service Unavailable"),
         };
         var json = new PaymentProblem("", title, status, refusal.Message).ToJson();

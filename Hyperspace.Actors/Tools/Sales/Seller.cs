@@ -53,7 +53,7 @@ internal sealed class Seller(
     public DailyQuotas Quotas => quotas;
     public BackendHealth Backends { get; } = new(peer, catalog, cluster);
     public ToolSlots Slots { get; } = new(peer.Time, cluster);
-    public ServerRestarts Restarts { get; } = new(peer.Time);
+    public RefundThrottle Refunds { get; } = new(caller => !peer.Directory.IsTrusted(caller), peer.Time);
     public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
     public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);
     public UnsentResponseLimiter Responses { get; } = new() { IsStranger = caller => !peer.Directory.IsTrusted(caller) };
@@ -83,7 +83,7 @@ internal sealed class Seller(
             ProcessId = PeerCluster.GetProcessId(system),
         };
         seller.Backends.Changed += system.EventStream.Publish;
-        quotas.Refunds.Cluster = cluster?.Sales;
+        seller.Channels.Unsent.Refunded += seller.Refunds.RecordUnsent;
         if (cluster is { IsLeader: true })
         {
             cluster.Sales.FailuresChanged += () => seller.Backends.ConfirmOutagesAsync().LogFailure(peer.Log, "probe a tool's backend");

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
@@ -21,13 +22,30 @@ internal sealed class SlotRpc(Seller seller)
             throw new RpcException(RpcStatus.Unavailable, Seller.ShuttingDown.Message);
         }
 
+        var caller = call.Caller.ToString();
+        var tool = request.IsModel || call.Caller == seller.Catalog.Self ? null : seller.Catalog.State.Tools.GetValueOrDefault(request.Name);
+        if (tool is not null && seller.Offers(tool.Definition.Audience, call.Caller))
+        {
+            // A probe of an MCP server would start its process.
+            if (tool.Provider.Type != McpRunner.TypeName && seller.Backends.IsDown(tool))
+            {
+                yield return new SlotStatus { State = SlotState.Absent }.ToByteArray();
+                await seller.Backends.WaitForRecoveryAsync(tool, stop).ConfigureAwait(false);
+            }
+
+            if (seller.Refunds.GetDelay(caller, request.Name) > TimeSpan.Zero)
+            {
+                yield return new SlotStatus { State = SlotState.Busy }.ToByteArray();
+                await seller.Refunds.WaitAsync(caller, request.Name, stop).ConfigureAwait(false);
+            }
+        }
+
         if (FindPool(request, call) is not { } pool)
         {
             yield return SlotPool.Unlimited.ToByteArray();
             yield break;
         }
 
-        var caller = call.Caller.ToString();
         await foreach (var status in pool.RequestAsync(caller, seller.IsStranger(caller), stop).ConfigureAwait(false))
         {
             yield return status.ToByteArray();

@@ -43,7 +43,4 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
 
     /// <summary>Whether a truncated result counts as a failure.</summary>
     public bool RequiresCompleteResult { get; init; }
-
-    /// <summary>Whether the caller has another provider, and does not wait for the tool's server to restart.</summary>
-    public bool HasAlternative { get; init; }
 }

@@ -89,7 +89,6 @@ internal sealed class ToolRpc(Seller seller)
             Cancels = request.Cancel,
             KeepsChargedRun = request.KeepIfCharged,
             RequiresCompleteResult = request.CompleteOnly,
-            HasAlternative = request.HasAlternative,
         };
         var lacksVoucher = !order.Price.IsZero && request.Voucher is null;
         if (lacksVoucher && seller.HasFreeCall(new(caller.ToString(), request.RequestId), order.Fingerprint))

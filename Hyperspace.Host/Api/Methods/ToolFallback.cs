@@ -4,6 +4,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -30,17 +31,6 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
 
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(2);
     private static readonly PeerRelation[] LeastTrustedFirst = [PeerRelation.Trusted, PeerRelation.Member, PeerRelation.Self];
-    private static readonly string[] UnavailableCodes =
-    [
-        ErrorCodes.PeerUnreachable,
-        ErrorCodes.ToolNotFound,
-        ErrorCodes.RateLimited,
-        ErrorCodes.RefundLimitReached,
-        ErrorCodes.BridgeStarting,
-        ErrorCodes.BridgeFailed,
-        ErrorCodes.StrangerQuotaExceeded,
-        ErrorCodes.ChannelRefused,
-    ];
 
     /// <summary>Returns the result of the last try.</summary>
     /// <exception cref="JsonRpcException">The last try was refused, or its outcome is unknown.</exception>
@@ -93,7 +83,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
 
             tried.Add(call.ToolId.Value);
             var result = attempt.IsCompletedSuccessfully ? await attempt : null;
-            var isUnavailable = UnavailableCodes.Contains(error?.StableCode);
+            var isUnavailable = TurnOutcomes.IsUnavailable(error?.StableCode);
 
             // An answer is no success until the caller judges it.
             if (isUnavailable || IsUseless(result, call))

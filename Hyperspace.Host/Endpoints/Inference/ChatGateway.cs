@@ -31,9 +31,9 @@ internal sealed class ChatGateway(
 {
     private const string TaskTypeHeader = "Hyperspace-Task-Type";
 
-    /// <summary>Forwards a request to an own model's provider, or translates it if that model is null.</summary>
+    /// <summary>Forwards a request to an own model's provider, or translates it if that model is null. Returns false if it must fail over.</summary>
     /// <exception cref="ModelRequestException">The request is invalid.</exception>
-    public async Task ServeAsync(GatewayRequest request, SoldModel? model, CancellationToken cancellationToken)
+    public async Task<bool> ServeAsync(GatewayRequest request, SoldModel? model, CancellationToken cancellationToken)
     {
         var scope = request.Options.Scope;
         var origin = new RequestOrigin(scope.Audience, ReadTaskType(request.Context), request.ReadUser());
@@ -41,11 +41,13 @@ internal sealed class ChatGateway(
         memory.InFlight[origin] = true;
         try
         {
-            await (
-                model is null
-                    ? TranslateAsync(request, agent, origin, cancellationToken)
-                    : provider.ForwardAsync(request, model, agent, origin, cancellationToken)
-            );
+            if (model is not null)
+            {
+                return await provider.ForwardAsync(request, model, agent, origin, cancellationToken);
+            }
+
+            await TranslateAsync(request, agent, origin, cancellationToken);
+            return true;
         }
         finally
         {

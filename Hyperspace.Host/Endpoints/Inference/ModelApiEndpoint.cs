@@ -6,6 +6,7 @@ using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Inference.Common;
+using Hyperspace.Host.Endpoints.Inference.Forwarding;
 using Hyperspace.Host.Endpoints.Inference.Translation;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
@@ -103,13 +104,51 @@ internal sealed class ModelApiEndpoint(
         var request = new GatewayRequest(context, route, buffer, document, options);
         if (await providers.FindAsync(request.Model, route.Api, options, cancellationToken) is { } model)
         {
-            await gateway.ServeAsync(request, model, cancellationToken);
+            var mayFailOver = providers.HasAlternative(request.Model, route.Api, options) && !UsesStoredState(request);
+            await (mayFailOver ? FailOverAsync(request, model, cancellationToken) : gateway.ServeAsync(request, model, cancellationToken));
             return;
         }
 
         document.Dispose();
         using var validated = ModelRequestBody.Parse(buffer.Bytes);
         await TranslateAsync(request with { Document = validated }, cancellationToken);
+    }
+
+    // A stored response binds the conversation's later turns to its provider.
+    private static bool UsesStoredState(GatewayRequest request) =>
+        (request.Route.Api == ModelRoute.Responses && request.Json.At("store").ValueKind != JsonValueKind.False)
+        || new RequestScan(request.Json).Ids.ContainsValue(true);
+
+    /// <summary>Tries the own providers, and then translation. If none takes the request, the client gets the first provider's own response.</summary>
+    private async Task FailOverAsync(GatewayRequest request, SoldModel first, CancellationToken cancellationToken)
+    {
+        var others = providers.FindAlternativesAsync(first, request.Model, request.Route.Api, request.Options);
+        request.Document.Dispose();
+        if (await TryAsync(first))
+        {
+            return;
+        }
+
+        try
+        {
+            if (!await others.AnyAsync((other, _) => TryAsync(other), cancellationToken))
+            {
+                using var validated = ModelRequestBody.Parse(request.Buffer.Bytes);
+                await TranslateAsync(request with { Document = validated }, cancellationToken);
+            }
+        }
+        catch (ModelRequestException e) when (e.Error.Status < 500 && !request.Context.Response.HasStarted && !request.Buffer.Bytes.IsEmpty)
+        {
+            await ForwardAsync(first, mayFailOver: false);
+        }
+
+        async ValueTask<bool> TryAsync(SoldModel model) => !await providers.YieldsAsync(model) && await ForwardAsync(model, mayFailOver: true);
+
+        async Task<bool> ForwardAsync(SoldModel model, bool mayFailOver)
+        {
+            using var document = ModelRequestBody.Parse(request.Buffer.Bytes, mayForward: true);
+            return await gateway.ServeAsync(request with { Document = document, MayFailOver = mayFailOver }, model, cancellationToken);
+        }
     }
 
     private Task TranslateAsync(GatewayRequest request, CancellationToken cancellationToken)

@@ -32,8 +32,15 @@ internal sealed partial class ProviderGateway(
     ILogger<ProviderGateway> logger
 )
 {
+    /// <summary>Forwards a request. Returns false if it did not run and may go to another provider.</summary>
     /// <exception cref="ModelRequestException">The request was refused, or the provider did not respond.</exception>
-    public async Task ForwardAsync(GatewayRequest request, SoldModel model, AttachedAgent? agent, RequestOrigin origin, CancellationToken cancellationToken)
+    public async Task<bool> ForwardAsync(
+        GatewayRequest request,
+        SoldModel model,
+        AttachedAgent? agent,
+        RequestOrigin origin,
+        CancellationToken cancellationToken
+    )
     {
         var (context, route, _, _, options) = request;
         var objects = new ProviderObjects(ids, options.Scope, RequestScope.Caller.Grant, origin);
@@ -55,19 +62,25 @@ internal sealed partial class ProviderGateway(
             }
 
             context.Response.Headers[ChatResponder.SellerHeader] = providers.Seller;
-            var exchange = new ProviderExchange(context, forwarded, answer, charge, time, () => EndAsync(isAnswered: true));
+            var exchange = new ProviderExchange(context, forwarded, answer, charge, time, () => EndAsync(isAnswered: true))
+            {
+                MayFailOver = request.MayFailOver,
+            };
             error = await exchange.RunAsync(proxy, providers.GetClient(model), lifetime.ApplicationStopping);
+            if (exchange.FailsOver)
+            {
+                // The next provider continues the run, as after a client's retry.
+                hasCrashed = true;
+                LogFailover(model.Offer.Name, context.Response.StatusCode);
+                context.Response.StatusCode = StatusCodes.Status200OK;
+                return false;
+            }
 
             // As in the middleware, a spent budget is no crash of the agent.
             hasCrashed = !cancellationToken.IsCancellationRequested && error?.Status != StatusCodes.Status402PaymentRequired;
             if (hasCrashed && error is not null)
             {
                 LogBroken(model.Offer.Name, ResponseRelay.Conceal($"{context.GetForwarderErrorFeature()?.Exception?.Message}", model.Backend.ApiKey));
-            }
-
-            if (context.GetForwarderErrorFeature()?.Exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError })
-            {
-                providers.OnUnreachable(model);
             }
         }
         finally
@@ -76,6 +89,7 @@ internal sealed partial class ProviderGateway(
         }
 
         await (error is null ? Task.CompletedTask : BreakOffAsync(context, route, error));
+        return true;
 
         Task EndAsync(bool isAnswered)
         {
@@ -188,4 +202,7 @@ internal sealed partial class ProviderGateway(
         Message = "The provider of the model '{Model}' is unreachable, or its response broke off: {Reason}"
     )]
     private partial void LogBroken(string model, string reason);
+
+    [LoggerMessage(EventId = 4099, Level = LogLevel.Warning, Message = "The model '{Model}' failed with status {Status}. Trying another provider.")]
+    private partial void LogFailover(string model, int status);
 }

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Evm;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Micropayments;
 using static Hyperspace.Tests.Interop.Payments.BatchShop;
@@ -147,16 +148,16 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
     }
 
     [ThoroughFact]
-    public async Task Batch_calls_over_the_refund_limit_are_refused()
+    public async Task Batch_calls_that_keep_failing_are_all_refunded()
     {
         var buyer = await shop.CreateBuyerAsync("provoking");
         await shop.SendAsync(buyer.Deposit(Deposit, Price));
-        for (var n = 0; n <= ChannelLimits.RefundsPerWindow; n++)
+        for (var n = 0; n <= QueueLimits.RefundsBeforePause; n++)
         {
             Assert.Equal(502, (await shop.SendAsync(buyer.Voucher(2 * Price), "fail")).Status);
         }
 
-        Assert.Equal(429, (await shop.SendAsync(buyer.Voucher(2 * Price), "fail")).Status);
+        Assert.Equal("20000", (await shop.SendAsync(buyer.Voucher(2 * Price))).Summary);
     }
 
     [ThoroughFact]

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -46,10 +47,10 @@ public sealed class FairnessTests : VirtualTimeTest
             await CallAsync(await witness.BeginAsync(seller), 1, isConcurrent: false);
         }
 
-        var errors = await CallAsync(session, 60, isConcurrent);
+        var errors = await CallAsync(session, isConcurrent ? 60 : ToolLimits.ServerErrorsBeforeOutage, isConcurrent);
 
         Assert.DoesNotContain(null, errors);
-        Assert.True(isConcurrent || errors.Count(code => code == ErrorCodes.BridgeFailed) >= 60 - ToolLimits.ServerErrorsBeforeOutage);
+        Assert.True(isConcurrent || errors.Contains(ErrorCodes.PeerUnreachable));
         await AssertPaidAsync(buyer, seller, 0);
         await Network.PollAsync(() => SearchAsync(buyer), tools => tools.Count == 0);
         Assert.True(Assert.Single(await seller.CallAsync(new ToolList())).Unavailable);
@@ -62,22 +63,22 @@ public sealed class FairnessTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task One_buyers_failures_use_only_its_own_allowance_and_an_outage_needs_a_second_witness()
+    public async Task One_buyers_failures_lock_nobody_out_and_an_outage_needs_a_second_witness()
     {
         var (buyer, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
         await SellAsync(seller, buyer, context => context.Response.StatusCode = context.Request.Method == "POST" ? 503 : 405);
         await seller.OfferAsync(tool.Url, "other", Trading.Price);
         var session = await buyer.BeginAsync(seller);
 
-        var errors = await CallAsync(session, ChannelLimits.RefundsPerWindow + 1, isConcurrent: false);
+        var errors = await CallAsync(session, QueueLimits.RefundsBeforePause + 1, isConcurrent: false);
 
-        Assert.Equal([.. Enumerable.Repeat(ErrorCodes.ToolFailed, ChannelLimits.RefundsPerWindow), ErrorCodes.RefundLimitReached], errors);
+        Assert.All(errors, code => Assert.Equal(ErrorCodes.ToolFailed, code));
         await AssertPaidAsync(buyer, seller, 0);
         Assert.True((await session.InvokeAsync(tool: "other")).Ok);
         Assert.All(await seller.CallAsync(new ToolList()), offered => Assert.Null(offered.Unavailable));
         Assert.Contains("calls to tool 'count' all failed", await DiagnoseAsync(seller), StringComparison.Ordinal);
 
-        foreach (var (name, second) in new[] { ("first", ErrorCodes.ToolFailed), ("second", ErrorCodes.BridgeFailed) })
+        foreach (var (name, second) in new[] { ("first", ErrorCodes.ToolFailed), ("second", ErrorCodes.PeerUnreachable) })
         {
             var member = await StartBuyerAsync(name, seller);
             await seller.TrustAsync(member.Id);
@@ -106,14 +107,10 @@ public sealed class FairnessTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Allowances_survive_a_kill_and_are_shared_by_processes()
+    public async Task Allowance_for_claims_survives_a_kill_and_is_shared_by_processes()
     {
-        var (buyer, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
-        var session = await buyer.BeginAsync(seller);
-        var otherProcess = new RefundAllowances(seller.Get<Akka.Hosting.ActorRegistry>(), seller.Clock);
-        tool.Break(true);
-        await CallAsync(session, ChannelLimits.RefundsPerWindow, isConcurrent: false);
-        Assert.False(await otherProcess.CoversAsync(RefundAllowances.GetKey(new(buyer.Id), "count"), 1, 1));
+        var (buyer, seller, _) = await Network.StartTradeAsync(areStrangers: true);
+        var otherProcess = new RefundAllowances(seller.Get<Akka.Hosting.ActorRegistry>());
 
         // These claims also cause a snapshot.
         for (var n = 0; n < ChannelLimits.RefundsPerWindow / ChannelLimits.MinRefundWeight; n++)
@@ -125,7 +122,6 @@ public sealed class FairnessTests : VirtualTimeTest
         await seller.StartAsync();
         await buyer.ReconnectAsync(seller);
 
-        Assert.Equal(ErrorCodes.RefundLimitReached, await session.InvokeAsync().ErrorCodeAsync());
         Assert.Equal(ErrorCodes.RateLimited, (await seller.Get<DailyQuotas>().Refunds.AdmitClaimAsync(buyer.Id, "next", 1))?.Code);
     }
 
@@ -160,7 +156,7 @@ public sealed class FairnessTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Accepted_calls_are_refunded_even_beyond_the_allowance()
+    public async Task Accepted_calls_are_refunded_and_their_buyer_is_served_again()
     {
         var (buyer, seller, tool) = await Network.StartTradeAsync(areStrangers: true);
         var session = await buyer.BeginAsync(seller);
@@ -171,8 +167,9 @@ public sealed class FairnessTests : VirtualTimeTest
         gate.Open();
         await calls;
 
-        Assert.Equal(ErrorCodes.RefundLimitReached, await session.InvokeAsync().ErrorCodeAsync());
-        await AssertPaidAsync(buyer, seller, 0);
+        tool.Break(false);
+        await session.BuyAsync();
+        await AssertPaidAsync(buyer, seller, Trading.Price);
     }
 
     [Fact]

@@ -72,7 +72,7 @@ public sealed class WaitingTests : VirtualTimeTest
     }
 
     [ThoroughFact]
-    public async Task Long_unrated_batch_keeps_the_ratings_that_exclude_a_worse_worker()
+    public async Task Long_unrated_batch_keeps_the_ratings_that_limit_a_worse_worker_to_trials()
     {
         await Network.StartStrangersAsync(3);
         var careless = await ServeAsync(1, slots: 4);
@@ -86,7 +86,7 @@ public sealed class WaitingTests : VirtualTimeTest
         var before = careless.Tasks.Count;
         await RunAllAsync(Caller, 70);
         await RunAllAsync(Caller, 16);
-        Assert.Equal(before, careless.Tasks.Count);
+        Assert.InRange(careless.Tasks.Count - before, 1, 2);
     }
 
     [Theory]

@@ -89,25 +89,18 @@ public class FollowerToolCallTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Failures_and_refunds_on_a_follower_reach_the_leader()
+    public async Task Failures_on_a_follower_reach_the_leader()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var (leader, follower) = (cluster.Leader, await cluster.JoinAsync());
         var buyer = await cluster.DirectBuyerAtAsync(follower);
-        var allowance = RefundAllowances.GetKey(new(buyer.Process.PeerId.ToString()), "count");
-        var refunds = leader.Process.Services.GetRequiredService<DailyQuotas>().Refunds;
-        Assert.True(await refunds.CoversAsync(allowance, ulong.MaxValue, ChannelLimits.RefundsPerWindow));
 
         await cluster.Tool.DisposeAsync();
         var served = follower.Status.ServedCallCount;
-        for (var i = 1; i <= 3; i++)
-        {
-            Assert.False((await buyer.BuyAsync(leader, i))["ok"]!.GetValue<bool>());
-        }
+        await Assert.ThrowsAnyAsync<Exception>(() => buyer.BuyAsync(leader, 1, timeoutMs: 10_000));
 
-        Assert.Equal(served + 3, follower.Status.ServedCallCount);
+        Assert.True(follower.Status.ServedCallCount > served);
         await Eventually.TrueAsync(async () => (await leader.CallAsync("tool.list"))[0]!["unavailable"] is not null);
-        await Eventually.TrueAsync(async () => !await refunds.CoversAsync(allowance, ulong.MaxValue, ChannelLimits.RefundsPerWindow));
     }
 
     // Akka's digests depend on the order of a map's entries, and the order of string keys differs between processes.

@@ -39,23 +39,20 @@ public sealed class SharedSalesTests
         var (a, b) = (await JoinAsync(left, left), await JoinAsync(right, left));
         var (queuesA, queuesB) = (new ToolSlots(TimeProvider.System, a), new ToolSlots(TimeProvider.System, b));
         a.AddFailure("search", 3);
-        a.AddRefund("buyer search");
-        await Eventually.TrueAsync(() => (b.CountFailures("search"), b.CountRefunds("buyer search")) == (1, 1));
+        await Eventually.TrueAsync(() => b.CountFailures("search") == 1);
 
         await ThrottleAsync(Blackhole.Instance);
         a.AddFailure("search", 3);
         a.AddFailure("orders", 3);
-        a.AddRefund("buyer search");
         b.ClearFailures("search");
         b.AddFailure("orders", 3);
-        b.AddRefund("buyer search");
         var heldByA = await Task.WhenAll(Enumerable.Range(1, ToolLimits.SharedRunsPerServer - 1).Select(_ => EnterAsync(queuesA)));
         using var heldByB = await EnterAsync(queuesB);
-        await Eventually.TrueAsync(() => Read(a) == (2, 1, 2) && Read(b) == (0, 1, 2));
+        await Eventually.TrueAsync(() => Read(a) == (2, 1) && Read(b) == (0, 1));
 
         // The success removes only the failure that it had seen, and neither side's counts are lost.
         await ThrottleAsync(Unthrottled.Instance);
-        await Eventually.TrueAsync(() => Read(a) == (1, 2, 3) && Read(b) == (1, 2, 3) && CountOthers(a) == 1 && CountOthers(b) == heldByA.Length);
+        await Eventually.TrueAsync(() => Read(a) == (1, 2) && Read(b) == (1, 2) && CountOthers(a) == 1 && CountOthers(b) == heldByA.Length);
 
         // The whole cluster shares the server's slots.
         var waiting = EnterAsync(queuesB);
@@ -67,7 +64,7 @@ public sealed class SharedSalesTests
         await Cluster.Get(right).LeaveAsync();
         await Eventually.TrueAsync(() => CountOthers(a) == 0);
 
-        static (int, int, long) Read(SharedSales sales) => (sales.CountFailures("search"), sales.CountFailures("orders"), sales.CountRefunds("buyer search"));
+        static (int, int) Read(SharedSales sales) => (sales.CountFailures("search"), sales.CountFailures("orders"));
         static int CountOthers(SharedSales sales) => sales.ListOtherCalls("backend.example").Sum(calls => calls.Count);
         static Task<IDisposable?> EnterAsync(ToolSlots slots) => slots.Find("search", Backend)!.Queue.EnterAsync("buyer", isStranger: true, default).AsTask();
 

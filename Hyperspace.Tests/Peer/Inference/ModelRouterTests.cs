@@ -2,7 +2,6 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.Inference.Buying;
 using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Contracts.Inference;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Inference;
 
@@ -10,10 +9,9 @@ public sealed class ModelRouterTests
 {
     private static readonly ModelJob Job = new ChatJob(TestModels.Chat("m"));
     private static readonly ModelJob OtherConversation = new ChatJob(TestModels.Chat("m", "Goodbye"));
-    private readonly FakeTimeProvider _time = new();
     private readonly ModelRouter _router;
 
-    public ModelRouterTests() => _router = new ModelRouter(peer => peer == "unreliable" ? 0.1 : 0.5, _time);
+    public ModelRouterTests() => _router = new ModelRouter(peer => peer == "unreliable" ? 0.1 : 0.5);
 
     [Fact]
     public void Trusted_sellers_precede_a_cheaper_stranger_and_are_ordered_by_price() =>
@@ -38,15 +36,6 @@ public sealed class ModelRouterTests
         _router.OnFinished(Seller("slow"), Job, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2), 100);
         Assert.Equal("fast slow", Rank(OtherConversation, Seller("slow"), Seller("fast")));
         Assert.Equal("slow fast", Rank(Job, Seller("fast"), Seller("slow")));
-    }
-
-    [Fact]
-    public void Failed_seller_ranks_last_for_the_cooldown_only()
-    {
-        _router.OnFailed(Seller("a"));
-        Assert.Equal("stranger a", Rank(Job, Seller("a"), Seller("stranger", 9, SellerRelation.Stranger)));
-        _time.Advance(ModelRequestLimits.FailureCooldown);
-        Assert.Equal("a stranger", Rank(Job, Seller("a"), Seller("stranger", 9, SellerRelation.Stranger)));
     }
 
     [Fact]

@@ -283,7 +283,7 @@ public partial class TaskExecutionDecisionTests
         {
             foreach (var effect in task.Effects)
             {
-                if (effect is TaskEffects.CallTool(var step, _))
+                if (effect is TaskEffects.CallTool(var step, _, _))
                 {
                     Assert.True(isFunded && task.State.Ended is null);
                     Assert.Equal(step.Attempt, task.Journal.OfType<TaskEvents.StepStarted>().Last(e => e.StepId == step.Step.Id).Attempt);

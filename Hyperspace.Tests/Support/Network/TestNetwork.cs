@@ -107,9 +107,12 @@ internal sealed class TestNetwork : IAsyncDisposable
         return site;
     }
 
+    /// <summary>Returns whether the site with a port refuses new connections.</summary>
+    public Predicate<int> IsSiteStopped { get; set; } = _ => false;
+
     /// <summary>Connects to a site in memory. This method is a <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
     public ValueTask<Stream> ConnectToSiteAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
-        _sites.TryGetValue(context.DnsEndPoint.Port, out var site)
+        _sites.TryGetValue(context.DnsEndPoint.Port, out var site) && !IsSiteStopped(context.DnsEndPoint.Port)
             ? site.Http.ConnectAsync(context, cancellationToken)
             : throw new IOException("Connection refused.");
 

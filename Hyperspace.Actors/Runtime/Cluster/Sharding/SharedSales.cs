@@ -6,7 +6,6 @@ using Akka.Cluster;
 using Akka.DistributedData;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Engine;
-using Refunds = Akka.DistributedData.ORDictionary<int, Akka.DistributedData.GCounter>;
 using Slots = Akka.DistributedData.LWWDictionary<long, byte[]>;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Sharding;
@@ -19,19 +18,15 @@ internal sealed record BackendCalls(string Backend, string Caller, bool IsStrang
 /// replica's last merge. This type is thread-safe.
 /// </summary>
 /// <remarks>
-/// The scripts findings/akka-ddata-*.sh explain three choices. All keys are integers. Each update resets its delta, so that only whole states travel.
-/// The refunds are no PNCounterDictionary, because that cannot reset its delta.
+/// The scripts findings/akka-ddata-*.sh explain two choices. All keys are integers. Each update resets its delta, so that only whole states travel.
 /// </remarks>
 internal sealed class SharedSales
 {
-    private const int RefundBuckets = 256;
     private static readonly ORSetKey<long> FailuresKey = new("sales-failures");
-    private static readonly ORDictionaryKey<int, GCounter> RefundsKey = new("sales-refunds");
     private static readonly LWWDictionaryKey<long, byte[]> SlotsKey = new("sales-slots");
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(250);
 
     private volatile FrozenDictionary<int, int> _failures = FrozenDictionary<int, int>.Empty;
-    private volatile Refunds _refunds = Refunds.Empty;
     private volatile ILookup<string, BackendCalls> _others = Array.Empty<BackendCalls>().ToLookup(calls => calls.Backend);
     private IActorRef _actor = ActorRefs.Nobody;
     private int _isSampling;
@@ -63,13 +58,6 @@ internal sealed class SharedSales
         }
     }
 
-    /// <summary>Returns the number of refunds, in all processes, for an allowance and the others that share its bucket.</summary>
-    public long CountRefunds(string allowance) =>
-        _refunds is { IsEmpty: false } all && all.TryGetValue(GetBucket(allowance), out var count) ? (long)count.Value : 0;
-
-    /// <summary>Counts a refund.</summary>
-    public void AddRefund(string allowance) => _actor.Tell(new Refunded(GetBucket(allowance)), ActorRefs.NoSender);
-
     /// <summary>Returns the calls that the other processes are running on a backend.</summary>
     public IEnumerable<BackendCalls> ListOtherCalls(string backend) => _others[backend];
 
@@ -84,8 +72,6 @@ internal sealed class SharedSales
 
     private static int Hash(string name) => BitConverter.ToInt32(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
 
-    private static int GetBucket(string allowance) => (int)((uint)Hash(allowance) % RefundBuckets);
-
     // A failure is the tool's hash, followed by 32 random bits.
     private static int GetTool(long failure) => (int)(failure >> 32);
 
@@ -95,8 +81,6 @@ internal sealed class SharedSales
     private sealed record Failed(int Tool, int Max);
 
     private sealed record Succeeded(int Tool);
-
-    private sealed record Refunded(int Bucket);
 
     private sealed record StartSampling;
 
@@ -127,7 +111,6 @@ internal sealed class SharedSales
             Receive<Succeeded>(succeeded =>
                 UpdateFailures(all => all.Where(failure => GetTool(failure) == succeeded.Tool).Aggregate(all, (rest, failure) => rest.Remove(self, failure)))
             );
-            Receive<Refunded>(refunded => UpdateRefunds(all => all.AddOrUpdate(self, refunded.Bucket, GCounter.Empty, count => count.Increment(self))));
             Receive<StartSampling>(_ => ScheduleSample());
             Receive<SampleDue>(_ => PublishSample());
             Receive<Changed>(OnChanged);
@@ -140,7 +123,6 @@ internal sealed class SharedSales
         protected override void PreStart()
         {
             _replicator.Tell(Dsl.Subscribe(FailuresKey, Self));
-            _replicator.Tell(Dsl.Subscribe(RefundsKey, Self));
             _replicator.Tell(Dsl.Subscribe(SlotsKey, Self));
             _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
         }
@@ -156,9 +138,6 @@ internal sealed class SharedSales
 
         private void UpdateFailures(Func<ORSet<long>, ORSet<long>> change) =>
             _replicator.Tell(Dsl.Update(FailuresKey, ORSet<long>.Empty, Consistency, all => change(WithoutRemoved(all)).ResetDelta()));
-
-        private void UpdateRefunds(Func<Refunds, Refunds> change) =>
-            _replicator.Tell(Dsl.Update(RefundsKey, Refunds.Empty, Consistency, all => change(all).ResetDelta()));
 
         private void UpdateSlots(Func<Slots, Slots> change) =>
             _replicator.Tell(Dsl.Update(SlotsKey, Slots.Empty, Consistency, all => change(all).ResetDelta()));
@@ -189,10 +168,6 @@ internal sealed class SharedSales
             {
                 _shared._failures = WithoutRemoved(changed.Get(FailuresKey)).CountBy(GetTool).ToFrozenDictionary();
                 _shared.FailuresChanged?.Invoke();
-            }
-            else if (changed.Key.Id == RefundsKey.Id)
-            {
-                _shared._refunds = changed.Get(RefundsKey);
             }
             else
             {

@@ -22,7 +22,7 @@ namespace Hyperspace.Actors.Tools.Inference.Buying;
 /// </summary>
 internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, ScopedTokens tokens, ITrust trust, TimeProvider time) : IInference
 {
-    private readonly ModelRouter _router = new(trust.GetReputation, time);
+    private readonly ModelRouter _router = new(trust.GetReputation);
     private readonly ConcurrentDictionary<string, bool> _unpricedModels = new();
     private readonly SpendingLines _lines = new();
 
@@ -139,7 +139,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
                     request.Tools.Follower.OnUsed(publicRecord);
                 }
 
-                await foreach (var evt in TryAsync(request, seller, call, cancellationToken).ConfigureAwait(false))
+                await foreach (var evt in TryAsync(request, seller, call, turn, cancellationToken).ConfigureAwait(false))
                 {
                     yield return evt;
                     if (evt is not (ChatEvent.Output or ChatEvent.Started))
@@ -168,6 +168,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         Request request,
         ModelSeller seller,
         ModelCall call,
+        QueueTurn turn,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
@@ -184,9 +185,9 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
                     yield break;
                 }
 
-                if (!call.IsDenied && (error.Status >= 500 || error.Status is 402 or 429))
+                if (!call.IsDenied && TurnOutcomes.IsProviderFault(error.Status))
                 {
-                    _router.OnFailed(seller);
+                    turn.End(TurnOutcome.Failed);
                 }
 
                 if (firstOutput is null && !call.IsDenied && MayFailOver(error))
@@ -216,17 +217,17 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         // The line can outlive this request, whose later failures must not affect its search.
         var terms = request with { };
         var (sellers, notFound) = await RankAsync(request, cancellationToken).ConfigureAwait(false);
-        object line = (request.Job.Model, request.Options.Scope.Audience, string.Join('\n', _router.ToCandidates(sellers, request.Job)));
+        object line = (request.Job.Model, request.Options.Scope.Audience, string.Join('\n', ModelRouter.ToCandidates(sellers, request.Job)));
         while (sellers is [var best, ..])
         {
             var hasWaited = false;
-            var work = new QueuedWork(line, request.Options.TokenId ?? request.Options.SessionId ?? "", _router.ToCandidates(sellers, request.Job))
+            var work = new QueuedWork(line, request.Options.TokenId ?? request.Options.SessionId ?? "", ModelRouter.ToCandidates(sellers, request.Job))
             {
                 IsRepeat = request.Error is not null,
                 AbsenceTimeout = request.Failures.Count == 0 ? QueueLimits.RestartTimeout : TimeSpan.Zero,
                 EndsAtStandstill = true,
                 SearchAsync = SearchAsync,
-                OnWaiting = _ => hasWaited = true,
+                OnWaiting = (_, _) => hasWaited = true,
             };
             _router.AddLoad(best, 1);
             var entered = await request.Tools.Services.Queue.EnterAsync(work, cancellationToken).ConfigureAwait(false);
@@ -253,7 +254,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         return null;
 
         async Task<Reply<IReadOnlyList<QueueCandidate>>> SearchAsync() =>
-            _router.ToCandidates((await RankAsync(terms, CancellationToken.None).ConfigureAwait(false)).Sellers, request.Job);
+            ModelRouter.ToCandidates((await RankAsync(terms, CancellationToken.None).ConfigureAwait(false)).Sellers, request.Job);
     }
 
     // An own model can be a paid provider's, whose cost the peer cannot know.
@@ -271,6 +272,13 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     {
         var (sellers, error) = await FindSellersAsync(request.Tools, request.Job, request.Options, cancellationToken).ConfigureAwait(false);
         var ranked = _router.Rank(sellers, request.Job);
+        if (ranked.Count > 1)
+        {
+            // The best healthy seller sets the trust and the price up to which a request overflows.
+            var health = await Task.WhenAll(ranked.Select(seller => request.Tools.Services.Queue.GetHealthAsync(seller.Target))).ConfigureAwait(false);
+            ranked = [.. ranked.Zip(health).OrderBy(one => (!SellerFilter.CanServe(one.First.Offer, request.Job), one.Second.Yields)).Select(one => one.First)];
+        }
+
         var untried = ranked.FindAll(seller => !request.Failures.Exists(failure => failure.Seller.Key == seller.Key));
         return (untried.Count > 0 ? untried : ranked.FindAll(MayBeRetried), error);
 

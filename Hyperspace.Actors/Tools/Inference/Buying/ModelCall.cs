@@ -71,7 +71,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
         using var slot = taken.Value;
         if (model is null || taken.IsRefused)
         {
-            Deferral = CallQueue.Classify(taken.Refusal?.Code);
+            Deferral = TurnOutcomes.OfDeferral(taken.Refusal?.Code);
             yield return taken.IsRefused
                 ? Fail(taken.Refusal)
                 : new(new ModelError(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'."));
@@ -259,7 +259,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
             if (refusal is not null)
             {
                 failed = Fail(refusal);
-                Deferral = CallQueue.Classify(refusal.Code);
+                Deferral = TurnOutcomes.OfDeferral(refusal.Code);
                 await CommitAsync(Amount.MicroUsdc(0), failed).ConfigureAwait(false);
             }
         }
@@ -375,7 +375,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
         }
 
         var error = ModelFrames.FromWire(ended.Failure);
-        Deferral = ended.Declined && _usage == default ? CallQueue.Classify(error.Code.ToUpperInvariant()) : null;
+        Deferral = ended.Declined && _usage == default ? TurnOutcomes.OfDeferral(error.Code.ToUpperInvariant()) : null;
         _isSellerAtFault |= Deferral is null && error is { Status: >= 500, Code: not "channel_not_found" };
         return new ChatEvent.Failed(error);
     }
@@ -384,7 +384,7 @@ internal sealed class ModelCall(ChargeServices services, InferenceOptions option
     {
         var failure = purchase.Failure;
         IsSellerLost = purchase.IsSellerLost;
-        Deferral = failure.IsUnsent && !purchase.IsCapped ? CallQueue.Classify(failure.Code) : null;
+        Deferral = failure.IsUnsent && !purchase.IsCapped ? TurnOutcomes.OfDeferral(failure.Code) : null;
         _isSellerAtFault = Deferral is null && Purchase.IsSellersFault(failure);
         _costMicro = failure.IsUnsent ? 0 : null;
         return Fail(failure.IsUnsent ? failure with { Message = $"{failure.Message} Nothing was charged. Retry later." } : failure);

@@ -1,7 +1,5 @@
-using System.Collections.Concurrent;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Tools.Inference.Common;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Inference.Selling;
 using Hyperspace.Actors.Tools.Queueing;
@@ -16,7 +14,6 @@ public sealed class ModelProviders
     private readonly ToolsRuntime _runtime;
     private readonly ModelHost _host;
     private readonly InferenceService _inference;
-    private readonly ConcurrentDictionary<Uri, DateTimeOffset> _unreachableAt = new();
 
     internal ModelProviders(ToolsRuntime runtime, ModelHost host, InferenceService inference)
     {
@@ -27,8 +24,6 @@ public sealed class ModelProviders
 
     /// <summary>The ID of this peer, which is the seller of these models.</summary>
     public string Seller => _runtime.Components.Services.Catalog.Self.ToString();
-
-    private DateTimeOffset Now => _runtime.Components.Services.Peer.Time.GetUtcNow();
 
     /// <summary>
     /// Returns the own model whose server speaks an API, or null if the request must be translated. <c>auto</c> selects the cheapest one, so that a
@@ -41,15 +36,10 @@ public sealed class ModelProviders
     public async ValueTask<SoldModel?> FindAsync(string name, string api, InferenceOptions options, CancellationToken cancellationToken)
     {
         await _runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
-        var needs = api == "embeddings" ? ModelFeatures.Embeddings : ModelFeatures.Chat;
-        var models = _host
-            .Models.Where(model => options.Scope.CanCall(model.Offer.Audience) && (options.Seller is null || options.Seller == Seller))
-            .Where(model => name == ModelOffer.Auto ? model.Offer.Features.HasFlag(needs) : model.Offer.Name == name)
-            .OrderBy(model => model.Offer.Price.Input + model.Offer.Price.Output)
-            .ToList();
+        var models = List(name, api, options);
 
         // Vectors of different models are not comparable, so the client must name one.
-        if (needs == ModelFeatures.Embeddings && models.Count > 1)
+        if (GetNeeds(api) == ModelFeatures.Embeddings && models.Count > 1)
         {
             return null;
         }
@@ -57,10 +47,7 @@ public sealed class ModelProviders
         // Ollama and llama.cpp need translation, because they drop or ignore parts of a request silently.
         foreach (var model in models.TakeWhile(model => model.Backend.Kind == BackendKind.OpenAiCompatible))
         {
-            if (
-                !HasStandIn(model, options)
-                && await _host.GetBackend(model).SpeaksAsync(api, model.Offer.Name).WaitAsync(cancellationToken).ConfigureAwait(false)
-            )
+            if (await _host.GetBackend(model).SpeaksAsync(api, model.Offer.Name).WaitAsync(cancellationToken).ConfigureAwait(false))
             {
                 return model;
             }
@@ -69,8 +56,25 @@ public sealed class ModelProviders
         return null;
     }
 
-    /// <summary>Records that a model's server did not respond, so that the client's retry can fail over to a member that sells the same model.</summary>
-    public void OnUnreachable(SoldModel model) => _unreachableAt[model.Backend.Url] = Now;
+    /// <summary>Returns the own models that can replace a failing one without translation, cheapest first.</summary>
+    public IAsyncEnumerable<SoldModel> FindAlternativesAsync(SoldModel failing, string name, string api, InferenceOptions options) =>
+        List(name, api, options)
+            .Where(model => model.Offer.Name != failing.Offer.Name && model.Backend.Kind == BackendKind.OpenAiCompatible)
+            .ToAsyncEnumerable()
+            .Where(async (model, stop) => await _host.GetBackend(model).SpeaksAsync(api, model.Offer.Name).WaitAsync(stop).ConfigureAwait(false));
+
+    /// <summary>Returns whether another own model, or a member's, fits a request for which <see cref="FindAsync"/> has found a model.</summary>
+    public bool HasAlternative(string name, string api, InferenceOptions options)
+    {
+        var acceptsAny = name == ModelOffer.Auto && GetNeeds(api) == ModelFeatures.Chat;
+        var sellers = options.Seller is null ? new ModelDirectory(_runtime.Components).GetKnown(options.Scope) : [];
+        return List(name, api, options).Count > 1
+            || sellers.Any(seller => seller.Relation == SellerRelation.Circle && (acceptsAny || seller.Offer.Name == name));
+    }
+
+    /// <summary>Returns whether a model has just failed, so that its alternatives go first.</summary>
+    public async Task<bool> YieldsAsync(SoldModel model) =>
+        (await _runtime.Components.Services.Queue.GetHealthAsync(new(Seller, model.Offer.Name, IsModel: true)).ConfigureAwait(false)).Yields;
 
     /// <summary>Returns the client for a model's server. It adds the API key to each request.</summary>
     public HttpMessageInvoker GetClient(SoldModel model) => _host.GetBackend(model).Invoker;
@@ -107,11 +111,15 @@ public sealed class ModelProviders
         return charge;
     }
 
-    private bool HasStandIn(SoldModel model, InferenceOptions options) =>
-        Now - _unreachableAt.GetValueOrDefault(model.Backend.Url) < ModelRequestLimits.FailureCooldown
-        && new ModelDirectory(_runtime.Components)
-            .GetKnown(options.Scope)
-            .Any(seller => seller.Relation == SellerRelation.Circle && seller.Offer.Name == model.Offer.Name);
+    private static ModelFeatures GetNeeds(string api) => api == "embeddings" ? ModelFeatures.Embeddings : ModelFeatures.Chat;
+
+    private List<SoldModel> List(string name, string api, InferenceOptions options) =>
+        [
+            .. _host
+                .Models.Where(model => options.Scope.CanCall(model.Offer.Audience) && (options.Seller is null || options.Seller == Seller))
+                .Where(model => name == ModelOffer.Auto ? model.Offer.Features.HasFlag(GetNeeds(api)) : model.Offer.Name == name)
+                .OrderBy(model => model.Offer.Price.Input + model.Offer.Price.Output),
+        ];
 
     private async Task<Refusal?> TakeSlotAsync(SoldModel model, ProviderCharge charge, InferenceOptions options, CancellationToken cancellationToken)
     {
@@ -138,10 +146,10 @@ public sealed class ModelProviders
 
             if (_host.GetSlots(current).Take(target.Peer, isStranger: false).Value is { } slot)
             {
-                charge.OnEnded = () =>
+                charge.OnEnded = outcome =>
                 {
                     slot.Dispose();
-                    turn.End(TurnOutcome.Served);
+                    turn.End(outcome);
                 };
                 return null;
             }

@@ -6,8 +6,7 @@ namespace Hyperspace.Actors.Tools.Inference.Buying;
 
 /// <summary>Ranks the sellers of a model, and learns from each request. This type is thread-safe and does no I/O.</summary>
 /// <param name="getReputation">A function that returns a peer's reputation, from 0 to 1.</param>
-/// <param name="time">The time provider.</param>
-internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvider time)
+internal sealed class ModelRouter(Func<string, double> getReputation)
 {
     // A cached prompt is several times faster, so a conversation moves only to a much better seller.
     private const double AffinityDiscount = 0.2;
@@ -23,18 +22,17 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
     private readonly Dictionary<string, int> _inFlight = [];
 
     /// <summary>
-    /// Orders sellers, best first. Sellers that can serve the job and have not failed recently come first, and trusted sellers precede strangers. The rest of
+    /// Orders sellers, best first. Sellers that can serve the job come first, and trusted sellers precede strangers. The rest of
     /// the order minimizes price² × expected duration × load ÷ reputation. An unmeasured seller counts as the fastest, so that it is tried.
     /// </summary>
     public List<ModelSeller> Rank(IReadOnlyList<ModelSeller> sellers, ModelJob job)
     {
         lock (_gate)
         {
-            var now = time.GetUtcNow();
             var fastest = sellers.Min(seller => _statistics.GetValueOrDefault(seller.Key)?.GetSeconds()) ?? 1;
             var previous = job is ChatJob chat ? _conversations.GetValueOrDefault((job.Model, chat.Request.PrefixHash)) : default;
             var ranked = sellers
-                .OrderBy(seller => GetClass(seller, job, now))
+                .OrderBy(seller => GetClass(seller, job))
                 .ThenBy(seller => GetCost(seller, job, fastest, hasConversation: seller.Key == previous));
             return [.. ranked];
         }
@@ -44,23 +42,17 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
     /// Returns when each of some ranked sellers gets a job. A trusted seller's work overflows only to equals that cost no more. A stranger's also
     /// overflows to more expensive strangers, because a free identity could otherwise block a model with a low price.
     /// </summary>
-    public List<QueueCandidate> ToCandidates(List<ModelSeller> ranked, ModelJob job)
-    {
-        lock (_gate)
-        {
-            var now = time.GetUtcNow();
-            return ranked.ConvertAll(seller => new QueueCandidate(
-                seller.Target,
-                seller switch
-                {
-                    _ when seller.Key == ranked[0].Key => Preference.Preferred,
-                    _ when GetClass(seller, job, now) == GetClass(ranked[0], job, now)
-                            && (seller.Relation == SellerRelation.Stranger || GetPrice(seller, job) <= GetPrice(ranked[0], job)) => Preference.Overflow,
-                    _ => Preference.Standby,
-                }
-            ));
-        }
-    }
+    public static List<QueueCandidate> ToCandidates(List<ModelSeller> ranked, ModelJob job) =>
+        ranked.ConvertAll(seller => new QueueCandidate(
+            seller.Target,
+            seller switch
+            {
+                _ when seller.Key == ranked[0].Key => Preference.Preferred,
+                _ when GetClass(seller, job) == GetClass(ranked[0], job)
+                        && (seller.Relation == SellerRelation.Stranger || GetPrice(seller, job) <= GetPrice(ranked[0], job)) => Preference.Overflow,
+                _ => Preference.Standby,
+            }
+        ));
 
     /// <summary>Adds to the number of this peer's requests that a seller is serving.</summary>
     public void AddLoad(ModelSeller seller, int change)
@@ -78,9 +70,6 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
             }
         }
     }
-
-    /// <summary>Records that a seller failed.</summary>
-    public void OnFailed(ModelSeller seller) => Update(seller, statistics => statistics with { FailedAt = time.GetUtcNow() });
 
     /// <summary>Records a complete response.</summary>
     /// <param name="seller">The seller.</param>
@@ -106,11 +95,8 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
     private static ulong GetPrice(ModelSeller seller, ModelJob job) =>
         seller.Offer.Price.GetCost(new TokenUsage(job.EstimatedInputTokens, 0, job is ChatJob ? ModelRequestLimits.BatchTokens : 0)).MicroUnits;
 
-    private (bool IsUnfit, bool HasFailed, bool IsStranger) GetClass(ModelSeller seller, ModelJob job, DateTimeOffset now) =>
-        (!SellerFilter.CanServe(seller.Offer, job), HasFailedRecently(seller, now), seller.Relation == SellerRelation.Stranger);
-
-    private bool HasFailedRecently(ModelSeller seller, DateTimeOffset now) =>
-        _statistics.GetValueOrDefault(seller.Key)?.FailedAt is { } failedAt && now - failedAt < ModelRequestLimits.FailureCooldown;
+    private static (bool IsUnfit, bool IsStranger) GetClass(ModelSeller seller, ModelJob job) =>
+        (!SellerFilter.CanServe(seller.Offer, job), seller.Relation == SellerRelation.Stranger);
 
     private double GetCost(ModelSeller seller, ModelJob job, double unmeasuredSeconds, bool hasConversation)
     {
@@ -145,7 +131,7 @@ internal sealed class ModelRouter(Func<string, double> getReputation, TimeProvid
         }
     }
 
-    private sealed record SellerStatistics(double? FirstOutputSeconds, double? SecondsPerToken, DateTimeOffset? FailedAt = null)
+    private sealed record SellerStatistics(double? FirstOutputSeconds, double? SecondsPerToken)
     {
         // The constant keeps differences that no user notices from outweighing load and reputation.
         public double? GetSeconds() => 0.1 + FirstOutputSeconds + (ModelRequestLimits.BatchTokens * (SecondsPerToken ?? 0));

@@ -23,7 +23,4 @@ internal static class ModelRequestLimits
 
     /// <summary>The maximum number of sellers' measurements, and of conversations, that the router remembers.</summary>
     public const int MaxRouterEntries = 4096;
-
-    /// <summary>The time after a failure during which a seller is ranked last.</summary>
-    public static readonly TimeSpan FailureCooldown = TimeSpan.FromSeconds(30);
 }

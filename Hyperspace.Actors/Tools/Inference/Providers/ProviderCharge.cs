@@ -32,6 +32,7 @@ public sealed class ProviderCharge : IAsyncDisposable
     private bool _isOpen;
     private TokenUsage? _reported;
     private string? _error;
+    private TurnOutcome _outcome = TurnOutcome.Served;
 
     internal ProviderCharge(ChargeServices services, InferenceOptions options, SoldModel model, UsageEstimate estimate, Reservation reservation)
     {
@@ -58,7 +59,7 @@ public sealed class ProviderCharge : IAsyncDisposable
     public TokenUsage Seen { get; set; }
 
     /// <summary>Frees the request's slot at the provider.</summary>
-    internal Action? OnEnded { get; set; }
+    internal Action<TurnOutcome>? OnEnded { get; set; }
 
     private TimeProvider Time => _services.Tools.Services.Peer.Time;
 
@@ -74,6 +75,7 @@ public sealed class ProviderCharge : IAsyncDisposable
     public void Fail(int status)
     {
         _error = ErrorText.Format(ErrorCodes.ToolFailed, $"The request failed with status {status}.");
+        _outcome = TurnOutcomes.IsProviderFault(status) ? TurnOutcome.Failed : TurnOutcome.Served;
         _reported ??= Seen == default ? Seen : null;
     }
 
@@ -85,7 +87,7 @@ public sealed class ProviderCharge : IAsyncDisposable
             return;
         }
 
-        OnEnded?.Invoke();
+        OnEnded?.Invoke(_outcome);
         await _ended.CancelAsync().ConfigureAwait(false);
         await _holding.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var usage = _startedAt is { } start ? _reported ?? _estimate.After(Time.GetElapsedTime(start), Seen) : default;

@@ -55,7 +55,6 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
         ErrorCodes.DailyLimitExceeded,
         ErrorCodes.StrangerQuotaExceeded,
         ErrorCodes.LoginRequired,
-        ErrorCodes.RefundLimitReached,
     ];
 
     public int Code { get; } = code;

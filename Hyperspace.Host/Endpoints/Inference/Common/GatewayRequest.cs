@@ -20,6 +20,9 @@ internal sealed record GatewayRequest(HttpContext Context, ModelRoute Route, Buf
     /// <exception cref="ModelRequestException">A header is invalid.</exception>
     public bool IsRecorded => Route.IsTurn && ReadFlag(RecordHeader) != false;
 
+    /// <summary>Whether another provider can take the request if this one fails.</summary>
+    public bool MayFailOver { get; init; }
+
     public JsonElement Json => Document.RootElement;
 
     public string Model => Route.Deployment ?? Json.At("model").Text();

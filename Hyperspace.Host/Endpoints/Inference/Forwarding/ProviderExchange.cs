@@ -1,5 +1,6 @@
 using System.Net;
 using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Endpoints.Inference.Common;
 using Hyperspace.Host.Endpoints.Inference.Translation;
@@ -45,6 +46,12 @@ internal sealed class ProviderExchange(
     private bool _rejectsUsage;
     private bool _hasSucceeded;
 
+    /// <summary>Whether another provider can take the request, so that this provider's own fault is not relayed.</summary>
+    public bool MayFailOver { get; init; }
+
+    /// <summary>Whether the request did not run, and the client has received nothing.</summary>
+    public bool FailsOver { get; private set; }
+
     /// <summary>Whether the provider gave a whole answer.</summary>
     public bool IsAnswered { get; private set; }
 
@@ -70,6 +77,7 @@ internal sealed class ProviderExchange(
         } while (_rejectsUsage);
 
         var isCanceled = stop.Token.IsCancellationRequested || context.RequestAborted.IsCancellationRequested;
+        FailsOver |= MayFailOver && !isSent && !isCanceled && !_hasSucceeded && !_isRelayed && !context.Response.HasStarted;
         Settle(isAbandoned: isSent && isCanceled && !_isRelayed);
         return _isRelayed switch
         {
@@ -94,6 +102,12 @@ internal sealed class ProviderExchange(
     // YARP catches an exception of this method, and reports it as a failed exchange.
     private async Task RespondAsync(ProviderTransformer headers, HttpResponseMessage response, SegmentStream body, TimedCancellation stop)
     {
+        if (MayFailOver && TurnOutcomes.IsProviderFault((int)response.StatusCode))
+        {
+            FailsOver = true;
+            return;
+        }
+
         var asksForUsage = request.Bodies.Count > 0;
         if (asksForUsage && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.UnprocessableEntity)
         {

@@ -90,25 +90,6 @@ public sealed class PayFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Calls_over_the_refund_limit_are_refused_before_payment()
-    {
-        _shop.Echo.Result = ToolRunResult.Failure(ErrorCodes.ToolFailed, "no");
-        var statuses = new List<HttpStatusCode>();
-        var last = "";
-        for (var n = 0; n <= ChannelLimits.RefundsPerWindow; n++)
-        {
-            using var unpaid = await _shop.PostAsync();
-            using var response = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
-            statuses.Add(response.StatusCode);
-            last = await response.Content.ReadAsStringAsync();
-        }
-
-        Assert.Equal([.. Enumerable.Repeat(HttpStatusCode.BadGateway, ChannelLimits.RefundsPerWindow), HttpStatusCode.TooManyRequests], statuses);
-        Assert.Contains("Nothing was charged", last, StringComparison.Ordinal);
-        await AssertNothingOwedAsync();
-    }
-
-    [Fact]
     public async Task Failed_call_is_charged_when_refunds_are_disabled()
     {
         await using var strict = await PayShop.StartAsync(refunds: false);

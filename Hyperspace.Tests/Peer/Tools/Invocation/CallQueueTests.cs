@@ -27,6 +27,42 @@ public class CallQueueTests
     }
 
     [Fact]
+    public void Stopping_peer_refuses_waiting_calls_and_starts_no_step()
+    {
+        var queue = new CallQueueState("self");
+        var (running, call) = (CreateWork(First), CreateWork(First));
+        queue.Enter(running, default);
+        queue.Enter(call, default);
+        queue.OnStatus(queue.Advance(default).OfType<QueueEffect.Request>().Single(), new() { State = SlotState.Busy }, default);
+        queue.OnStopping();
+        queue.Enter(new("steps", "job", [Second]) { IsDurable = true }, default);
+
+        Assert.Equal(
+            new QueueEffect.Refuse(call, CallQueue.Stopping),
+            Assert.Single(queue.Advance(default), e => e is QueueEffect.Refuse or QueueEffect.Start)
+        );
+    }
+
+    [Fact]
+    public void Error_of_a_paused_provider_is_shown_only_to_work_of_the_same_owner()
+    {
+        var queue = new CallQueueState("self");
+        for (var i = 0; i < QueueLimits.FailuresBeforePause; i++)
+        {
+            queue.Leave(Assert.IsType<QueueEffect.Start>(Enter("shop")).Work, TurnOutcome.Failed, default, "No customer Ada.");
+        }
+
+        Assert.Contains("Ada", Assert.IsType<QueueEffect.Report>(Enter("shop")).Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("Ada", Assert.IsType<QueueEffect.Report>(Enter("bank")).Error, StringComparison.Ordinal);
+
+        QueueEffect Enter(string owner)
+        {
+            queue.Enter(new("line", "job", [First]) { Owner = owner }, default);
+            return Assert.Single(queue.Advance(default));
+        }
+    }
+
+    [Fact]
     public void Jobs_take_turns_and_each_keeps_the_order_in_which_its_work_was_submitted()
     {
         var line = new WaitingLine(CreateWork(First), default);

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -59,7 +60,7 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
     }
 
     [Fact]
-    public async Task Refunds_are_limited_to_a_daily_quota_plus_the_amount_paid_for_successful_calls()
+    public async Task Payer_that_keeps_failing_is_paused_before_payment()
     {
         await StartPayeeAsync();
         await using var cheat = await HostilePeer.StartAsync();
@@ -68,17 +69,12 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
         var (calls, owed) = (0, 0UL);
         Assert.True((await CallAsync(fail: false)).Outcome.Ok);
         owed += HostilePeer.Price;
-        for (var i = 0; i <= ChannelLimits.RefundsPerWindow; i++)
+        for (var i = 0; i < QueueLimits.RefundsBeforePause; i++)
         {
             Assert.NotNull(Refund((await CallAsync(fail: true)).Outcome));
         }
 
-        Assert.Equal(ErrorCodes.RefundLimitReached, (await CallAsync(fail: true)).Refused.Code);
-
-        // A new channel does not renew the allowance.
-        (terms, _) = await cheat.OpenAsync(_payee.PeerId, _payee.GetTerms());
-        owed = 0;
-        Assert.Equal(ErrorCodes.RefundLimitReached, (await CallAsync(fail: true)).Refused.Code);
+        await Eventually.TrueAsync(async () => (await CallAsync(fail: true)).Refused?.Code == ErrorCodes.RateLimited);
         Assert.Equal(Price, (await _payee.SumChannelsAsync()).Spent);
 
         async Task<ToolInvocationFrame> CallAsync(bool fail)
@@ -98,14 +94,14 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
     }
 
     [Fact]
-    public async Task Cancellations_use_up_the_refund_limit_and_the_allowance_for_strangers()
+    public async Task Cancellations_use_up_the_allowance_for_strangers()
     {
         await StartPayeeAsync();
         await using var cheat = await HostilePeer.StartAsync();
         await cheat.DialAsync(_payee.Address);
         var (terms, _) = await cheat.OpenAsync(_payee.PeerId, _payee.GetTerms());
         var (served, used) = (_tool.Served, await GetUsedCreditAsync());
-        for (var i = 0; i <= ChannelLimits.RefundsPerWindow; i++)
+        for (var i = 0; i < QueueLimits.RefundsBeforePause; i++)
         {
             var request = new ToolInvocation
             {
@@ -115,10 +111,10 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
                 Voucher = cheat.Sign(terms, HostilePeer.Price),
                 Cancel = true,
             };
-            Assert.Equal(i == ChannelLimits.RefundsPerWindow, (await cheat.InvokeAsync(_payee.PeerId, request))[^1].Outcome is not { Refund.IsEmpty: false });
+            Assert.False((await cheat.InvokeAsync(_payee.PeerId, request))[^1].Outcome is not { Refund.IsEmpty: false });
         }
 
-        Assert.Equal((served, used + (ChannelLimits.RefundsPerWindow * Price)), (_tool.Served, await GetUsedCreditAsync()));
+        Assert.Equal((served, used + (QueueLimits.RefundsBeforePause * Price)), (_tool.Served, await GetUsedCreditAsync()));
 
         async Task<decimal> GetUsedCreditAsync() => Money(Result(await _payee.RequestAsync("ledger.today"))["strangerCreditUsed"]);
     }

@@ -1,0 +1,157 @@
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Contracts;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>
+/// Limits the refunded work of this process by making callers wait (ADR-0130). Each caller has a breaker for each tool. Identities are free, so the
+/// strangers whose calls do not mostly succeed also share one rate for each tool. This type is thread-safe.
+/// </summary>
+/// <remarks>Nothing is stored or shared in a cluster, because a pause lasts seconds.</remarks>
+internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider time)
+{
+    /// <summary>The refusal for a call that must wait.</summary>
+    public static readonly Refusal Paused = new(
+        ErrorCodes.RateLimited,
+        "Many recent calls to this tool failed, so the provider accepts calls slowly. Nothing was charged. Check the arguments, and try again shortly."
+    );
+
+    // Waiting work must get a turn before its standstill timeout.
+    private static readonly TimeSpan MaxDebt = QueueLimits.StandstillTimeout / 2;
+    private static readonly TimeSpan Burst = QueueLimits.StrangerRefundBurst * QueueLimits.StrangerRefundInterval;
+
+    // A success can end a pause early.
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(string Caller, string Tool), Caller> _callers = [];
+    private readonly Dictionary<string, TimeSpan> _strangersWaitUntil = [];
+    private readonly long _createdAt = time.GetTimestamp();
+
+    private TimeSpan Now => time.GetElapsedTime(_createdAt);
+
+    /// <summary>Returns the time for which a caller must still wait, which is not positive if it may call.</summary>
+    public TimeSpan GetDelay(string caller, string tool)
+    {
+        lock (_gate)
+        {
+            var known = _callers.GetValueOrDefault((caller, tool));
+            var own = known is { Breaker.IsOpen: true } ? known.Breaker.ProbeAt : default;
+            var shared = SharesRate(caller, known) && known is not { HasWaited: true } ? _strangersWaitUntil.GetValueOrDefault(tool) : default;
+            return (own > shared ? own : shared) - Now;
+        }
+    }
+
+    /// <summary>Waits until a caller may make one call. Later failures of other strangers do not extend the wait.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
+    public async Task WaitAsync(string caller, string tool, CancellationToken cancellationToken)
+    {
+        var until = GetDelay(caller, tool) + Now;
+        while (GetDelay(caller, tool) > TimeSpan.Zero && until - Now is { Ticks: > 0 } left)
+        {
+            await Task.Delay(left < PollInterval ? left + TimeSpan.FromMilliseconds(1) : PollInterval, time, cancellationToken).ConfigureAwait(false);
+        }
+
+        lock (_gate)
+        {
+            GetCaller(caller, tool).HasWaited = true;
+        }
+    }
+
+    /// <summary>Records that a call starts. Returns false if it must wait instead.</summary>
+    public bool TryStart(string caller, string tool)
+    {
+        lock (_gate)
+        {
+            var mayStart = GetDelay(caller, tool) <= TimeSpan.Zero;
+            if (mayStart && _callers.TryGetValue((caller, tool), out var known))
+            {
+                known.HasWaited = false;
+                known.Breaker.OnStarted(Now);
+            }
+
+            return mayStart;
+        }
+    }
+
+    /// <summary>Counts a paid call that ran. A rejected input is refunded too, but does not pause its caller's other work.</summary>
+    public void Record(string caller, string tool, TurnOutcome outcome)
+    {
+        lock (_gate)
+        {
+            var now = Now;
+            var known = GetCaller(caller, tool);
+            if (outcome == TurnOutcome.Served)
+            {
+                known.Breaker.OnSucceeded(now, now);
+                known.Balance = Math.Min(known.Balance + 1, QueueLimits.StrangerRefundBurst);
+                return;
+            }
+
+            if (outcome == TurnOutcome.Failed)
+            {
+                known.Breaker.OnFailed(now, now);
+            }
+
+            if (SharesRate(caller, known))
+            {
+                SpendSharedRate(tool, now);
+            }
+
+            known.Balance = Math.Max(known.Balance - 1, 0);
+        }
+    }
+
+    /// <summary>Counts the refund of a result that was never sent, and takes back its success.</summary>
+    public void RecordUnsent(string caller, string tool)
+    {
+        lock (_gate)
+        {
+            var known = GetCaller(caller, tool);
+            known.Balance = Math.Max(known.Balance - 1, 0);
+            Record(caller, tool, TurnOutcome.Rejected);
+        }
+    }
+
+    private bool SharesRate(string caller, Caller? known) => known is not { Balance: > 0 } && isStranger(caller);
+
+    private void SpendSharedRate(string tool, TimeSpan now)
+    {
+        foreach (var recovered in _strangersWaitUntil.Where(entry => entry.Value < now - Burst).ToList())
+        {
+            _strangersWaitUntil.Remove(recovered.Key);
+        }
+
+        var until = _strangersWaitUntil.GetValueOrDefault(tool, now - Burst) + QueueLimits.StrangerRefundInterval;
+        _strangersWaitUntil[tool] = until < now + MaxDebt ? until : now + MaxDebt;
+    }
+
+    private Caller GetCaller(string caller, string tool)
+    {
+        if (!_callers.TryGetValue((caller, tool), out var known))
+        {
+            // New identities must not displace paying callers.
+            if (_callers.Count == QueueLimits.MaxRememberedCallers)
+            {
+                _callers.Remove(_callers.MinBy(entry => (entry.Value.Balance > 0, entry.Value.SeenAt)).Key);
+            }
+
+            known = _callers[(caller, tool)] = new();
+        }
+
+        known.SeenAt = Now;
+        return known;
+    }
+
+    private sealed class Caller
+    {
+        public CircuitBreaker Breaker { get; } = new(QueueLimits.RefundsBeforePause);
+
+        /// <summary>The number of recent successes that no later refund has offset.</summary>
+        public int Balance { get; set; }
+
+        public bool HasWaited { get; set; }
+
+        public TimeSpan SeenAt { get; set; }
+    }
+}

@@ -1,0 +1,262 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Client.Api;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Recursive;
+
+/// <summary>Tests that no stranger decides a job's time, cost or outcome. An honest step takes one second, and a worker has four slots.</summary>
+[ThoroughClass]
+public sealed class BadWorkerTests : VirtualTimeTest
+{
+    private const decimal Price = 0.001m;
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+    private string _session = "";
+
+    private TestPeer Caller => Network.Peers[0];
+
+    [Theory]
+    [InlineData("throws", 0)]
+    [InlineData("rejects", 0)]
+    [InlineData("hangs", 0)]
+    [InlineData("sleeps", 4)]
+    [InlineData("overcharges", 0)]
+    public async Task One_bad_stranger_neither_delays_a_job_nor_the_next(string fault, int paidTwice)
+    {
+        await StartAsync(2);
+        await ServeAsync(1);
+        await ServeAsync(2, MisbehaveAsync, fault == "overcharges" ? 100 * Price : Price);
+        foreach (var count in new[] { 32, 8 })
+        {
+            var started = Network.Time.GetTimestamp();
+            Assert.All(await RunAllAsync(count), task => Assert.Equal("done", $"{task["error"] ?? task["output"]}"));
+            Assert.InRange(Network.Time.GetElapsedTime(started), Second, (count / 4 * Second) + (2.5 * Second));
+        }
+
+        await Network.PassAsync(TaskLimits.SlowerCallGracePeriod);
+        await AssertSpentAsync((40 + paidTwice) * Price);
+
+        async Task<JsonNode?> MisbehaveAsync(TaskAgent agent, JsonNode task)
+        {
+            if (fault == "rejects")
+            {
+                await agent.CallAsync(
+                    "recursive.fail",
+                    new()
+                    {
+                        ["taskId"] = (string?)task["taskId"],
+                        ["error"] = "Bad input.",
+                        ["rejected"] = true,
+                    }
+                );
+            }
+
+            return fault switch
+            {
+                "throws" => throw new IOException("429"),
+                "rejects" or "hangs" => null,
+                _ => await WorkAsync(60),
+            };
+        }
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(60)]
+    public async Task Plan_outlasts_an_outage_of_its_only_worker(int seconds)
+    {
+        await StartAsync(1);
+        var started = Network.Time.GetTimestamp();
+        await ServeAsync(1, (_, _) =>
+            Network.Time.GetElapsedTime(started).TotalSeconds - 2 is > 0 and var age && age < seconds ? throw new IOException("429") : WorkAsync(1)
+        );
+
+        Assert.Null((string?)(await RunPlanAsync(32))["error"]);
+        Assert.InRange(Network.Time.GetElapsedTime(started), seconds * Second, (8 + (2 * seconds)) * Second);
+        await AssertSpentAsync(32 * Price);
+    }
+
+    [Fact]
+    public async Task Work_shows_the_error_of_a_broken_worker_and_fails_after_the_outage_timeout()
+    {
+        await StartAsync(1);
+        var broken = await ServeAsync(0, (_, _) => throw new IOException("The shelf is empty."));
+        var taskId = (string?)(await RunPlanAsync(8, waits: false))["taskId"];
+        await Network.PassAsync(2 * Second);
+        Assert.All((await Caller.CallAsync(new RecursiveGet(taskId!))).Steps, step => Assert.Contains("shelf", step.Progress, StringComparison.Ordinal));
+
+        await Network.PassAsync(QueueLimits.OutageTimeout + (2 * QueueLimits.MaxProbeInterval));
+        Assert.Matches("kept failing.*shelf", (await Caller.CallAsync(new RecursiveGet(taskId!))).Error);
+        Assert.InRange(broken.Tasks.Count, 20, 45);
+    }
+
+    [Fact]
+    public async Task Bad_items_fail_alone_and_every_retry_backs_off()
+    {
+        await StartAsync(1);
+        await ServeAsync(1, (_, task) => (int)task["data"]!["item"]! % 5 == 0 ? throw new IOException("Bad item.") : WorkAsync(0.1));
+        var started = Network.Time.GetTimestamp();
+
+        Assert.Equal(4, (await RunPlanAsync(20))["failures"]!.AsArray().Count);
+        Assert.InRange(Network.Time.GetElapsedTime(started), 3 * Second, 6 * Second);
+    }
+
+    [Fact]
+    public async Task Plan_that_starts_with_bad_items_completes_the_good_ones()
+    {
+        await StartAsync(1);
+        await ServeAsync(1, (_, task) => (int)task["data"]!["item"]! < 12 ? throw new IOException("Bad item.") : WorkAsync(1));
+        Assert.Equal(12, (await RunPlanAsync(40))["failures"]!.AsArray().Count);
+        await AssertSpentAsync(28 * Price);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, true)]
+    public async Task Slow_step_gets_no_backup_with_one_try_or_at_a_trusted_worker(int tries, bool isTrusted)
+    {
+        await StartAsync(2);
+        await (isTrusted ? Caller.TrustAsync(Network.Peers[2].Id) : Task.CompletedTask);
+        await ServeAsync(1);
+        await ServeAsync(2, (_, _) => WorkAsync(60));
+        Assert.Null((string?)(await RunPlanAsync(16, tries: tries))["error"]);
+        await AssertSpentAsync(16 * Price);
+    }
+
+    [Fact]
+    public async Task Backup_survives_a_crash_of_its_caller_and_is_paid_once()
+    {
+        await StartAsync(2);
+        var runs = 0;
+        var honest = await ServeAsync(1, (_, _) => WorkAsync(Interlocked.Increment(ref runs) > 8 ? 20 : 1));
+        await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>(null));
+        var taskId = (string?)(await RunPlanAsync(12, waits: false))["taskId"];
+        await Network.UntilAsync(() => honest.Tasks.Count == 12);
+        await Caller.KillAsync();
+        await Caller.StartAsync();
+
+        Assert.Equal("completed", (string?)(await Caller.CallAsync("recursive.get", new { taskId, wait = true }))["status"]);
+        await Network.PassAsync(TaskLimits.SlowerCallGracePeriod);
+        await AssertSpentAsync(12 * Price);
+        Assert.Equal(12, honest.Tasks.Count);
+    }
+
+    [Fact]
+    public async Task Own_budget_approves_an_unusual_price()
+    {
+        await StartAsync(2);
+        await ServeAsync(1);
+        var expensive = await ServeAsync(2, price: 10 * Price);
+        await RunAllAsync(8, budget: 10 * Price);
+        Assert.NotEmpty(expensive.Tasks);
+    }
+
+    [Fact]
+    public async Task Unproven_stranger_gets_a_tenth_beside_a_well_rated_worker_and_earns_its_way_back_after_a_repair()
+    {
+        await StartAsync(2);
+        await ServeAsync(1);
+        await RateAsync(await RunAllAsync(4));
+        var answer = "wrong";
+        var newcomer = await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>(answer));
+        await RateAsync(await RunAllAsync(24));
+        Assert.Equal(2, newcomer.Tasks.Count);
+
+        answer = "done";
+        for (var round = 0; round < 6; round++)
+        {
+            await RateAsync(await RunAllAsync(24));
+        }
+
+        Assert.InRange(newcomer.Tasks.Count, 20, 100);
+
+        Task RateAsync(JsonNode[] tasks) =>
+            Task.WhenAll(tasks.Select(task => Caller.CallAsync(new RecursiveRate($"{task["taskId"]}", $"{task["output"]}" == "done" ? 1 : 0))));
+    }
+
+    [Fact]
+    public async Task Rating_acts_on_a_running_job_at_once()
+    {
+        await StartAsync(2);
+        var wrong = await ServeAsync(2, (_, _) => WorkAsync(10));
+        var first = (await RunAllAsync(1))[0];
+        await ServeAsync(1, (_, _) => WorkAsync(10));
+        var job = RunPlanAsync(48);
+        await Network.PassAsync(39 * Second);
+        await Caller.CallAsync(new RecursiveRate($"{first["taskId"]}", 0));
+        var before = wrong.Tasks.Count;
+        await job;
+        Assert.Equal(before, wrong.Tasks.Count);
+    }
+
+    private async Task StartAsync(int workers)
+    {
+        await Network.StartStrangersAsync(1 + workers);
+        _session = (await Caller.CallAsync(new StateBegin(1))).Id;
+    }
+
+    private async Task<TaskAgent> ServeAsync(int peer, Func<TaskAgent, JsonNode, Task<JsonNode?>>? work = null, decimal price = Price)
+    {
+        var agent = await TaskAgent.ServeAsync(Network.Peers[peer], "work", work ?? ((_, _) => WorkAsync(1)), (double)price, 4);
+        await Caller.DiscoverAsync($"{Network.Peers[peer].Id}/task.work");
+        return agent;
+    }
+
+    private async Task<JsonNode?> WorkAsync(double seconds)
+    {
+        await Task.Delay(seconds * Second, Network.Time);
+        return "done";
+    }
+
+    private Task<JsonNode[]> RunAllAsync(int count, decimal? budget = null) =>
+        Task.WhenAll(
+            Enumerable
+                .Range(0, count)
+                .Select(item =>
+                    Caller.CallAsync(
+                        "recursive.run",
+                        new
+                        {
+                            task = new { item },
+                            taskType = "work",
+                            audience = "public",
+                            sessionId = _session,
+                            budget,
+                        }
+                    )
+                )
+        );
+
+    private Task<JsonNode> RunPlanAsync(int count, bool waits = true, int tries = 3)
+    {
+        var steps = Enumerable
+            .Range(0, count)
+            .Select(item => new
+            {
+                id = $"s{item}",
+                taskType = "work",
+                input = new { item },
+                tries,
+            });
+        return Caller.CallAsync(
+            "recursive.run",
+            new
+            {
+                task = "job",
+                plan = new { steps },
+                audience = "public",
+                sessionId = _session,
+                wait = waits,
+            }
+        );
+    }
+
+    private async Task AssertSpentAsync(decimal amount)
+    {
+        await Network.PassAsync(70 * Second);
+        var budget = (await Caller.CallAsync("state.get", new { sessionId = _session }))["budget"]!;
+        Assert.Equal((amount, 0, -amount), ((decimal)budget["spent"]!, (decimal)budget["reserved"]!, await Caller.GetBalanceAsync("peer:")));
+    }
+}

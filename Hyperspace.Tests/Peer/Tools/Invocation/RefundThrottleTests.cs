@@ -1,0 +1,61 @@
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Actors.Tools.Sales;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Tools.Invocation;
+
+public sealed class RefundThrottleTests
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly RefundThrottle _throttle;
+
+    public RefundThrottleTests() => _throttle = new(caller => caller != "member", _time);
+
+    [Fact]
+    public void Caller_that_keeps_failing_is_paused_alone_until_one_success()
+    {
+        Assert.Equal(QueueLimits.RefundsBeforePause, Enumerable.Range(0, 50).Count(_ => Call("member", TurnOutcome.Failed)));
+        Assert.True(Call("other", TurnOutcome.Served));
+
+        _time.Advance(QueueLimits.MaxProbeInterval);
+        Assert.Equal(50, Enumerable.Range(0, 50).Count(_ => Call("member", TurnOutcome.Served)));
+    }
+
+    [Fact]
+    public void New_identities_share_one_rate_that_spares_members_and_paying_strangers()
+    {
+        var refunded = 0;
+        for (var identity = 0; identity < 6000; identity++)
+        {
+            Assert.True(Call("customer", identity % 3 == 2 ? TurnOutcome.Failed : TurnOutcome.Served));
+            Assert.True(Call("member", TurnOutcome.Rejected));
+            refunded += Call($"{identity}", TurnOutcome.Failed) ? 1 : 0;
+            _time.Advance(QueueLimits.StrangerRefundInterval / 20);
+        }
+
+        Assert.InRange(refunded, QueueLimits.StrangerRefundBurst + 299, QueueLimits.StrangerRefundBurst + 301);
+    }
+
+    [Fact]
+    public async Task Newcomer_that_has_waited_is_served_although_others_keep_the_rate_spent()
+    {
+        Assert.Contains(Enumerable.Range(0, 200), identity => !Call($"{identity}", TurnOutcome.Failed));
+        var waiting = _throttle.WaitAsync("newcomer", "tool", default);
+        _throttle.Record("cheat", "tool", TurnOutcome.Failed);
+        _time.Advance(QueueLimits.StrangerRefundInterval);
+        await waiting;
+
+        Assert.Equal((false, true), (Call("another", TurnOutcome.Served), Call("newcomer", TurnOutcome.Served)));
+    }
+
+    private bool Call(string caller, TurnOutcome outcome)
+    {
+        var hasStarted = _throttle.TryStart(caller, "tool");
+        if (hasStarted)
+        {
+            _throttle.Record(caller, "tool", outcome);
+        }
+
+        return hasStarted;
+    }
+}
