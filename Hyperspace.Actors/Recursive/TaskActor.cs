@@ -107,7 +107,6 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<SettlementCompleted>(m => Execute(_execution.OnSettled(m.Settlement)));
         Command<SettlingDelayed>(m => Execute(_execution.OnSettlementDelayed(m.Spent)));
         Command<Terminated>(terminated => _subscribers.RemoveWatcher(terminated.ActorRef));
-        Command<TaskListMessages.Acknowledged>(_ => { });
         Command<TrajectoryRecorded>(_ => { });
         Command<BackgroundWorkEnded>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Task {0}: {1} {2}", _id, refusal.Code, refusal.Message));
@@ -345,7 +344,14 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     {
         var request = task.Begun.Request;
         var entry = new TaskListEvents.Listed(_id, request.TaskType, request.SessionId, task.Begun.At, request.Owner, request.Tenant);
-        var add = new TaskListMessages.Add(entry with { Tree = task.SubtaskLineage.Tree!.Value, Steps = task.Steps.Count });
+        var add = new TaskListMessages.Add(
+            entry with
+            {
+                Tree = task.SubtaskLineage.Tree!.Value,
+                Steps = task.Steps.Count,
+            },
+            IsSubtask: request.Lineage.Tree is not null
+        );
         var listed = _services.AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Acknowledged>(add, ListTimeout);
         var funded = _budget.FundAsync(task);
         await Task.WhenAll(listed, funded).ConfigureAwait(false);

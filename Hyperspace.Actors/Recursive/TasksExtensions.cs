@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
@@ -45,7 +46,16 @@ public static class TasksExtensions
             .WithEntities<TaskActorKeys.TaskLists>(
                 Component.Tasks,
                 "task-lists",
-                (_, registry, _) => _ => ActorProps.Create(() => new TaskListActor(registry)),
+                (system, registry, resolver) =>
+                {
+                    var options = resolver.GetService<PeerOptions>();
+                    var archive = new TaskArchive(
+                        options.DataDirectory,
+                        TaskArchive.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(TaskArchive)))
+                    );
+                    system.CloseAfterTermination(archive.Dispose);
+                    return _ => ActorProps.Create(() => new TaskListActor(registry, archive));
+                },
                 _ => TaskListActor.EntityId
             )
             .WithEntities<TaskActorKeys.TaskRegion>(

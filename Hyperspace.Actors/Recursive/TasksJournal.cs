@@ -50,8 +50,8 @@ internal static class TasksJournal
 
     private static TaskListSnapshotV1 ToMessage(TaskListState state)
     {
-        var listed = state.Tasks.Values.Select(state.ToEvent);
-        var closed = state.Tasks.Values.Where(t => t.EndedAt is not null).Select(t => new TaskListEvents.Closed(t.Id, t.Status, t.EndedAt!.Value));
+        var listed = state.Rows.Values.Select(row => row.ToEvent());
+        var closed = state.Closed.Select(id => state.Rows[id].Task).Select(t => new TaskListEvents.Closed(t.Id, t.Status, t.EndedAt!.Value));
         return new()
         {
             Listed = { listed.Select(e => Mapper.Write(e, new TaskListedV1())) },

@@ -12,14 +12,17 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive;
 
-/// <summary>Declares the journal format in which tasks are stored, and their retention.</summary>
+/// <summary>Declares the journal format and the file in which tasks are stored, and their retention.</summary>
 public static class TasksStores
 {
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(30);
 
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(Conversations.File)
+        new(
+            Conversations.File,
+            new DataFile(TaskArchive.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Tasks, SharedTables = () => TaskArchive.Shared }
+        )
         {
             JournalFormats = [("tasks", () => TasksJournal.Format)],
             GetRetentionRules = () =>

@@ -134,9 +134,14 @@ public sealed record RecursiveResume(
 /// <param name="SessionId">Returns only tasks from this session.</param>
 /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
 /// <param name="Limit">The maximum number of tasks to return.</param>
+/// <param name="Status">Returns only tasks with this status.</param>
 [Method("recursive.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
-public sealed record RecursiveList([MaxLength(128)] string? SessionId = null, [MaxLength(64)] string? Before = null, [Range(1, 1000)] int Limit = 100)
-    : IRequest<IReadOnlyList<ListedTask>>;
+public sealed record RecursiveList(
+    [MaxLength(128)] string? SessionId = null,
+    [MaxLength(64)] string? Before = null,
+    [Range(1, 1000)] int Limit = 100,
+    [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string? Status = null
+) : IRequest<IReadOnlyList<ListedTask>>;
 
 /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
 /// <param name="TaskId">The task ID.</param>

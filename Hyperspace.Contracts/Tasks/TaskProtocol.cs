@@ -175,7 +175,8 @@ public static class TaskCommands
     /// <param name="SessionId">Returns only tasks from this session.</param>
     /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
     /// <param name="Limit">The maximum number of tasks to return.</param>
-    public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100) : ScopedCommand;
+    /// <param name="Status">Returns only tasks with this status.</param>
+    public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100, WorkStatus? Status = null) : ScopedCommand;
 
     /// <summary>
     /// Creates a plan for a task without starting the task. The plan is written by the language model that the user configured as the planner. Replies with

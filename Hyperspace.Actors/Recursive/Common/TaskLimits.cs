@@ -41,8 +41,8 @@ internal static class TaskLimits
     /// <summary>The maximum number of questions that a worker can ask in one attempt at a step.</summary>
     public const int MaxQuestions = 32;
 
-    /// <summary>The maximum number of tasks in this peer's task list. Tasks that have ended are evicted first, starting with the oldest.</summary>
-    public const int MaxListedTasks = 10_000;
+    /// <summary>The number of settled tasks that move together from memory to the table that lists them until their deletion.</summary>
+    public const int ArchiveBatch = 128;
 
     /// <summary>The maximum number of tasks of one type that local agents handle concurrently, including those that await subtasks.</summary>
     public const int MaxConcurrentWork = 1_024;

@@ -1,12 +1,15 @@
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
+using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Recursive.Listing;
 
@@ -14,12 +17,9 @@ namespace Hyperspace.Actors.Recursive.Listing;
 internal static class TaskListMessages
 {
     /// <summary>A message that adds a task to the list before the task begins. The reply is <see cref="Acknowledged"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record Add(TaskListEvents.Listed Task);
+    public sealed record Add(TaskListEvents.Listed Task, bool IsSubtask = false);
 
-    /// <summary>
-    /// A message that marks a task in the list as finished, after its final cost has been charged. The reply is <see cref="Acknowledged"/> or a
-    /// <see cref="Refusal"/>.
-    /// </summary>
+    /// <summary>Marks a task as finished, after its final cost has been charged. No reply is sent, because a task that stays open is resumed.</summary>
     public sealed record Close(TaskListEvents.Closed Task);
 
     /// <summary>
@@ -46,32 +46,42 @@ internal static class TaskListMessages
     public sealed record Acknowledged(TaskId Id);
 }
 
-/// <summary>The singleton entity that persists this peer's task list. It also resumes tasks that a crash interrupted.</summary>
+/// <summary>
+/// The singleton entity that lists this peer's tasks. Its journal holds the open tasks, which it resumes after a crash. Settled tasks move to the
+/// <see cref="TaskArchive"/> in batches.
+/// </summary>
 internal sealed class TaskListActor : JournaledActor
 {
     /// <summary>The id of the singleton entity.</summary>
     public const string EntityId = "all";
 
-    private const int SnapshotEvery = 500;
+    private const int MinEventsPerSnapshot = 500;
+    private const int MaxRemovedCursors = 10_000;
+    private readonly TaskArchive _archive;
+    private readonly SnapshotPolicy _snapshots = new(MinEventsPerSnapshot);
+    private readonly GroupCommit<ITaskListEvent> _commits = new();
     private readonly IReadOnlyActorRegistry _registry;
     private readonly Dictionary<TaskId, TaskListMessages.ReportEnded> _settling = [];
     private readonly HashSet<TaskId> _asking = [];
-    private TaskListState _state = new();
 
-    public TaskListActor(IReadOnlyActorRegistry registry)
+    // A list continues after a task that was removed since the previous page.
+    private readonly Queue<(TaskId Id, long Position)> _removed = new();
+    private TaskListState _state = new();
+    private Task _archiving = Task.CompletedTask;
+    private int _nextArchiveCount = TaskLimits.ArchiveBatch;
+    private bool _isStopping;
+
+    public TaskListActor(IReadOnlyActorRegistry registry, TaskArchive archive)
         : base("task-list", Journals.Default)
     {
         _registry = registry;
+        _archive = archive;
         Recover<SnapshotOffer>(offer => _state = (TaskListState)offer.Snapshot);
-        Recover<ITaskListEvent>(evt => _state = _state.Apply(evt));
-        Command<TaskListMessages.Add>(add => Add(add.Task));
-        Command<TaskListMessages.Close>(close =>
-            PersistAndAcknowledge(
-                close.Task,
-                close.Task.Id,
-                isKnown: _state.Positions.TryGetValue(close.Task.Id, out var position) && _state.Tasks[position].EndedAt is not null
-            )
-        );
+        Recover<ITaskListEvent>(Apply);
+        Command<TaskListMessages.Add>(Add);
+        Command<TaskListMessages.Close>(close => Close(close.Task));
+        Command<Archived>(OnArchived);
+        Command<Unarchived>(OnUnarchived);
         Command<TaskListMessages.Remove>(remove => Remove(remove.Id));
         Command<TaskListMessages.ReportEnded>(ended => _settling[ended.Id] = ended);
         Command<TaskListMessages.ReportQuestions>(report =>
@@ -87,14 +97,30 @@ internal sealed class TaskListActor : JournaledActor
         });
         Command<TaskListMessages.CancelAll>(CancelAll);
         Command<TaskListMessages.ResumeAll>(_ => ResumeAll());
-        Command<TaskCommands.List>(list => Sender.Tell(new TaskList([.. _state.GetPage(list).Select(WithReportedStatus)])));
-        Command<StopEntity>(_ => Context.Stop(Self));
+        Command<TaskCommands.List>(List);
+        Command<StopEntity>(_ =>
+        {
+            _isStopping = true;
+            WriteOrStop();
+        });
     }
 
     protected override bool RetainsEvents => false;
 
     protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "The task could not be persisted, and nothing was done. Check the disk or the database, then retry.");
+
+    protected override void ReplyWriteFailed() => _commits.Fail(WriteFailedReply);
+
+    // The state includes the rejected event, so it must be recovered from the journal.
+    protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
+    {
+        base.OnPersistRejected(cause, @event, sequenceNr);
+        StopAfterJournalFailure();
+    }
+
+    private static Refusal ToRefusal(Exception e) =>
+        new(ErrorCodes.JournalFailed, $"The list of finished tasks is unavailable. Check the disk or the database, then retry. {e.Message}");
 
     private TaskEntry WithReportedStatus(TaskEntry task)
     {
@@ -111,49 +137,154 @@ internal sealed class TaskListActor : JournaledActor
         return task;
     }
 
-    private void PersistAndAcknowledge(ITaskListEvent evt, TaskId id, bool isKnown)
+    private void Apply(ITaskListEvent evt)
     {
-        if (evt is TaskListEvents.Closed)
-        {
-            _settling.Remove(id);
-        }
-
-        if (isKnown)
-        {
-            Sender.Tell(new TaskListMessages.Acknowledged(id));
-            return;
-        }
-
-        var replyTo = Sender;
-        PersistFor(replyTo, evt, written =>
-        {
-            _state = _state.Apply(written);
-            SaveSnapshotEvery(SnapshotEvery, () => _state);
-            replyTo.Tell(new TaskListMessages.Acknowledged(id));
-        });
+        _state = _state.Apply(evt);
+        _snapshots.RecordEvent(1);
     }
 
-    private void Add(TaskListEvents.Listed task)
+    private void Append(ITaskListEvent evt)
     {
-        if (_state.Validate(task) is { } refusal)
+        Apply(evt);
+        _commits.Add(evt);
+        WriteOrStop();
+    }
+
+    private void WriteOrStop()
+    {
+        if (_commits.BeginWrite() is { } events)
         {
-            Sender.Tell(refusal);
-            return;
+            var state = _state;
+            PersistAllAsync(events, written =>
+            {
+                if (ReferenceEquals(written, events[^1]))
+                {
+                    OnWritten(state);
+                }
+            });
+        }
+        else if (_isStopping && _commits.IsIdle)
+        {
+            Context.Stop(Self);
+        }
+    }
+
+    private void OnWritten(TaskListState state)
+    {
+        _commits.EndWrite();
+        if (_snapshots.TryBeginSnapshot(state.Rows.Count))
+        {
+            SaveSnapshot(state);
         }
 
-        PersistAndAcknowledge(task, task.Id, isKnown: _state.Positions.ContainsKey(task.Id));
+        WriteOrStop();
+    }
+
+    private void Add(TaskListMessages.Add add)
+    {
+        var isNew = !_state.Rows.ContainsKey(add.Task.Id) || _state.Closed.Contains(add.Task.Id);
+        var refusal = isNew && add.IsSubtask ? ValidateSize(add.Task) : null;
+        if (isNew && refusal is null)
+        {
+            Append(add.Task);
+        }
+
+        _commits.Reply(Sender, refusal ?? (object)new TaskListMessages.Acknowledged(add.Task.Id));
+    }
+
+    private Refusal? ValidateSize(TaskListEvents.Listed task)
+    {
+        try
+        {
+            var archived = _archive.GetSizes(task.Tree).Where(other => !_state.Rows.ContainsKey(other.Id)).Sum(other => other.Steps);
+            return TaskTree.ValidateSize(task.Steps, TaskLimits.MaxSteps - archived - _state.TreeSteps.GetValueOrDefault(task.Tree));
+        }
+        catch (Exception e) when (e is SqliteException or DatabaseException)
+        {
+            return ToRefusal(e);
+        }
+    }
+
+    private void Close(TaskListEvents.Closed closed)
+    {
+        _settling.Remove(closed.Id);
+        if (_state.Rows.GetValueOrDefault(closed.Id) is { Task.EndedAt: null })
+        {
+            Append(closed);
+        }
+
+        if (_state.Closed.Count >= _nextArchiveCount)
+        {
+            _nextArchiveCount = int.MaxValue;
+            var rows = _state.Closed.Select(id => _state.Rows[id]).ToList();
+            _archiving = _archive.AddAsync(rows);
+            _archiving.PipeTo(Self, success: () => new Archived(rows, null), failure: e => new Archived([], e));
+        }
+    }
+
+    // The move needs no event: after a crash, the rows are written again.
+    private void OnArchived(Archived archived)
+    {
+        if (archived.Error is { } error)
+        {
+            Log.Warning("Finished tasks stay in memory until {0} can be written: {1}", TaskArchive.FileName, error.Message);
+        }
+
+        _state = archived.Rows.Where(row => _state.Rows.GetValueOrDefault(row.Task.Id) == row).Aggregate(_state, (state, row) => state.Remove(row.Task.Id));
+        _nextArchiveCount = _state.Closed.Count + TaskLimits.ArchiveBatch;
     }
 
     private void Remove(TaskId id)
     {
-        var isListed = _state.Positions.TryGetValue(id, out var position);
-        if (isListed && _state.Tasks[position].EndedAt is null)
+        var row = _state.Rows.GetValueOrDefault(id);
+        if (row is { Task.EndedAt: null })
         {
             Sender.Tell(new Refusal(ErrorCodes.Conflict, $"Task '{id}' has not ended."));
             return;
         }
 
-        PersistAndAcknowledge(new TaskListEvents.Removed(id), id, isKnown: !isListed);
+        // The last snapshot can still hold an archived task.
+        Append(new TaskListEvents.Removed(id));
+        DeleteAsync().PipeTo(Self, Sender, position => new Unarchived(id, position ?? row?.Position, null), e => new Unarchived(id, null, ToRefusal(e)));
+
+        async Task<long?> DeleteAsync()
+        {
+            await _archiving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return await _archive.RemoveAsync(id).ConfigureAwait(false);
+        }
+    }
+
+    private void OnUnarchived(Unarchived removed)
+    {
+        _removed.Enqueue((removed.Id, removed.Position ?? 0));
+        if (_removed.Count > MaxRemovedCursors)
+        {
+            _removed.Dequeue();
+        }
+
+        _commits.Reply(Sender, removed.Refusal ?? (object)new TaskListMessages.Acknowledged(removed.Id));
+    }
+
+    private void List(TaskCommands.List list)
+    {
+        var rows = _state.Rows;
+        var recent = rows.Values.Select(row => row with { Task = WithReportedStatus(row.Task) }).Where(Matches).ToList();
+        var removedCursor = _removed.LastOrDefault(task => task.Id == list.Before).Position;
+        Task.Run(ReadPage).PipeTo(Sender, Self, failure: ToRefusal);
+
+        TaskList ReadPage()
+        {
+            var before = list.Before is { } id ? rows.GetValueOrDefault(id)?.Position ?? _archive.FindPosition(id) ?? removedCursor : long.MaxValue;
+            var archived = _archive.Read(list, before).Where(row => !rows.ContainsKey(row.Task.Id) && Matches(row)).Take(list.Limit);
+            var page = recent.Where(row => row.Position < before).Concat(archived).OrderByDescending(row => row.Position).Take(list.Limit);
+            return new([.. page.Select(row => row.Task)]);
+        }
+
+        bool Matches(TaskRow row) =>
+            list.Scope.Includes(row.Task.Owner)
+            && list.Scope.Owns(row.Task.Tenant)
+            && (list.Status is null || row.Task.Status == list.Status)
+            && (list.SessionId is not { } session || row.Task.SessionId?.GetLeaf() == session.GetLeaf());
     }
 
     private void CancelAll(TaskListMessages.CancelAll cancel)
@@ -166,9 +297,13 @@ internal sealed class TaskListActor : JournaledActor
 
     private void ResumeAll()
     {
-        foreach (var task in _state.Open)
+        foreach (var task in _state.Rows.Values.Where(row => row.Task.EndedAt is null).OrderBy(row => row.Position).Select(row => row.Task))
         {
             _registry.Get<TaskActorKeys.TaskRegion>().Tell(new TaskMessages.Resume(task.Id), ActorRefs.NoSender);
         }
     }
+
+    private sealed record Archived(List<TaskRow> Rows, Exception? Error);
+
+    private sealed record Unarchived(TaskId Id, long? Position, Refusal? Refusal);
 }

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using Hyperspace.Actors.Recursive.Common;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -22,6 +20,9 @@ internal static class TaskListEvents
 
         /// <summary>The number of steps that the task adds to its tree.</summary>
         public int Steps { get; init; }
+
+        /// <summary>The task's position in a snapshot, or null for the next one.</summary>
+        public long? Position { get; init; }
     }
 
     /// <summary>A task ended and its budget was settled.</summary>
@@ -31,26 +32,32 @@ internal static class TaskListEvents
     public sealed record Removed(TaskId Id) : ITaskListEvent;
 }
 
-/// <summary>The immutable, size-limited list of this peer's tasks.</summary>
+/// <summary>A listed task, with its position in the order in which tasks began, its tree, and the number of steps that it adds to that tree.</summary>
+internal sealed record TaskRow(TaskEntry Task, long Position, long Tree, int Steps)
+{
+    /// <summary>Returns the event that adds the row.</summary>
+    public TaskListEvents.Listed ToEvent() =>
+        new(Task.Id, Task.TaskType, Task.SessionId, Task.StartedAt, Task.Owner, Task.Tenant)
+        {
+            Tree = Tree,
+            Steps = Steps,
+            Position = Position,
+        };
+}
+
+/// <summary>The immutable list of the open tasks, and of the settled ones that have not yet moved to the <see cref="TaskArchive"/>.</summary>
 internal sealed record TaskListState
 {
-    /// <summary>The tasks, in the order in which they began.</summary>
-    public ImmutableSortedDictionary<long, TaskEntry> Tasks { get; init; } = ImmutableSortedDictionary<long, TaskEntry>.Empty;
+    /// <summary>The tasks, by ID.</summary>
+    public ImmutableDictionary<TaskId, TaskRow> Rows { get; private init; } = ImmutableDictionary<TaskId, TaskRow>.Empty;
 
-    /// <summary>The position of each task in <see cref="Tasks"/>.</summary>
-    public ImmutableDictionary<TaskId, long> Positions { get; init; } = ImmutableDictionary<TaskId, long>.Empty;
+    /// <summary>The settled tasks among <see cref="Rows"/>.</summary>
+    public ImmutableHashSet<TaskId> Closed { get; private init; } = [];
 
-    /// <summary>The tasks that have not ended.</summary>
-    public IEnumerable<TaskEntry> Open => Tasks.Values.Where(task => task.EndedAt is null);
-
-    // A list continues after a task that was removed since the previous page.
-    private ImmutableList<(TaskId Id, long Position)> RecentlyRemoved { get; init; } = [];
+    /// <summary>The number of steps that <see cref="Rows"/> has of each tree.</summary>
+    public ImmutableDictionary<long, int> TreeSteps { get; private init; } = ImmutableDictionary<long, int>.Empty;
 
     private long LastPosition { get; init; }
-
-    private ImmutableDictionary<TaskId, (long Tree, int Steps)> Sizes { get; init; } = ImmutableDictionary<TaskId, (long, int)>.Empty;
-
-    private ImmutableDictionary<long, int> TreeSteps { get; init; } = ImmutableDictionary<long, int>.Empty;
 
     private ImmutableDictionary<SessionId, ImmutableHashSet<TaskId>> OpenBySession { get; init; } =
         ImmutableDictionary<SessionId, ImmutableHashSet<TaskId>>.Empty;
@@ -58,91 +65,47 @@ internal sealed record TaskListState
     /// <summary>Returns the tasks of a session that have not ended.</summary>
     public ImmutableHashSet<TaskId> GetOpen(SessionId session) => OpenBySession.GetValueOrDefault(session, []);
 
-    /// <summary>Returns a refusal if a new task would make its tree too large, or null.</summary>
-    public Refusal? Validate(TaskListEvents.Listed task) =>
-        Positions.ContainsKey(task.Id) ? null : TaskTree.ValidateSize(task.Steps, TaskLimits.MaxSteps - TreeSteps.GetValueOrDefault(task.Tree));
-
-    /// <summary>Returns the event that adds a listed task.</summary>
-    public TaskListEvents.Listed ToEvent(TaskEntry task) =>
-        new(task.Id, task.TaskType, task.SessionId, task.StartedAt, task.Owner, task.Tenant) { Tree = Sizes[task.Id].Tree, Steps = Sizes[task.Id].Steps };
-
     /// <summary>Returns the state after applying an event.</summary>
     public TaskListState Apply(ITaskListEvent evt) =>
         evt switch
         {
-            TaskListEvents.Listed listed => Positions.ContainsKey(listed.Id) ? this : Add(listed),
+            TaskListEvents.Listed listed => Remove(listed.Id).Add(listed),
             TaskListEvents.Closed closed => Close(closed),
             TaskListEvents.Removed removed => Remove(removed.Id),
             _ => throw new InvalidOperationException($"Unexpected task list event: {evt.GetType().Name}."),
         };
 
-    /// <summary>Returns a page of tasks, newest first.</summary>
-    public IReadOnlyList<TaskEntry> GetPage(TaskCommands.List list)
-    {
-        var before = list.Before is { } id ? GetPosition(id) : long.MaxValue;
-        return
-        [
-            .. Tasks
-                .Reverse()
-                .Where(pair => pair.Key < before)
-                .Select(pair => pair.Value)
-                .Where(task => list.Scope.Includes(task.Owner) && list.Scope.Owns(task.Tenant))
-                .Where(task => list.SessionId is null || task.SessionId?.GetLeaf() == list.SessionId.Value.GetLeaf())
-                .Take(list.Limit),
-        ];
-    }
-
-    private long GetPosition(TaskId id) => Positions.TryGetValue(id, out var position) ? position : RecentlyRemoved.FindLast(task => task.Id == id).Position;
+    /// <summary>Returns the state without a settled task.</summary>
+    public TaskListState Remove(TaskId id) =>
+        Rows.TryGetValue(id, out var row) ? this with { Rows = Rows.Remove(id), Closed = Closed.Remove(id), TreeSteps = AddSteps(row.Tree, -row.Steps) } : this;
 
     private TaskListState Add(TaskListEvents.Listed listed)
     {
-        var position = LastPosition + 1;
+        // Positions follow the clock, so that they continue after those in the archive.
+        var position = listed.Position ?? Math.Max(LastPosition + 1, listed.At.UtcTicks);
         var entry = new TaskEntry(listed.Id, WorkStatus.Working, listed.TaskType, listed.SessionId, listed.At, null)
         {
             Owner = listed.Owner ?? Audience.Private,
             Tenant = listed.Tenant,
         };
-        var grown = this with
-        {
-            Tasks = Tasks.Add(position, entry),
-            Positions = Positions.Add(listed.Id, position),
-            LastPosition = position,
-            Sizes = Sizes.Add(listed.Id, (listed.Tree, listed.Steps)),
-            TreeSteps = AddSteps(listed.Tree, listed.Steps),
-            OpenBySession = UpdateOpen(entry),
-        };
-        if (grown.Tasks.Count <= TaskLimits.MaxListedTasks)
-        {
-            return grown;
-        }
-
-        var oldestEnded = Tasks.Values.FirstOrDefault(task => task.EndedAt is not null);
-        return oldestEnded is null ? grown : grown.Remove(oldestEnded.Id);
-    }
-
-    private TaskListState Remove(TaskId id)
-    {
-        var position = Positions[id];
-        var retained = RecentlyRemoved.Count < TaskLimits.MaxListedTasks ? RecentlyRemoved : RecentlyRemoved.RemoveAt(0);
         return this with
         {
-            Tasks = Tasks.Remove(position),
-            Positions = Positions.Remove(id),
-            RecentlyRemoved = retained.Add((id, position)),
-            Sizes = Sizes.Remove(id),
-            TreeSteps = AddSteps(Sizes[id].Tree, -Sizes[id].Steps),
+            Rows = Rows.Add(listed.Id, new(entry, position, listed.Tree, listed.Steps)),
+            LastPosition = Math.Max(LastPosition, position),
+            TreeSteps = AddSteps(listed.Tree, listed.Steps),
+            OpenBySession = UpdateOpen(entry),
         };
     }
 
     private TaskListState Close(TaskListEvents.Closed closed)
     {
-        if (!Positions.TryGetValue(closed.Id, out var position))
+        if (!Rows.TryGetValue(closed.Id, out var row))
         {
             return this;
         }
 
-        var ended = Tasks[position] with { Status = closed.Status, EndedAt = closed.At };
-        return this with { Tasks = Tasks.SetItem(position, ended), OpenBySession = UpdateOpen(ended) };
+        var ended = row.Task with { Status = closed.Status, EndedAt = closed.At };
+        return this with { Rows = Rows.SetItem(closed.Id, row with { Task = ended }), Closed = Closed.Add(closed.Id), OpenBySession = UpdateOpen(ended) };
     }
 
     private ImmutableDictionary<long, int> AddSteps(long tree, int steps)

@@ -171,7 +171,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     private async Task<IReadOnlyList<Dto.ListedTask>> ListAsync(Dto.RecursiveList request, CancellationToken cancellationToken)
     {
         TaskId? before = request.Before is { } id ? new TaskId(id) : null;
-        var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit);
+        WorkStatus? status = request.Status is null ? null : Enum.GetValues<WorkStatus>().First(known => FormatStatus(known) == request.Status);
+        var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit, status);
         var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: cancellationToken);
         return ApiResults.MapAll(listed.Tasks, t => new Dto.ListedTask(
             t.Id.Value,

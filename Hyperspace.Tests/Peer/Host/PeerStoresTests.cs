@@ -54,7 +54,7 @@ public class PeerStoresTests
     [InlineData(
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json chain-mode config.json challenge-key akka.pfx database "
-            + "mcp-logins.json data-version network-peers ipfs-servers relay-usage replaced-wallets files files.db conversations.db "
+            + "tasks.db mcp-logins.json data-version network-peers ipfs-servers relay-usage replaced-wallets files files.db conversations.db "
             + "webhooks.json peers imported-runs threads records.db shared.db prices.db provider-ids.db matrix.db memory.db journal.db payments.db runs.db"
     )]
     [InlineData(

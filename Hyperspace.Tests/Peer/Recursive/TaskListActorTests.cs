@@ -1,6 +1,9 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Listing;
+using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Tests.Engine;
 
@@ -8,11 +11,14 @@ namespace Hyperspace.Tests.Recursive;
 
 public class TaskListActorTests() : LongTimeoutTestKit(UnreliableJournal.Settings)
 {
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory();
+
     [Fact]
     public void Task_is_listed_as_ended_before_its_cost_is_settled()
     {
         var (id, start) = (new TaskId("task_1"), DateTimeOffset.UnixEpoch);
-        var list = Sys.ActorOf(Props.Create(() => new TaskListActor(new ActorRegistry())));
+        using var archive = new TaskArchive(_directory.FullName);
+        var list = Start(archive);
         list.Tell(new TaskListMessages.Add(new(id, "sum", null, start)));
         ExpectMsg<TaskListMessages.Acknowledged>();
 
@@ -21,4 +27,58 @@ public class TaskListActorTests() : LongTimeoutTestKit(UnreliableJournal.Setting
         var task = Assert.Single(ExpectMsg<TaskList>().Tasks);
         Assert.Equal((WorkStatus.Completed, start.AddSeconds(1)), (task.Status, task.EndedAt!.Value));
     }
+
+    [Fact]
+    public void Archived_tasks_are_paged_filtered_and_counted_once_also_after_a_restart()
+    {
+        using var archive = new TaskArchive(_directory.FullName);
+        var list = Start(archive);
+        var ids = Enumerable.Range(0, 600).Select(i => new TaskId($"task_{i}")).ToList();
+        foreach (var (i, id) in ids.Index())
+        {
+            list.Tell(
+                new TaskListMessages.Add(
+                    new(id, null, new(i % 2 == 0 ? "ses_1" : "ses_task_0.ses_1"), DateTimeOffset.UnixEpoch.AddTicks(i)) { Tree = 7, Steps = 1 }
+                )
+            );
+            ExpectMsg<TaskListMessages.Acknowledged>();
+            if (i > 0)
+            {
+                list.Tell(new TaskListMessages.Close(new(id, i is 3 or 599 ? WorkStatus.Failed : WorkStatus.Completed, DateTimeOffset.UnixEpoch)));
+            }
+        }
+
+        list.Tell(new TaskListMessages.Remove(ids[2]));
+        ExpectMsg<TaskListMessages.Acknowledged>();
+        Assert.NotNull(archive.FindPosition(ids[1]));
+        Assert.Equal([ids[1], ids[0]], Read(new(Before: ids[2])));
+
+        Watch(list).Tell(StopEntity.Instance);
+        ExpectTerminated(list);
+        list = Start(archive);
+        Assert.Equal(ids.Except([ids[2]]).Reverse(), Read(new(Limit: 1000)));
+        Assert.Equal([ids[599], ids[3]], Read(new(Status: WorkStatus.Failed)));
+        Assert.Equal([ids[0]], Read(new(Status: WorkStatus.Working)));
+        Assert.Equal([ids[9], ids[7]], Read(new(new("ses_task_0"), ids[11], Limit: 2)));
+
+        var last = new TaskListEvents.Listed(new("task_last"), null, null, default) { Tree = 7, Steps = TaskLimits.MaxSteps - 599 };
+        list.Tell(new TaskListMessages.Add(last with { Steps = last.Steps + 1 }, IsSubtask: true));
+        Assert.Equal(ErrorCodes.TooLarge, ExpectMsg<Refusal>().Code);
+        list.Tell(new TaskListMessages.Add(last, IsSubtask: true));
+        ExpectMsg<TaskListMessages.Acknowledged>();
+
+        IEnumerable<TaskId> Read(TaskCommands.List query)
+        {
+            list.Tell(query);
+            return ExpectMsg<TaskList>().Tasks.Select(task => task.Id);
+        }
+    }
+
+    protected override void AfterAll()
+    {
+        base.AfterAll();
+        _directory.Delete(recursive: true);
+    }
+
+    private IActorRef Start(TaskArchive archive) => Sys.ActorOf(Props.Create(() => new TaskListActor(new ActorRegistry(), archive)));
 }
