@@ -113,7 +113,7 @@ public sealed class ContextBuilder
         // Workers of one type share a queue, so a task can come from the audience of another registration.
         callers = _directory.IsInAudience(task.Caller, callers) ? callers : Audience.Public;
         var reader = new LessonReader(_directory.GetReaderScope(callers).ForTenant(tenant) with { ReadsGeneralLessons = true }) { AnswersTo = callers };
-        var run = new Occasion.Run(task.TaskType, task.Message.Summary) { SearchesAllTaskTypes = true };
+        var run = new Occasion.Run(task.TaskType, task.Message.Summary);
         var (lessons, exposure) = await BuildAsync(reader, run, new(User: null, task.Message.Summary)).ConfigureAwait(false);
         _outcomes.RecordOpening(lessons, reader.Scope);
         if (exposure.Share > 0)

@@ -95,13 +95,9 @@ public sealed class LessonSelector
         await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
         var rule = GetRule(run);
         var offer = Rank(run);
-        var matches = run is { SearchesAllTaskTypes: true, Task: { } task }
-            ? await FindAsync(Truncation.ToLength(task, RankedLessons.MaxTaskLength), new(run.TaskType), reader, rule).ConfigureAwait(false)
-            : [];
-        var advice = matches.Where(entry => !PlaybookSections.IsFromFeedback(entry.Lesson)).Concat(Admit(offer.Advice, reader, rule));
         return new(
             SelectedLesson.From(Admit(offer.RankConventions(run), reader, rule)),
-            SelectedLesson.From(advice),
+            SelectedLesson.From(Admit(offer.Advice, reader, rule)),
             SelectedLesson.From(Admit(offer.FindRelated(run), reader, rule)),
             message => SelectedLesson.From(Admit(offer.Match(message), reader, rule))
         );

@@ -59,8 +59,8 @@ public abstract record Occasion
         /// <summary>The caller's maximum number of lessons, or null.</summary>
         public int? MaxLessons { get; init; }
 
-        /// <summary>Whether to add the written lessons of other task types that match the task.</summary>
-        public bool SearchesAllTaskTypes { get; init; }
+        /// <summary>Whether the task may be embedded to choose among lessons. Middleware and workers wait for no model.</summary>
+        public bool UsesMeaning { get; init; }
     }
 
     /// <summary>The reflector draws lessons about some tools, or about none. Selects a task type's lessons in all stages, so that it repeats none.</summary>

@@ -50,9 +50,11 @@ internal sealed class RankedLessons(List<LessonEntry> conventions, List<LessonEn
 
     public IEnumerable<LessonEntry> FindRelated(Occasion.Run run)
     {
-        // A conversation's request is at its end. Middleware names its tools, and waits for no embedding.
-        var request = string.Concat((run.Task ?? "").TakeLast(run.Tools is null ? int.MaxValue : MaxTaskLength).SkipWhile(char.IsLowSurrogate));
-        foreach (var entry in search.FindSimilar(request, entry => _ids.Contains(entry.Id), MaxRelatedLessons, usesMeaning: run.Tools is null))
+        // A conversation's request is at its end.
+        var task = run.Task ?? "";
+        var start = run.UsesMeaning ? 0 : Math.Max(0, task.Length - MaxTaskLength);
+        var request = task[(start > 0 && char.IsLowSurrogate(task[start]) ? start + 1 : start)..];
+        foreach (var entry in search.FindSimilar(request, entry => _ids.Contains(entry.Id), MaxRelatedLessons, run.UsesMeaning))
         {
             yield return (LessonEntry)entry;
         }

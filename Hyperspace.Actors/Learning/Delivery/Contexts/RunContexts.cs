@@ -45,7 +45,12 @@ internal sealed class RunContexts(
 
         try
         {
-            var run = new Occasion.Run(request.TaskType, request.Input) { MaxTokens = request.TokenBudget, MaxLessons = request.Limit };
+            var run = new Occasion.Run(request.TaskType, request.Input)
+            {
+                MaxTokens = request.TokenBudget,
+                MaxLessons = request.Limit,
+                UsesMeaning = true,
+            };
             var conversation = new Conversation(User: null, request.Input ?? Guid.NewGuid().ToString());
             var lessons = await builder.BuildAsync(new(request.Scope), run, conversation).WaitAsync(PlaybookTimeout, services.Time).ConfigureAwait(false);
             return await DeliverAsync(request, lessons, trusted.Value.BestFirst).ConfigureAwait(false);
