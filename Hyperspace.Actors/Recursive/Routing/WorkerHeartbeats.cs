@@ -25,6 +25,9 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(30);
 
+    private readonly Dictionary<PeerId, Task<bool>> _recent = [];
+    private long _recentSince;
+
     /// <summary>Returns the delay before the next heartbeat. The delay grows with the step's age, so a long step costs little traffic.</summary>
     public static TimeSpan GetInterval(TimeSpan roundTrip, TimeSpan age) =>
         Clamp(Max(roundTrip * IntervalRoundTrips, age / AgeToIntervalRatio), MinInterval, MaxInterval);
@@ -56,7 +59,7 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
                 return false;
             }
 
-            if (await IsAliveAsync(worker, GetAge(), cancellationToken).ConfigureAwait(false))
+            if (await ProbeAsync(worker, GetAge(), isRoutine: true, cancellationToken).ConfigureAwait(false))
             {
                 respondedAt = time.GetTimestamp();
             }
@@ -73,10 +76,13 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
     /// Returns whether a peer responds to a heartbeat before the timeout. A failed heartbeat is retried until the timeout, because the connection may
     /// recover.
     /// </summary>
-    public async Task<bool> IsAliveAsync(PeerId worker, TimeSpan age, CancellationToken cancellationToken)
+    public Task<bool> IsAliveAsync(PeerId worker, TimeSpan age, CancellationToken cancellationToken) =>
+        ProbeAsync(worker, age, isRoutine: false, cancellationToken);
+
+    private async Task<bool> ProbeAsync(PeerId worker, TimeSpan age, bool isRoutine, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var heartbeat = SendAsync(worker, stop.Token);
+        var heartbeat = isRoutine ? JoinAsync(worker, stop.Token) : SendAsync(worker, stop.Token);
         try
         {
             for (var i = 0; i < Slices; i++)
@@ -106,6 +112,29 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 
     private static TimeSpan Clamp(TimeSpan value, TimeSpan min, TimeSpan max) => value < max ? Max(value, min) : max;
+
+    // All steps at one peer share a heartbeat per interval. If the step that sent it ends first, the others send their own.
+    private async Task<bool> JoinAsync(PeerId worker, CancellationToken cancellationToken)
+    {
+        Task<bool>? shared;
+        lock (_recent)
+        {
+            if (time.GetElapsedTime(_recentSince) >= MinInterval)
+            {
+                _recent.Clear();
+                _recentSince = time.GetTimestamp();
+            }
+
+            if (!_recent.TryGetValue(worker, out shared))
+            {
+                shared = SendAsync(worker, cancellationToken);
+                _recent.Add(worker, shared);
+            }
+        }
+
+        await ((Task)shared).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !shared.IsCanceled && await shared.ConfigureAwait(false);
+    }
 
     private async Task<bool> SendAsync(PeerId worker, CancellationToken cancellationToken)
     {

@@ -50,6 +50,20 @@ public class WorkerLivenessTests
     }
 
     [Fact]
+    public async Task Steps_at_one_worker_share_a_heartbeat_and_all_learn_of_its_loss()
+    {
+        var rpc = new ScriptedRpc((_, stop) => new TaskCompletionSource().Task.WaitAsync(stop));
+        var heartbeats = new WorkerHeartbeats(rpc, _ => RoundTrip, _ => false, _time);
+
+        // Without the test's synchronization context, each timer continues its step before Advance returns.
+        var lost = Task.WhenAll(Enumerable.Range(0, 50).Select(_ => heartbeats.WaitUntilLostAsync(Worker, TimeSpan.Zero, CancellationToken.None)));
+        await Task.Run(() => _time.Advance(WorkerHeartbeats.GetInterval(RoundTrip, TimeSpan.Zero)));
+        Assert.Equal(1, rpc.Calls);
+        await AdvanceUntilAsync(() => lost.IsCompleted);
+        Assert.DoesNotContain(false, await lost);
+    }
+
+    [Fact]
     public async Task Silent_worker_is_lost_but_not_by_one_long_pause_of_the_caller()
     {
         var rpc = new ScriptedRpc((_, stop) => new TaskCompletionSource().Task.WaitAsync(stop));
