@@ -120,6 +120,9 @@ internal static class ToolLimits
     /// <summary>The maximum size of a call's arguments in the call history, in bytes. Longer arguments are truncated.</summary>
     public const int MaxLoggedArgumentBytes = 8 * 1024;
 
+    /// <summary>The length in characters above which the call history keeps a task's text only if the task failed.</summary>
+    public const int MaxLoggedTaskLength = 2048;
+
     /// <summary>The maximum length of an error in the call history, in characters, including the backend's reason.</summary>
     public const int MaxLoggedErrorLength = 1_000;
 }

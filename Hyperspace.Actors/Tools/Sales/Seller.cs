@@ -24,6 +24,7 @@ using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.Logging;
@@ -198,6 +199,11 @@ internal sealed class Seller(
     public void Report(string name, string arguments, Payment payment, TimeSpan duration, string? error, TokenUsage tokens = default, string errorDetail = "")
     {
         error = error is null ? null : Redactor.Apply(error, Audience.Private);
+        if (error is null && arguments.Length > ToolLimits.MaxLoggedTaskLength && name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal))
+        {
+            arguments = $"[a task of {arguments.Length} characters]";
+        }
+
         log.RecordInbound(name, payment.Payer, payment.Charged, error, duration);
         report(
             new CallServed(name, payment.Payer, payment.Charged, error is null, duration, error)
