@@ -25,7 +25,11 @@ public static class EarningsCommands
 }
 
 /// <summary>The incoming channels that are not closed.</summary>
-public sealed record OpenIncomingChannels(IReadOnlyList<ChannelId> ChannelIds);
+public sealed record OpenIncomingChannels(IReadOnlyList<ChannelId> ChannelIds)
+{
+    /// <summary>Those of the channels that use their payer's credit.</summary>
+    public IReadOnlyList<ChannelId> OnCredit { get; init; } = [];
+}
 
 /// <summary>A persisted claim on a channel's deposit.</summary>
 /// <param name="ChannelId">The channel ID.</param>

@@ -11,7 +11,10 @@ internal static class ChannelLimits
     /// <summary>The time that a stream waits for its next voucher. The tool is paused during the wait.</summary>
     public static readonly TimeSpan VoucherTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The maximum number of payees, and of open incoming channels. Strangers can open a channel only while fewer than half are in use.</summary>
+    /// <summary>
+    /// The maximum number of payees, and of open incoming funded channels. Strangers can open one only while fewer than half are in use. Their credit
+    /// channels are limited per day instead, by <see cref="StrangerJournalBytes"/>.
+    /// </summary>
     public const int MaxChannels = 10_000;
 
     /// <summary>

@@ -41,7 +41,9 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<ChannelListCommands.ReleasePayee>(release => CommitAndReply((_state.Decide(release), null), release.ChannelId.Value));
         Command<ReleaseReserved>(release => Commit(_state.ReleaseReserved(release.ChannelId), () => { }));
         Command<ChannelListCommands.GetByPayer>(get => Sender.Tell(new ChannelsOfPayer([.. _state.GetChannels(get.PayerPeerId, get.Currency)])));
-        Command<EarningsCommands.ListOpen>(_ => Sender.Tell(new OpenIncomingChannels([.. _state.OpenPayeeIds])));
+        Command<EarningsCommands.ListOpen>(_ =>
+            Sender.Tell(new OpenIncomingChannels([.. _state.OpenPayeeIds]) { OnCredit = [.. _state.OpenPayeeIds.Where(_state.UsesCredit)] })
+        );
         Command<GetChannelTotals>(_ =>
             GetTotalsAsync(_state)
                 .PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}"))

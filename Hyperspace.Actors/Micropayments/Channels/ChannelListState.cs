@@ -62,7 +62,8 @@ internal sealed partial record ChannelListState
     private ImmutableDictionary<(string Payer, Currency Currency), (ulong CreditMicro, int Open)> Credit { get; init; } =
         ImmutableDictionary<(string, Currency), (ulong, int)>.Empty;
 
-    private int OpenCount { get; init; }
+    /// <summary>The number of open funded channels, which must be watched on chain. An idle credit channel is only stored.</summary>
+    private int FundedCount { get; init; }
 
     /// <summary>The closed credit channels. Their IDs are never admitted again, so their vouchers stay invalid after their journals are deleted.</summary>
     private ImmutableHashSet<ChannelId> ClosedOnCredit { get; init; } = [];
@@ -70,6 +71,8 @@ internal sealed partial record ChannelListState
     public IEnumerable<ChannelId> PayeeIds => Payees.Keys;
 
     public IEnumerable<ChannelId> OpenPayeeIds => Payees.Where(channel => channel.Value.IsOpen).Select(channel => channel.Key);
+
+    public bool UsesCredit(ChannelId id) => !Payees[id].Credit.IsZero;
 
     /// <summary>Returns the payer of a closed credit channel, or null for any other channel.</summary>
     public string? FindPayerOfClosed(ChannelId id) => ClosedOnCredit.Contains(id) ? Payees[id].Payer : null;
@@ -112,9 +115,9 @@ internal sealed partial record ChannelListState
                 null,
                 Refuse("The payer already has channels to this peer. Reconcile them with channel.terms first.")
             ),
-            _ when !known && OpenCount >= StrangerLimits.GetSlots(ChannelLimits.MaxChannels, isStranger) => (
+            { Deposit.IsZero: true } when !known && FundedCount >= StrangerLimits.GetSlots(ChannelLimits.MaxChannels, isStranger) => (
                 null,
-                Refuse("This peer has reached its channel limit. Use another provider.")
+                Refuse("This peer has reached its limit of funded channels. Use another provider.")
             ),
             _ when !known && open >= ChannelLimits.MaxChannelsPerPayer => (
                 null,
@@ -175,7 +178,7 @@ internal sealed partial record ChannelListState
         var before = Payees.GetValueOrDefault(channelId);
         return this with
         {
-            OpenCount = OpenCount - (before.IsOpen ? 1 : 0) + (isOpen ? 1 : 0),
+            FundedCount = FundedCount - (before.IsOpen && before.Credit.IsZero ? 1 : 0) + (isOpen && credit.IsZero ? 1 : 0),
             ClosedOnCredit = !isOpen && before.Credit.MicroUnits > 0 ? ClosedOnCredit.Add(channelId) : ClosedOnCredit,
             Payees = Payees.SetItem(channelId, (payer, credit, isOpen)),
             Credit = Credit.SetItem(

@@ -27,6 +27,7 @@ internal sealed class ChannelWatcher(
 {
     private const int MaxConcurrentReads = 4;
     private const int MaxConcurrentQueries = 64;
+    private static readonly TimeSpan CreditPollDelay = TimeSpan.FromHours(6);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
     private static readonly Refusal TimedOut = new(ErrorCodes.Timeout, "The payment channel did not respond.");
 
@@ -46,13 +47,18 @@ internal sealed class ChannelWatcher(
         }
 
         var list = await registry.GetAsync<ActorKeys.Channels>(stopping);
-        var open = (await list.AskAsync<OpenIncomingChannels>(new EarningsCommands.ListOpen(), AskTimeout, stopping)).ChannelIds;
+        var listed = await list.AskAsync<OpenIncomingChannels>(new EarningsCommands.ListOpen(), AskTimeout, stopping);
+        var open = listed.ChannelIds;
         foreach (var closed in _channels.Keys.Except(open))
         {
             _channels.TryRemove(closed, out _);
         }
 
-        var stale = open.Where(id => !_channels.TryGetValue(id, out var known) || IsDue(known));
+        // Each query loads a channel's actor. The list reports when a credit channel becomes funded, so a rare query only guards against a lost report.
+        var idle = listed.OnCredit.Where(id =>
+            _channels.GetValueOrDefault(id) is { Earnings.OnChain: false } known && time.GetUtcNow() < known.CheckAt + CreditPollDelay
+        );
+        var stale = open.Except(idle).Where(id => !_channels.TryGetValue(id, out var known) || IsDue(known));
         await ForEachAsync(stale, MaxConcurrentQueries, id => UpdateAsync(id));
 
         // Earnings at risk come first, by the earliest time at which a withdrawal could complete.

@@ -101,21 +101,30 @@ public class ChannelListStateTests
         {
             state = state
                 .Apply(new ChannelListEvents.PayerListed(new ChannelKey($"k{i}", Currency.Usdc)))
-                .Apply(new ChannelListEvents.PayeeAdmitted(new($"c{i}"), $"p{i}", Amount.MicroUsdc(1)));
+                .Apply(new ChannelListEvents.PayeeAdmitted(new($"c{i}"), $"p{i}", Amount.MicroUsdc(0)));
         }
 
         Assert.NotNull(state.Decide(new ChannelListCommands.AddPayer(ChannelPair.Key)).Refusal);
-        Assert.NotNull(state.Decide(new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(1)), MaxCreditMicro).Refusal);
+        Assert.NotNull(state.Decide(new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(0)), MaxCreditMicro).Refusal);
     }
 
     [Fact]
     public void Strangers_fill_at_most_half_of_the_slots_and_a_closed_channel_frees_its_slot()
     {
-        var state = Enumerable.Range(0, ChannelLimits.MaxChannels / 2).Aggregate(new ChannelListState(), (list, i) => Admit(list, $"c{i}", $"p{i}", 1));
-        var admit = new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(1));
+        var state = Enumerable.Range(0, ChannelLimits.MaxChannels / 2).Aggregate(new ChannelListState(), (list, i) => Admit(list, $"c{i}", $"p{i}", 0));
+        var admit = new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(0));
         Assert.NotNull(state.Decide(admit, MaxCreditMicro, isStranger: true).Refusal);
-        Assert.NotNull(state.Apply(new ChannelListEvents.PayeeReleased(new("c0"), 1)).Decide(admit, MaxCreditMicro, isStranger: true).Event);
+        Assert.NotNull(state.Apply(new ChannelListEvents.PayeeReleased(new("c0"), 0)).Decide(admit, MaxCreditMicro, isStranger: true).Event);
         Assert.NotNull(state.Decide(admit, MaxCreditMicro).Event);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Earlier_buyers_on_credit_never_lock_out_a_new_stranger(ulong creditMicro)
+    {
+        var state = Enumerable.Range(0, ChannelLimits.MaxChannels + 1).Aggregate(new ChannelListState(), (list, i) => Admit(list, $"c{i}", $"p{i}", 1));
+        Assert.NotNull(state.Decide(new(new("new"), "new", Amount.MicroUsdc(creditMicro)), MaxCreditMicro, isStranger: true).Event);
     }
 
     private static ChannelListState Admit(ChannelListState state, string id, string payer, ulong depositMicro) =>
