@@ -11,6 +11,8 @@ const usage = `Time jobs with more work than workers, at default settings. Requi
 Usage: bench jobs --build FOLDER [options]
 
   --build FOLDER     Run the peers from this packed build or bin folder.
+  --baseline FOLDER  Compare the cost scenarios with this older build, and upgrade from it.
+  --tasks COUNT      Run this many tasks in the cost scenarios (default: 5000, and 20000 before a restart).
   --sdk FOLDER       Use this TypeScript SDK, for an older build (default: sdk/typescript).
   --only NAME...     Run these scenarios (default: all).
   --cutoff SECONDS   Stop each scenario this long after its first job starts (default: 90).
@@ -36,12 +38,17 @@ function readOptions() {
 
 const { values, positionals } = readOptions()
 if (values.help || !values.build) exit(usage, values.help ? 0 : 2)
-const names = positionals.length > 0 ? positionals : Object.keys(scenarios)
+const names = positionals.length > 0 ? positionals : Object.keys(scenarios).filter(name => values.baseline || name !== 'upgrade')
 for (const name of names) if (!Object.hasOwn(scenarios, name)) exit(`Unknown scenario '${name}'.\n\n${usage}`)
 const program = resolve(values.build, 'hyperspace')
 if (!existsSync(program)) exit(`${program} does not exist. Run 'dotnet fsi build.fsx -- pack', and pass --build artifacts/hyperspace.`)
 const cutoff = Number(values.cutoff ?? 90)
 if (!(cutoff > 0)) exit(`--cutoff must be a positive number of seconds, but is ${values.cutoff}.`)
+
+const baseline = values.baseline && resolve(values.baseline, 'hyperspace')
+if (baseline && !existsSync(baseline)) exit(`${baseline} does not exist.`)
+const tasks = values.tasks && Number(values.tasks)
+if (values.tasks && !(Number.isInteger(tasks) && tasks > 0)) exit(`--tasks must be a positive integer, but is ${values.tasks}.`)
 
 const sdkFolder = resolve(values.sdk ?? fileURLToPath(new URL('../../sdk/typescript', import.meta.url)))
 execSync('node build.mjs', { cwd: sdkFolder, stdio: ['ignore', 2, 2] })
@@ -51,13 +58,13 @@ let testbed
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => testbed.stop().finally(() => process.exit(130)))
 
 async function measure(name) {
-  testbed = new Testbed({ program, sdk, cutoff, keep: values.keep })
+  testbed = new Testbed({ program, baseline, tasks, sdk, cutoff, keep: values.keep })
   try {
     const result = await scenarios[name](testbed)
     const { seconds, ideal, down = 0, done, count } = result
     const { value, max, unit } = result.target ?? { value: seconds, max: 1.25 * ideal + 3 + down, unit: ' s' }
     const ledgers = result.ledgers ?? (await testbed.compareLedgers())
-    return { name, ...result, target: { value, max, unit }, ledgers, isMet: value <= max && done === count && ledgers?.agree !== false }
+    return { name, ...result, target: { value, max, unit }, ledgers, isMet: value <= max && result.isMet !== false && done === count && ledgers?.agree !== false }
   } catch (error) {
     return { name, error: error.message, isMet: false }
   } finally {
@@ -74,8 +81,8 @@ function formatRow({ name, error, done, count, failures, seconds, ideal, down, l
     ideal && `${ideal.toFixed(1)} s`,
     ideal && `${(seconds / ideal).toFixed(2)}×`,
     ledgers && (ledgers.agree ? `agree on ${ledgers.owed}` : `**${ledgers.owed} owed, ${ledgers.claimed} claimed**`),
-    `≤ ${target.max.toFixed(1)}${target.unit}`,
-    `${target.value.toFixed(2)}${target.unit}, ${isMet ? 'met' : '**missed**'}`,
+    Number.isFinite(target.max) ? `≤ ${Number(target.max.toFixed(2))}${target.unit}` : '',
+    `${target.value.toFixed(2)}${target.unit}${isMet ? (Number.isFinite(target.max) ? ', met' : '') : ', **missed**'}`,
     [down && `down for ${down.toFixed(1)} s`, note, ...Object.entries(failures).map(([code, { count }]) => `${count} ${code}`)].filter(Boolean).join('; '),
   ]
   return `| ${cells.join(' | ')} |`

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { costScenarios } from './cost.mjs'
 import { funded } from './funded.mjs'
 import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
 
@@ -164,7 +165,11 @@ export const scenarios = {
   'one-member': tasks(200, 1, 12),
   'three-members': tasks(200, 3, 4),
   'three-strangers': tasks(200, 3, 4, 'public'),
-  'tasks-1000': tasks(1000, 3, 16),
+
+  async 'tasks-1000'(bed) {
+    const result = await tasks(1000, 3, 16)(bed)
+    return { ...result, target: { value: result.seconds / result.ideal, max: 1.2, unit: '×' } }
+  },
 
   async 'plan-1000'(bed) {
     const { caller } = await setUp(bed, 3, { atOnce: 16 })
@@ -254,6 +259,8 @@ export const scenarios = {
   },
 
   funded: bed => funded(bed, { batch, connect, runTask }),
+
+  ...costScenarios({ batch, planOf, runTask, setUp }),
 
   'calls-500': calls(500),
   'calls-fallback': calls(200, { fallback: 'convert a document' }),

@@ -1,4 +1,4 @@
-// A seller's process: a worker or a tool that waits for the requested time, and returns its own label.
+// A seller's process: a worker or a tool that waits for the requested time, and returns its own label. For text, a worker returns its first kilobyte.
 import { setTimeout as delay } from 'node:timers/promises'
 
 const { sdk, data, kind, label, fault, ...options } = JSON.parse(process.argv[2])
@@ -15,7 +15,9 @@ const faults = {
 let failsUntil = 0
 process.on('message', ({ outageMs }) => (failsUntil = Date.now() + outageMs))
 
-async function work({ data: { item, ms, subtasks }, sessionId }) {
+async function work({ task, data, sessionId }) {
+  if (!data) return task.slice(0, 1000)
+  const { item, ms, subtasks } = data
   if (fault || Date.now() < failsUntil) return faults[fault ?? 'throws']()
   if (!subtasks) return delay(ms, label)
   const parts = Array.from({ length: subtasks }, (_, part) => client.recursive.run({ task: { item, part, ms }, taskType: 'convert', sessionId }))

@@ -57,6 +57,15 @@ export class Testbed {
     this.#options = options
   }
 
+  /** The command's options. A scenario may change `program` for the peers that start later. */
+  get options() {
+    return this.#options
+  }
+
+  get folder() {
+    return this.#folder
+  }
+
   /** Aborted at the cutoff, which counts from the first use. */
   get signal() {
     this.#signal ??= AbortSignal.timeout(Math.ceil(1000 * this.#options.cutoff))
