@@ -77,7 +77,7 @@ internal static class PlanReader
             .GetReferencedSteps(input)
             .Concat(kind == StepKind.Plan ? GetPlanReferences(step["plan"]) : [])
             .Where(i => i != StepInput.TaskInputId);
-        var inputJson = input?.ToJsonString() ?? "null";
+        var inputJson = input?.ToText() ?? "null";
         var prerequisites = after.Concat(dependencies).Distinct(StringComparer.Ordinal).ToImmutableArray();
         var budget = ReadBudget(step, currency, path);
         var defaultTries = kind == StepKind.Plan ? 1 : TaskLimits.MaxTries;
