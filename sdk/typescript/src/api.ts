@@ -1574,6 +1574,8 @@ export interface RecursiveListParams {
   before?: string | null | undefined
   /** The maximum number of tasks to return. Default: 100. */
   limit?: number | null | undefined
+  /** Returns only tasks with this status. */
+  status?: "working" | "input-required" | "completed" | "failed" | "canceled" | null | undefined
 }
 
 /** The parameters of recursive.plan. */

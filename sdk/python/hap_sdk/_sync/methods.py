@@ -1699,14 +1699,16 @@ class RecursiveMethods(ServeMixin, Methods):
         session_id: Optional[str] = None,
         before: Optional[str] = None,
         limit: Optional[int] = None,
+        status: Optional[Literal["working", "input-required", "completed", "failed", "canceled"]] = None,
     ) -> List[api.ListedTask]:
         """Lists this peer's tasks, newest first.
 
         session_id: Returns only tasks from this session.
         before: The pagination cursor: the ID of the last task on the previous page.
         limit: The maximum number of tasks to return. Default: 100.
+        status: Returns only tasks with this status.
         """
-        params = {"sessionId": session_id, "before": before, "limit": limit}
+        params = {"sessionId": session_id, "before": before, "limit": limit, "status": status}
         return self._caller.call("recursive.list", params, api.ListedTask)
 
     def plan(self, task: Any, *, audience: Optional[str] = None, folder: Optional[str] = None) -> api.TaskPlan:
