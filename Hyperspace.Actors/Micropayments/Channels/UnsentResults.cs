@@ -12,7 +12,7 @@ internal sealed class UnsentResults
     private readonly OrderedDictionary<(ChannelId, string), Entry> _results = [];
 
     /// <summary>Raised with the payer and the tool when a result has been refunded.</summary>
-    public event Action<string, string>? Refunded;
+    public event Action<PayerId, string>? Refunded;
 
     /// <summary>Adds a result, before any request can read it.</summary>
     public void Add(ChannelId channel, string requestId, string tool)
@@ -54,7 +54,7 @@ internal sealed class UnsentResults
             if (_results.GetValueOrDefault((channel, requestId)) is { Tool: { } tool } entry)
             {
                 entry.Tool = null;
-                Refunded?.Invoke(payer.Value, tool);
+                Refunded?.Invoke(payer, tool);
             }
         }
     }

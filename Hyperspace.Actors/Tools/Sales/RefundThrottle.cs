@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
@@ -24,14 +25,14 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Caller, string Tool), Caller> _callers = [];
+    private readonly Dictionary<(PayerId Caller, string Tool), Caller> _callers = [];
     private readonly Dictionary<string, TimeSpan> _strangersWaitUntil = [];
     private readonly long _createdAt = time.GetTimestamp();
 
     private TimeSpan Now => time.GetElapsedTime(_createdAt);
 
     /// <summary>Returns the time for which a caller must still wait, which is not positive if it may call.</summary>
-    public TimeSpan GetDelay(string caller, string tool)
+    public TimeSpan GetDelay(PayerId caller, string tool)
     {
         lock (_gate)
         {
@@ -44,7 +45,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
 
     /// <summary>Waits until a caller may make one call. Later failures of other strangers do not extend the wait.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    public async Task WaitAsync(string caller, string tool, CancellationToken cancellationToken)
+    public async Task WaitAsync(PayerId caller, string tool, CancellationToken cancellationToken)
     {
         var until = GetDelay(caller, tool) + Now;
         while (GetDelay(caller, tool) > TimeSpan.Zero && until - Now is { Ticks: > 0 } left)
@@ -59,7 +60,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
     }
 
     /// <summary>Records that a call starts. Returns false if it must wait instead.</summary>
-    public bool TryStart(string caller, string tool)
+    public bool TryStart(PayerId caller, string tool)
     {
         lock (_gate)
         {
@@ -75,7 +76,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
     }
 
     /// <summary>Counts a paid call that ran. A rejected input is refunded too, but does not pause its caller's other work.</summary>
-    public void Record(string caller, string tool, TurnOutcome outcome)
+    public void Record(PayerId caller, string tool, TurnOutcome outcome)
     {
         lock (_gate)
         {
@@ -103,7 +104,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
     }
 
     /// <summary>Counts the refund of a result that was never sent, and takes back its success.</summary>
-    public void RecordUnsent(string caller, string tool)
+    public void RecordUnsent(PayerId caller, string tool)
     {
         lock (_gate)
         {
@@ -113,7 +114,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
         }
     }
 
-    private bool SharesRate(string caller, Caller? known) => known is not { Balance: > 0 } && isStranger(caller);
+    private bool SharesRate(PayerId caller, Caller? known) => known is not { Balance: > 0 } && isStranger(caller.Value);
 
     private void SpendSharedRate(string tool, TimeSpan now)
     {
@@ -126,7 +127,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
         _strangersWaitUntil[tool] = until < now + MaxDebt ? until : now + MaxDebt;
     }
 
-    private Caller GetCaller(string caller, string tool)
+    private Caller GetCaller(PayerId caller, string tool)
     {
         if (!_callers.TryGetValue((caller, tool), out var known))
         {

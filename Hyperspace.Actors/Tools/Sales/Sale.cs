@@ -192,17 +192,17 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private async ValueTask<Refusal?> TakeSlotAsync(CancellationToken cancellationToken)
     {
         // A peer waits in its own queue, so only an HTTP buyer waits here.
-        var pause = order.Caller is null ? seller.Refunds.GetDelay(payment.Account, order.Name) : default;
+        var pause = order.Caller is null ? seller.Refunds.GetDelay(new(payment.Account), order.Name) : default;
         if (pause > TimeSpan.Zero && pause < payment.GetTimeLeft(QueueLimits.HttpWaitTimeout) / 2)
         {
-            await seller.Refunds.WaitAsync(payment.Account, order.Name, cancellationToken).ConfigureAwait(false);
+            await seller.Refunds.WaitAsync(new(payment.Account), order.Name, cancellationToken).ConfigureAwait(false);
         }
 
         var taken = await seller.TakeSlotAsync(order, payment, cancellationToken).ConfigureAwait(false);
         _slot = taken.Value;
 
         // The pause is enforced only here, so every accepted call that fails is refunded.
-        return taken.Refusal ?? (seller.Refunds.TryStart(payment.Account, order.Name) ? null : RefundThrottle.Paused);
+        return taken.Refusal ?? (seller.Refunds.TryStart(new(payment.Account), order.Name) ? null : RefundThrottle.Paused);
     }
 
     private async Task<bool> WasPaidAsync() =>
@@ -286,7 +286,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
         if (IsPaid && !outcome.NotRun && order.Tool is not null && seller.Peer.Options.RefundsFailedCalls)
         {
-            seller.Refunds.Record(payment.Account, order.Name, TurnOutcomes.OfRun(outcome.Ok, outcome.Rejected));
+            seller.Refunds.Record(new(payment.Account), order.Name, TurnOutcomes.OfRun(outcome.Ok, outcome.Rejected));
         }
 
         if (!outcome.Ok && (outcome.NotRun || seller.Peer.Options.RefundsFailedCalls))

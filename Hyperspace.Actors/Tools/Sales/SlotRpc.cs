@@ -33,10 +33,10 @@ internal sealed class SlotRpc(Seller seller)
                 await seller.Backends.WaitForRecoveryAsync(tool, stop).ConfigureAwait(false);
             }
 
-            if (seller.Refunds.GetDelay(caller, request.Name) > TimeSpan.Zero)
+            if (seller.Refunds.GetDelay(new(caller), request.Name) > TimeSpan.Zero)
             {
                 yield return new SlotStatus { State = SlotState.Busy }.ToByteArray();
-                await seller.Refunds.WaitAsync(caller, request.Name, stop).ConfigureAwait(false);
+                await seller.Refunds.WaitAsync(new(caller), request.Name, stop).ConfigureAwait(false);
             }
         }
 

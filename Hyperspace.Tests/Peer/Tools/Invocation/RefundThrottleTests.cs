@@ -40,8 +40,8 @@ public sealed class RefundThrottleTests
     public async Task Newcomer_that_has_waited_is_served_although_others_keep_the_rate_spent()
     {
         Assert.Contains(Enumerable.Range(0, 200), identity => !Call($"{identity}", TurnOutcome.Failed));
-        var waiting = _throttle.WaitAsync("newcomer", "tool", default);
-        _throttle.Record("cheat", "tool", TurnOutcome.Failed);
+        var waiting = _throttle.WaitAsync(new("newcomer"), "tool", default);
+        _throttle.Record(new("cheat"), "tool", TurnOutcome.Failed);
         _time.Advance(QueueLimits.StrangerRefundInterval);
         await waiting;
 
@@ -50,10 +50,10 @@ public sealed class RefundThrottleTests
 
     private bool Call(string caller, TurnOutcome outcome)
     {
-        var hasStarted = _throttle.TryStart(caller, "tool");
+        var hasStarted = _throttle.TryStart(new(caller), "tool");
         if (hasStarted)
         {
-            _throttle.Record(caller, "tool", outcome);
+            _throttle.Record(new(caller), "tool", outcome);
         }
 
         return hasStarted;
