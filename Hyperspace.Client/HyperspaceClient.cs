@@ -201,7 +201,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <param name="name">The tool name.</param>
     /// <param name="description">A description of the tool, written for agents.</param>
     /// <param name="function">
-    /// The function, which may be asynchronous and may take a <see cref="CancellationToken"/>. It returns a string, a <see cref="ResultFile"/> or data. If
+    /// The function, which may be asynchronous and may take a <see cref="CancellationToken"/>. It returns a string, a <see cref="StoredFile"/> or data. If
     /// it throws, the caller is refunded. The caller sees the exception's message only for a <see cref="HyperspaceException"/>.
     /// </param>
     /// <param name="price">The price per call in USDC, or null for a free tool.</param>

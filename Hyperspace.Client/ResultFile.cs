@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Hyperspace.Client;
 
-/// <summary>A file or a link in the result of a tool or task.</summary>
+/// <summary>A link, or a file of up to 3 MB that a result embeds. A <see cref="StoredFile"/> can have any size.</summary>
 /// <param name="Data">The file's contents, or null for a link.</param>
 /// <param name="MimeType">The media type, if it is known.</param>
 /// <param name="Name">The file name, if it is known.</param>

@@ -68,7 +68,7 @@ public static class FileExtensions
         for (var offset = 0; ; offset += PieceBytes)
         {
             var length = await content.ReadAtLeastAsync(buffer, PieceBytes, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
-            var piece = new FilesWrite(Convert.ToBase64String(buffer, 0, length), id, offset, Last: length < PieceBytes, name, mimeType);
+            var piece = new FilesWrite(buffer[..length], id, offset, Last: length < PieceBytes, name, mimeType);
             if ((await api.CallAsync(piece, cancellationToken).ConfigureAwait(false)).File is { } file)
             {
                 return StoredFile.From(file);
@@ -82,7 +82,7 @@ public static class FileExtensions
         var size = StoredFile.From(file).Size;
         for (var offset = 0; offset < size; )
         {
-            var piece = Convert.FromBase64String((await api.CallAsync(new FilesRead(file, offset), cancellationToken).ConfigureAwait(false)).Data);
+            var piece = (await api.CallAsync(new FilesRead(file, offset), cancellationToken).ConfigureAwait(false)).Data;
             await target.WriteAsync(piece, cancellationToken).ConfigureAwait(false);
             offset += piece.Length;
         }

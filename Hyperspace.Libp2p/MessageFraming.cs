@@ -45,16 +45,17 @@ public static class MessageFraming
         int length,
         ReadOnlyMemory<byte> head,
         Action? onProgress,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        byte[]? reusable = null
     )
     {
         stream.Reserve(length);
         stream.ExpectBytes(length, isSpeculative: false);
-        if (length <= ChunkSize)
+        if (length <= ChunkSize || reusable?.Length == length)
         {
-            var small = new byte[length];
-            await FillAsync(small).ConfigureAwait(false);
-            return small;
+            var whole = reusable?.Length == length ? reusable : new byte[length];
+            await FillAsync(whole).ConfigureAwait(false);
+            return whole;
         }
 
         var chunks = new List<byte[]>();

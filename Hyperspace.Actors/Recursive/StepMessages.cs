@@ -14,7 +14,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>Turns a step's input into its worker's parameters, and the worker's result into one value, however the worker was selected.</summary>
-internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversations conversations)
+internal sealed class StepMessages(ToolsRuntime tools, FileStore files, ConversationStore conversations)
 {
     /// <summary>Returns the only worker that may continue the task's conversation, or null.</summary>
     public ToolId? FindWorker(TaskState state, StepState step) => conversations.FindWorker(state.Begun.Request, step.Step.Work);

@@ -80,7 +80,12 @@ public static class TasksExtensions
                     );
                     var budget = new TaskBudget(services);
                     var tools = resolver.GetService<ToolsRuntime>();
-                    var conversations = new Conversations(resolver.GetService<PeerOptions>(), resolver.GetService<PeerIdentity>(), services.Time, system.Log);
+                    var conversations = new ConversationStore(
+                        resolver.GetService<PeerOptions>(),
+                        resolver.GetService<PeerIdentity>(),
+                        services.Time,
+                        system.Log
+                    );
                     system.CloseAfterTermination(conversations.Dispose);
                     var calls = new StepExecutor(
                         services,

@@ -20,7 +20,7 @@ public static class TasksStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            Conversations.File,
+            ConversationStore.File,
             new DataFile(TaskArchive.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Tasks, SharedTables = () => TaskArchive.Shared }
         )
         {

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { costScenarios } from './cost.mjs'
+import { fileScenarios } from './files.mjs'
 import { funded } from './funded.mjs'
 import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
 
@@ -258,6 +259,7 @@ export const scenarios = {
     return { ...result, note: `${large.toFixed(1)} ms at 1,000 steps, ${small.toFixed(1)} ms at 8`, target: { value: large / small, max: 1.5, unit: '×' } }
   },
 
+  ...fileScenarios({ batch, connect, runTask }),
   funded: bed => funded(bed, { batch, connect, runTask }),
 
   ...costScenarios({ batch, planOf, runTask, setUp }),

@@ -13,9 +13,9 @@ namespace Hyperspace.Client.Api;
 /// <param name="Last">Whether the piece ends the file.</param>
 /// <param name="Name">The file's name.</param>
 /// <param name="MimeType">The file's media type. Defaults to the type of the name's extension.</param>
-[Method("files.write", Allow.Agent | Allow.Remote, ResultText.Trusted), Repeatable]
+[Method("files.write", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record FilesWrite(
-    [MaxLength(1_048_576)] string Data = "",
+    [MaxLength(786_432)] byte[]? Data = null,
     [MaxLength(64)] string? UploadId = null,
     [Range(0, int.MaxValue)] int Offset = 0,
     bool Last = true,
@@ -26,7 +26,7 @@ public sealed record FilesWrite(
 /// <summary>Reads a piece of a file that you have uploaded or received. Any other file is NOT_FOUND.</summary>
 /// <param name="File">The file's reference: {"$file": HASH, "size": BYTES}.</param>
 /// <param name="Offset">The position of the piece, in bytes.</param>
-[Method("files.read", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("files.read", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record FilesRead([JsonObject] JsonElement File, [Range(0, int.MaxValue)] int Offset = 0) : IRequest<FilePiece>;
 
 /// <summary>The state of an upload.</summary>
@@ -35,4 +35,4 @@ public sealed record WrittenFile(JsonElement? File);
 
 /// <summary>A piece of a file.</summary>
 /// <param name="Data">The bytes in base64. Empty only at the end of the file.</param>
-public sealed record FilePiece(string Data);
+public sealed record FilePiece(byte[] Data);

@@ -24,6 +24,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private CancellationToken _callerToken;
     private bool _ended;
     private TimeSpan _deadline;
+    private byte[]? _reusable;
     private bool _isConsuming;
 
     // The copy of a repeated request whose response is not being read.
@@ -175,7 +176,9 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
             while (await _stream!.ReadLengthAsync(options.MaxFrameBytes + RpcFrames.Overhead, _timer!.Token).ConfigureAwait(false) is { } length)
             {
-                var response = RpcFrames.ParseResponse(await _stream!.ReadBodyAsync(length, default, OnProgress, _timer.Token).ConfigureAwait(false));
+                var body = await _stream!.ReadBodyAsync(length, default, OnProgress, _timer.Token, _reusable).ConfigureAwait(false);
+                _reusable = options.BufferReusingMethods.Contains(method) ? body : null;
+                var response = RpcFrames.ParseResponse(body);
                 switch (response.FrameCase)
                 {
                     case Response.FrameOneofCase.Payload:

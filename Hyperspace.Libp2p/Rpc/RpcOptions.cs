@@ -31,6 +31,9 @@ public sealed record RpcOptions
     /// <summary>The methods that transfer bulk data in the background. They are never called over a limited circuit.</summary>
     public IReadOnlySet<string> BulkMethods { get; init; } = new HashSet<string>();
 
+    /// <summary>The methods whose response frames are valid only until the caller requests the next, so that a long response leaves no garbage.</summary>
+    public IReadOnlySet<string> BufferReusingMethods { get; init; } = new HashSet<string>();
+
     /// <summary>The methods that the <see cref="RelayCap"/> neither counts nor refuses.</summary>
     public IReadOnlySet<string> UncappedMethods { get; init; } = new HashSet<string>();
 

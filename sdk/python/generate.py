@@ -31,6 +31,7 @@ LIVE = {"Session": "LiveSession", "Channel": "PayChannel"}
 STREAMS = {"tool.stream": "TokenStream", "gossip.subscribe": "Subscription"}
 # Namespaces with handwritten methods, mapped to the module in hap_sdk/_async and the mixin class that provide them.
 MIXINS = {"micropayments": ("payments", "PayingClientMixin"), "recursive": ("tasks", "ServeMixin"), "tool": ("tools", "ToolMixin")}
+MIXINS["files"] = ("transfers", "FilesMixin")
 # Methods that are not generated. Closing a Subscription unsubscribes, and ServeMixin implements serve.
 EXCLUDED = {"gossip.unsubscribe", "recursive.serve", "tool.serve", "tool.respond", "tool.drain"}
 # Positional parameters of the methods that differ from the default, which is the required parameters in API order.
@@ -113,6 +114,8 @@ def record_of(name: str, schema: Dict[str, Any]) -> str:
         type_ = type_of(of, False)
         if member not in schema["required"] and not type_.startswith("Optional"):
             type_ = f"Optional[{type_}]"
+        if member == "files" and "List[Any]" in type_:
+            type_ = "List[StoredFile]"
         text += f"    {name_of(member)}: {type_}\n{docstring(of['description'], '    ')}"
     return text
 
@@ -182,7 +185,7 @@ def api(document: Dict[str, Any]) -> str:
     inputs = input_records(document)
     text = NOTE + '"""The API types: dicts for parameters and records for results."""\n\nfrom __future__ import annotations\n\n'
     text += "from decimal import Decimal\nfrom typing import Any, Dict, FrozenSet, List, Literal, Mapping, Optional, Sequence, TypedDict, Union\n\n"
-    text += "from .records import Record, each\n\n"
+    text += "from .files import StoredFile\nfrom .records import Record, each\n\n"
     text += "Amount = Union[int, float, str, Decimal]\n" + docstring("An amount of money with at most 6 decimal places.", "") + "\n"
     for name, schema in schemas.items():
         text += "\n" + (typed_dict_of if name in inputs else record_of)(name, schema) + "\n"

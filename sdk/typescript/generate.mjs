@@ -55,7 +55,7 @@ function members(list, isInput) {
   return list
     .map(({ name, schema, required, description }) => {
       const defaultNote = isInput && schema.default !== undefined && schema.default !== null ? ` Default: ${JSON.stringify(schema.default)}.` : ''
-      const type = typeOf(schema)
+      const type = name === 'files' && !isInput ? typeOf(schema).replace('unknown[]', 'ReadableFile[]') : typeOf(schema)
       const allowsNull = type === 'unknown' || type.endsWith('| null')
       return comment(description + defaultNote, '  ') + `  ${name}${required ? '' : '?'}: ${type}${isInput && !required && !allowsNull ? ' | null | undefined' : ''}\n`
     })
@@ -111,6 +111,18 @@ const text = `// Generated from ../../openrpc.json by generate.mjs. Do not edit:
 export interface CallOptions {
   /** Cancels the call. The peer may still finish work that has already started. */
   signal?: AbortSignal
+}
+
+/** A file in an input or output. The SDK returns it as a StoredFile, which documents these members. */
+export interface ReadableFile {
+  readonly $file: string
+  readonly size: number
+  readonly mimeType: string | undefined
+  readonly name: string | undefined
+  stream(options?: CallOptions): AsyncGenerator<Uint8Array, void>
+  bytes(options?: CallOptions): Promise<Uint8Array>
+  text(options?: CallOptions): Promise<string>
+  save(path: string, options?: CallOptions): Promise<void>
 }
 
 /** The error codes, mapped to their JSON-RPC numbers. */

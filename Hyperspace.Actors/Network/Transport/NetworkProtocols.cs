@@ -110,6 +110,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
             UserMethods = UserMethods,
             AuthorizeAsync = policy.AuthorizeAsync,
             BulkMethods = BulkMethods,
+            BufferReusingMethods = new HashSet<string> { RpcMethods.FileGet },
             UncappedMethods = UncappedMethods,
             LongRunningMethods = new HashSet<string> { RpcMethods.ModelRequest },
             GetTrafficKind = (peer, method, isInbound) => TrafficPolicy.GetKind(directory, peer, method, isInbound),

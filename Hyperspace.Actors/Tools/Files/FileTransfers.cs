@@ -21,6 +21,7 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
     private const int MaxConcurrentFiles = 4;
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ResumeDelay = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<(PeerId, string, long), Lazy<Task<Refusal?>>> _running = new();
 
@@ -54,7 +55,7 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
             ?? throw new RpcException(IsTransient(opened.Refusal!) ? RpcStatus.Unavailable : RpcStatus.PermissionDenied, opened.Refusal!.Message);
         content.Position = request.Offset;
         var buffer = new byte[FileStore.BufferBytes];
-        while (await content.ReadAsync(buffer, stop).ConfigureAwait(false) is > 0 and var length)
+        while (await content.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, stop).ConfigureAwait(false) is > 0 and var length)
         {
             yield return buffer.AsMemory(0, length);
         }
@@ -207,6 +208,7 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
     private async Task<Refusal?> CopyAsync(PeerId sender, FileRef file, FileWriter writer)
     {
         var mismatch = new Refusal(ErrorCodes.ToolFailed, "The contents of a file do not match its hash or size. Its sender must upload it again.");
+        long? advancedAt = null;
         while (true)
         {
             var request = new FileRequest
@@ -219,7 +221,10 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
             {
                 await foreach (var frame in CallAsync(sender, RpcMethods.FileGet, request, CancellationToken.None).ConfigureAwait(false))
                 {
-                    if ((writer.Length + frame.Length > file.Size ? mismatch : writer.Write(frame.Span)) is { } refusal)
+                    // Every frame restarts the idle timeout, so small ones would let a sender hold a transfer open for free.
+                    var missing = file.Size - writer.Length;
+                    var isValid = frame.Length <= missing && frame.Length >= Math.Clamp(missing, 1, RpcLimits.ProgressBytes);
+                    if ((!isValid ? mismatch : writer.Write(frame.Span)) is { } refusal)
                     {
                         return refusal;
                     }
@@ -229,11 +234,14 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
             }
             catch (RpcException e)
             {
-                // A transfer that has advanced continues at its offset.
-                if (writer.Length - request.Offset < FileStore.BufferBytes || !IsTransient(Explain(e)))
+                // A transfer that has begun outlasts a short outage, and continues at its offset.
+                advancedAt = writer.Length - request.Offset >= FileStore.BufferBytes ? peer.Time.GetTimestamp() : advancedAt;
+                if (advancedAt is not { } last || peer.Time.GetElapsedTime(last) > FileLimits.IdleTimeout || !IsTransient(Explain(e)))
                 {
                     return Explain(e);
                 }
+
+                await Task.Delay(ResumeDelay, peer.Time).ConfigureAwait(false);
             }
         }
     }

@@ -175,6 +175,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             return await base.FetchAsync(earlier).ConfigureAwait(false);
         }
 
+        // A free call may have been interrupted before its files had arrived.
+        if (earlier.ChannelKey is null && !Command.CancelsEarlierCall && await OfferFilesAsync().ConfigureAwait(false) is { } failure)
+        {
+            return failure;
+        }
+
         // The earlier call has settled the payment.
         _settlement = Task.FromResult<PaymentStatus?>(null);
         var answer = await SendAsync(purchase).ConfigureAwait(false);
@@ -527,17 +533,15 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     }
 
     // The files go first, so that no voucher is signed for an input that cannot arrive, and no other payment waits for the transfer.
-    private async ValueTask<Refusal?> SendFilesAsync(Purchase purchase)
-    {
-        if (
-            InputFiles.Count == 0
-            || await Services.Files.SendAsync(provider, Name, InputFiles, ReportTransfer, Deadline).ConfigureAwait(false) is not { } failure
-        )
-        {
-            return null;
-        }
+    private async ValueTask<Refusal?> SendFilesAsync(Purchase purchase) =>
+        await OfferFilesAsync().ConfigureAwait(false) is { } failure
+            ? await DeferOrReleaseAsync(purchase, Append(failure, "Nothing was run or paid.") with { IsUnsent = true }).ConfigureAwait(false)
+            : null;
 
-        return await DeferOrReleaseAsync(purchase, Append(Explain(failure), "Nothing was run or paid.") with { IsUnsent = true }).ConfigureAwait(false);
+    private async ValueTask<Refusal?> OfferFilesAsync()
+    {
+        var failure = InputFiles.Count == 0 ? null : await Services.Files.SendAsync(provider, Name, InputFiles, ReportTransfer, Deadline).ConfigureAwait(false);
+        return failure is not null && Deadline.IsCancellationRequested ? TimedOut() : failure;
     }
 
     /// <summary>Fetches the files of an outcome. Returns false if they did not arrive, in which case the whole result is lost.</summary>

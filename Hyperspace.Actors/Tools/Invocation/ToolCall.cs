@@ -342,7 +342,7 @@ internal abstract class ToolCall : IDisposable
         }
 
         var reply = await (Command.IdempotencyKey is null ? ExecuteInTurnAsync() : ExecuteOnceAsync()).ConfigureAwait(false);
-        if (reply.Value is not { Ok: true } result || Command.RequiresCompleteResult || Command.CancelsEarlierCall)
+        if (reply.Value is not { Ok: true } result || Command.IsTaskStep)
         {
             // A task grants the files of its steps itself.
             return reply;

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Hyperspace.Actors.Runtime.Files;
@@ -29,18 +28,12 @@ internal sealed class FileMethods(PeerActors actors, FileStore store, TimeProvid
 
     private static Refusal? Append(FileWriter writer, Dto.FilesWrite request)
     {
-        using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
-        if (!Convert.TryFromBase64String(request.Data, buffer.Memory.Span, out var length))
-        {
-            return new(ErrorCodes.InvalidParams, "Invalid 'data': expected base64.");
-        }
-
         if (request.Offset == writer.Length)
         {
-            return writer.Write(buffer.Memory.Span[..length]);
+            return writer.Write(request.Data);
         }
 
-        var isRepeat = (long)request.Offset + length == writer.Length;
+        var isRepeat = (long)request.Offset + request.Data?.Length == writer.Length;
         return isRepeat ? null : new(ErrorCodes.Conflict, "The upload was interrupted, or a piece is out of order. Upload the file again.");
     }
 
@@ -53,7 +46,7 @@ internal sealed class FileMethods(PeerActors actors, FileStore store, TimeProvid
 
         var holder = FileHolder.For(actors.Scope);
         var key = (holder, request.UploadId ?? Guid.NewGuid().ToString());
-        var begun = Take(key) ?? store.BeginWrite(RequestScope.Caller.IsRemote ? FileSource.StrangersRequest : FileSource.Trusted);
+        var begun = Take(key) ?? store.BeginWrite();
         var writer = begun.Value ?? throw JsonRpcException.FromRefusal(begun.Refusal!);
         var isKept = false;
         try
@@ -105,10 +98,10 @@ internal sealed class FileMethods(PeerActors actors, FileStore store, TimeProvid
             throw JsonRpcException.FromRefusal(new(ErrorCodes.NotFound, $"The stored copy of '{file.Label}' is damaged. Upload the file again."));
         }
 
-        using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
+        var piece = new byte[Math.Clamp(file.Size - request.Offset, 0, PieceBytes)];
         content.Position = request.Offset;
-        var length = await content.ReadAsync(buffer.Memory[..PieceBytes], cancellationToken);
-        return new(Convert.ToBase64String(buffer.Memory.Span[..length]));
+        await content.ReadExactlyAsync(piece, cancellationToken);
+        return new(piece);
     }
 
     private sealed record Upload(FileWriter Writer, ITimer Expiry);

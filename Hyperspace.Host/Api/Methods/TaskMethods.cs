@@ -126,7 +126,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         var files = (request.Files ?? []).Select(file => new MessagePart(file.GetRawText())).ToList();
         if (files.Exists(part => part.File is null && part.Link is null))
         {
-            throw JsonRpcException.BadParams("Invalid 'files': expected an SDK's files, or references from files.write. A string is not read as a path.");
+            throw JsonRpcException.BadParams("Invalid 'files': expected uploaded files or links. A string is not read as a path.");
         }
 
         return new([.. message.Parts, .. files], request.Metadata?.GetRawText() ?? message.Metadata);

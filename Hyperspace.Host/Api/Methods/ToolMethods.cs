@@ -4,8 +4,8 @@ using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
-using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Activity;
@@ -299,8 +299,8 @@ internal static class ToolMethods
             throw JsonRpcException.FromRefusal(new(Contracts.ErrorCodes.SessionNotFound, message));
         }
 
-        var result = await RecoveredResults.FindAsync(system, session, request.ResultId)
-            ?? throw JsonRpcException.BadParams("The session has no stored result with this 'resultId'. Copy it from the trace within a day.");
+        var found = await RecoveredResults.FindAsync(system, session, request.ResultId, actors.Scope, ct);
+        var result = found.Value ?? throw JsonRpcException.FromRefusal(found.Refusal!);
 
         // The ID names only the seller. The step names the tool, which may have read a web page.
         var trackOutsideText = actors.Outside.Watch();

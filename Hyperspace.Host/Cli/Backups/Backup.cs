@@ -62,7 +62,8 @@ internal static class Backup
                 await JsonSerializer.SerializeAsync(entry, manifest, JsonSerializerOptions.Web, cancellationToken);
             }
 
-            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory, Files))
+            // The folders are listed again, because the databases can name files that arrived during the backup.
+            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory, [.. Files, .. Files.Where(file => file.Kind == DataFileKind.Folder)]).Distinct())
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
                 onProgress(name, file.Length);

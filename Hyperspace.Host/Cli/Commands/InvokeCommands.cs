@@ -123,7 +123,8 @@ internal static class InvokeCommands
             request.IdempotencyKey
         );
         cli.ExitCode = result.Ok ? 0 : 1;
-        await cli.PrintAsync(result, _ => PrintResult(cli.Parsed, result, folder));
+        var saveFiles = await ResultFiles.DownloadAsync(cli, result.Ok ? result.Structured : null, result.Blocks, folder);
+        await cli.PrintAsync(result, _ => PrintResult(cli.Parsed, result, saveFiles));
     }
 
     /// <summary>Calls a tool. After Ctrl-C, cancels the call and still returns its outcome, which shows whether it was charged.</summary>
@@ -191,14 +192,14 @@ internal static class InvokeCommands
             .Optional("MATCH", tool => Quantities.Score(tool.Score))
             .Print(tools);
 
-    private static void PrintResult(ParseResult parsed, ToolResult result, DirectoryInfo? folder)
+    private static void PrintResult(ParseResult parsed, ToolResult result, Action saveFiles)
     {
         if (result.Content.Length > 0)
         {
             Print.Verbatim(result.Content);
         }
 
-        ResultFiles.SaveBlocks(result.Blocks, folder);
+        saveFiles();
         var error = result.Error is null ? null : CliErrorTranslator.FormatError(parsed, result.Error);
         var failure = ErrorText.HasCode(result.Error, CommandException.CanceledCode) ? "canceled" : "failed";
         var outcome = result.Ok ? "ok" : failure;

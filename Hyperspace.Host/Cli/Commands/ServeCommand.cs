@@ -1,11 +1,9 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
@@ -55,22 +53,33 @@ internal static class ServeCommand
                 );
             }
 
-            var worker = new TaskWorker(cli.Data, request, (task, ct) => RunProgramAsync(task, cli.Get(program), ct), Terminal.Error);
+            var worker = new TaskWorker(cli.Data, request, (task, ct) => RunProgramAsync(task, cli.Get(program), cli.Data, ct), Terminal.Error);
             return worker.RunAsync(cli.Token);
         }
     }
 
-    private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(AssignedTask task, string[] program, CancellationToken cancellationToken)
+    private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(
+        AssignedTask task,
+        string[] program,
+        string dataDirectory,
+        CancellationToken cancellationToken
+    )
     {
+        using var files = new TaskFolder(dataDirectory);
         var start = new ProcessStartInfo(program[0], program[1..])
         {
             RedirectStandardError = true,
-            Environment = { ["HYPERSPACE_SESSION"] = task.SessionId, ["HYPERSPACE_LESSONS"] = string.Join('\n', task.Lessons ?? []) },
+            Environment =
+            {
+                ["HYPERSPACE_SESSION"] = task.SessionId,
+                ["HYPERSPACE_FILES"] = files.Folder,
+                ["HYPERSPACE_LESSONS"] = string.Join('\n', task.Lessons ?? []),
+            },
         };
         ProgramResult run;
         try
         {
-            run = await ChildProgram.RunAsync(start, JsonSerializer.Serialize(task, ApiJson.Options), cancellationToken);
+            run = await ChildProgram.RunAsync(start, await files.DownloadAsync(task, cancellationToken), cancellationToken);
         }
         catch (System.ComponentModel.Win32Exception e)
         {
@@ -95,9 +104,9 @@ internal static class ServeCommand
 
         if (!Utf8.IsValid(run.Output))
         {
-            return (result, "The program's output is not valid UTF-8. The program must print UTF-8 text, and encode binary data as base64.");
+            return (result, "The program's output is not valid UTF-8. The program must print UTF-8 text, and return binary data as a file.");
         }
 
-        return (result, null);
+        return (result, await files.UploadAsync(result, cancellationToken));
     }
 }

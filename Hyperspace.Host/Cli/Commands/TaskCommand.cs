@@ -28,16 +28,21 @@ internal static class TaskCommand
     {
         var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
         var folder = ResultFiles.CreateOutOption();
+        var files = new Option<string[]>("--file") { Description = "A file to send with the task. Repeat the option for several.", HelpName = "PATH" };
         return new("task", "Delegate tasks to other agents, or serve their tasks.")
         {
-            new ApiCommand<RecursiveRun>("run", "Delegate a task to other agents.") { noWait, folder }
+            new ApiCommand<RecursiveRun>("run", "Delegate a task to other agents.") { noWait, files, folder }
                 .Argument(r => r.Task, parse: Values.JsonOrText)
                 .Option(r => r.TaskType, "--type")
                 .Option(r => r.Plan, help: "A JSON file with the steps of a plan.", parse: Values.JsonFile)
                 .Option(r => r.Budget, help: "The maximum cost, in USDC (default: draw on the budget of --session, or else 0).")
                 .Option(r => r.TimeoutMs, "--timeout", "The deadline for the whole task, in seconds (default: none while it advances).", ToMilliseconds)
-                .With(r => r.SessionId, r => r.Audience, r => r.Reward)
-                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
+                .With(r => r.SessionId, r => r.Audience, r => r.Reward, r => r.ConversationId, r => r.Worker)
+                .Option(r => r.Metadata, help: "A JSON object that describes the task to its worker.", parse: Values.Object)
+                .Runs(
+                    async (cli, r) =>
+                        await FollowAsync(cli, r with { Wait = false, Files = await UploadAsync(cli, cli.Get(files) ?? []) }, waits: !cli.Get(noWait))
+                ),
             new ApiCommand<RecursivePlan>("plan", "Generate a plan for 'task run --plan' without starting the task. Requires a peer started with --planner.")
                 .Argument(r => r.Task, parse: Values.JsonOrText)
                 .With(r => r.Audience)
@@ -81,8 +86,21 @@ internal static class TaskCommand
                 "input-required" => InputRequiredExitCode,
                 _ => 0,
             };
-            await ShowAsync(cli, task, () => ResultFiles.SaveBlocks(task.Blocks, cli.Get(folder)));
+            await ShowAsync(cli, task, await ResultFiles.DownloadAsync(cli, task.Output, task.Blocks, cli.Get(folder)));
         }
+    }
+
+    private static async Task<List<JsonElement>> UploadAsync(CommandContext cli, string[] paths)
+    {
+        var files = new List<JsonElement>();
+        foreach (var path in paths.Select(path => Path.Combine(Terminal.Folder, path)))
+        {
+            files.Add(
+                File.Exists(path) ? await cli.Api.UploadAsync(path, mimeType: null, cli.Token) : throw CommandException.Usage($"--file: {path} is not a file.")
+            );
+        }
+
+        return files;
     }
 
     private static JsonNode ToMilliseconds(string text)
@@ -170,7 +188,9 @@ internal static class TaskCommand
         var lines = isLargePlan && isByStep && !Terminal.IsOutputRedirected ? JsonSerializer.Serialize(task.Output, Indented).Split(Indented.NewLine) : [];
         if (lines.Length <= MaxOutputLines)
         {
-            PrintValues(task.Text, task.Output);
+            // A file's line follows when it is saved.
+            var parts = task.Output is { } value ? Contracts.Tasks.TaskMessage.FromValue(value.GetRawText()).Parts.Where(part => part.File is null) : [];
+            PrintValues([task.Text, .. parts.Select(part => part.Link?.Url ?? (object)JsonSerializer.Deserialize<JsonElement>(part.Content))]);
             return;
         }
 
@@ -240,7 +260,7 @@ internal static class TaskCommand
 
         var table = new Table<ListedTask>("This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
             .Label("ID", task => ShortIds.ForTask(task.TaskId))
-            .Text("TASK", task => inputs[task.TaskId] is { } input ? Print.Shorten(input.FindString("text") ?? input.ToString()) : null)
+            .Text("TASK", task => inputs[task.TaskId] is { } input ? Print.Shorten(Contracts.Tasks.TaskMessage.FromValue(input.GetRawText()).Summary) : null)
             .Label("STATUS", task => task.Status)
             .Label("STARTED", task => task.StartedAt)
             .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)

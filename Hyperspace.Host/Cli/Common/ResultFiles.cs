@@ -1,6 +1,8 @@
 using System.Collections.Frozen;
 using System.CommandLine;
 using System.Text.Json;
+using Hyperspace.Client;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -31,6 +33,15 @@ internal static class ResultFiles
         ["application/zip"] = ".zip",
         ["application/gzip"] = ".gz",
         ["text/plain"] = ".txt",
+        ["text/csv"] = ".csv",
+        ["text/markdown"] = ".md",
+        ["application/json"] = ".json",
+        ["application/x-zip-compressed"] = ".zip",
+        ["application/x-gzip"] = ".gz",
+        ["application/x-tar"] = ".tar",
+        ["image/tiff"] = ".tiff",
+        ["application/vnd.openxmlformats-officedocument.wordprocessingml.document"] = ".docx",
+        ["application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"] = ".xlsx",
     }.ToFrozenDictionary(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
@@ -48,7 +59,7 @@ internal static class ResultFiles
         {
             if (r.GetValue(CommonOptions.Json))
             {
-                r.AddError("--out cannot be combined with --json, which prints files as base64 instead of saving them. Remove one of the two options.");
+                r.AddError("--out cannot be combined with --json, which saves no files. Remove one of the two options.");
                 return;
             }
 
@@ -63,6 +74,39 @@ internal static class ResultFiles
             }
         });
         return option;
+    }
+
+    /// <summary>Returns the extension for a media type. No type yields the extension of a program.</summary>
+    public static string GetExtension(string? mediaType) => ExtensionsByMediaType.GetValueOrDefault(mediaType?.Split(';')[0].Trim() ?? "", ".bin");
+
+    /// <summary>Downloads the files that a value names, unless the command prints JSON. Returns the action that prints their paths.</summary>
+    /// <param name="cli">The command.</param>
+    /// <param name="value">The output of a task or tool.</param>
+    /// <param name="blocks">The result's blocks. The action saves the files that they embed if the value names none.</param>
+    /// <param name="folder">The target directory, or null for the current directory.</param>
+    public static async Task<Action> DownloadAsync(CommandContext cli, JsonElement? value, IEnumerable<JsonElement> blocks, DirectoryInfo? folder)
+    {
+        var lines = new List<string>();
+        foreach (var file in cli.IsJson ? [] : FileRef.FindAll(value?.GetRawText()))
+        {
+            var target = InFolder(folder, path => CreateNew(GetExtension(file.MimeType), path));
+            try
+            {
+                await using (target)
+                {
+                    await cli.Api.DownloadAsync(new StoredFile(file.Hash, file.Size), target, cli.Token);
+                }
+            }
+            catch
+            {
+                File.Delete(target.Name);
+                throw;
+            }
+
+            lines.Add(Print.EscapeLine($"saved {target.Name} ({file.MimeType ?? "unknown type"}, {file.Size} bytes) {file.Name}").TrimEnd());
+        }
+
+        return lines.Count > 0 ? () => lines.ForEach(Terminal.Out.WriteLine) : () => SaveBlocks(blocks, folder);
     }
 
     /// <summary>Saves the files in a list of MCP content blocks and prints their paths.</summary>
@@ -89,7 +133,7 @@ internal static class ResultFiles
         try
         {
             var data = Convert.FromBase64String(base64);
-            var path = Write(data, ExtensionsByMediaType.GetValueOrDefault(type, ".bin"), folder?.FullName ?? Terminal.Folder);
+            var path = InFolder(folder, target => WriteOrDelete(CreateNew(GetExtension(type), target), data));
             Terminal.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.EscapeLine(type) : "unknown type")}, {data.Length} bytes)");
         }
         catch (FormatException)
@@ -98,40 +142,40 @@ internal static class ResultFiles
         }
     }
 
-    private static string Write(byte[] data, string extension, string folder)
+    private static T InFolder<T>(DirectoryInfo? folder, Func<string, T> write)
     {
         try
         {
-            return WriteNew(data, extension, folder);
+            return write(folder?.FullName ?? Terminal.Folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Fall back to the temporary directory, so that a paid result is not lost.
-            return WriteNew(data, extension, Path.GetTempPath());
+            return write(Path.GetTempPath());
         }
     }
 
-    private static string WriteNew(byte[] data, string extension, string folder)
+    private static FileStream CreateNew(string extension, string folder)
     {
         for (var number = 1; ; number++)
         {
             var path = Path.Combine(folder, $"result-{number}{extension}");
             if (TryCreateFile(path) is { } file)
             {
-                WriteOrDelete(file, data);
-                return path;
+                return file;
             }
         }
     }
 
     /// <summary>Writes all the data to a file, and deletes the file if the write fails.</summary>
-    private static void WriteOrDelete(FileStream file, byte[] data)
+    private static string WriteOrDelete(FileStream file, byte[] data)
     {
         try
         {
             using (file)
             {
                 file.Write(data);
+                return file.Name;
             }
         }
         catch (IOException)

@@ -516,7 +516,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     private static IRequest[] GetWrites(Ids ids) =>
         [
             new AgentStep(Acme, Run: new([], Order, RunId), Usage: new("meter", 9, 0.5m, SessionId: ids.Session)),
-            new FilesWrite(Marker, Key),
+            new FilesWrite([1], Key),
             new GuardCheck(ids.Session, "refund", 0),
             new LearningEndReflection(ids.Reflection, """{"lessons":[]}"""),
             new LearningFeedback(RunId, ToJson(true), Order, "reviewer"),
@@ -611,7 +611,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         await ServeAsync(new ToolServe("quote", "Quotes a price.", ToJson(new { type = "object" })));
         var work = await ServeAsync(new RecursiveServe(Acme));
         return new(
-            (await CallAsync(_acme, new FilesWrite(Marker + Marker))).File!.Value,
+            (await CallAsync(_acme, new FilesWrite(Convert.FromBase64String(Marker)))).File!.Value,
             tool,
             session,
             Assert.Single(await _peer.ListChannelsAsync()).ChannelId!,

@@ -56,6 +56,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "circle.replaceRecoveryKey",
         "circle.revoke",
         "dashboard.link",
+        "files.read",
         "learning.endReflection",
         "matrix.unregister",
         "memory.get",

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Persistence.Postgres;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Tools.Prices;
+using Hyperspace.Client;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
@@ -86,6 +87,24 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var run = await RunAsync(options with { Database = null }, RecordAsync);
         await RunAsync(options, api => api.CallAsync("memory.list"));
         await RunAsync(WithNewDataDirectory(options), api => AssertHasAllDataAsync(api, run));
+    }
+
+    [ThoroughFact]
+    public async Task Migrated_and_new_files_are_available_to_the_next_leader()
+    {
+        var options = await OptionsAsync();
+        var bytes = System.Security.Cryptography.RandomNumberGenerator.GetBytes(2_500_000);
+        var migrated = await RunAsync(options with { Database = null }, api => api.UploadAsync(bytes[..100]));
+        var added = await RunAsync(options, api => api.UploadAsync(bytes));
+        await using var next = await PeerProcess.StartAsync(WithNewDataDirectory(options), 0, default);
+        var store = next.Services.GetRequiredService<Actors.Runtime.Files.FileStore>();
+        Contracts.Tasks.FileRef[] files = [new(migrated.Hash, migrated.Size), new(added.Hash, added.Size)];
+
+        Assert.Null(store.Validate(files, Contracts.Circles.ProjectScope.Unrestricted));
+        Assert.Equal(bytes[..100], (await store.ReadAsync(files[0])).Value);
+        Assert.Equal(bytes, (await store.ReadAsync(files[1])).Value);
+        await store.ExpireAsync(TimeSpan.Zero, _ => Task.FromResult(false));
+        Assert.Equal(Contracts.ErrorCodes.NotFound, (await store.ReadAsync(files[1])).Refusal?.Code);
     }
 
     [ThoroughFact]

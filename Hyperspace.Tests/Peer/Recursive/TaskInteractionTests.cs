@@ -186,6 +186,37 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     }
 
     [ThoroughFact]
+    public async Task Program_receives_paths_and_returns_only_files_from_its_folder()
+    {
+        // The program returns the file that the task's text names.
+        const string Script = """
+            read -r work; cd "$HYPERSPACE_FILES"; ln -s /etc/passwd link
+            tr a-z A-Z < "$(echo "$work" | sed 's/.*"path":"\([^"]*\)".*/\1/')" > loud.txt
+            echo "$work" | sed 's/.*"task":"\([^"]*\)".*/{"$file":"\1","name":"..\/evil.sh"}/'
+            """;
+        using var folders = new Clusters.TemporaryDirectories();
+        var folder = folders.Next();
+        await File.WriteAllTextAsync(Path.Combine(folder, "note.txt"), "hello");
+        using var serve = Cli.Start(null, "task", "serve", "shout", "--data", peers.Worker.DataDirectory, "--", "sh", "-c", Script);
+        try
+        {
+            Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
+            string[] options = ["--type", "shout", "--file", Path.Combine(folder, "note.txt"), "--out", folder, "--data", peers.Caller.DataDirectory];
+            Assert.StartsWith("saved ", (await Cli.RunAsync(null, ["task", "run", "loud.txt", .. options])).Output, StringComparison.Ordinal);
+            Assert.Equal("HELLO", await File.ReadAllTextAsync(Path.Combine(folder, "result-1.txt")));
+            foreach (var path in (string[])["/etc/passwd", "../../etc/passwd", "link"])
+            {
+                var failed = await RunAsync($$"""{"id":"a","taskType":"shout","input":"{{path}}","tries":1}""");
+                Assert.Contains("HYPERSPACE_FILES", Text(failed["error"]), StringComparison.Ordinal);
+            }
+        }
+        finally
+        {
+            serve.Kill(entireProcessTree: true);
+        }
+    }
+
+    [ThoroughFact]
     public async Task Program_that_leaves_a_background_process_completes_when_it_exits()
     {
         // The background process holds stdout for as long as the serve command runs.

@@ -4,7 +4,7 @@ from . import api
 from ._async.client import HAPClient
 from ._sync.client import SyncHAPClient
 from .errors import HAPError, TaskError
-from .files import File, files_of
+from .files import File, StoredFile, files_of
 from .records import Record
 
-__all__ = ["File", "HAPClient", "HAPError", "Record", "SyncHAPClient", "TaskError", "api", "files_of"]
+__all__ = ["File", "HAPClient", "HAPError", "Record", "StoredFile", "SyncHAPClient", "TaskError", "api", "files_of"]

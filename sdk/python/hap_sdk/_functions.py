@@ -6,6 +6,8 @@ import inspect
 import types
 from typing import Any, Callable, Dict, Literal, Mapping, Union, get_args, get_origin, get_type_hints
 
+from .files import StoredFile
+
 _JSON_TYPES: Mapping[Any, str] = {str: "string", int: "integer", float: "number", bool: "boolean", list: "array", dict: "object", type(None): "null"}
 
 
@@ -30,11 +32,13 @@ def _schema_of_type(hint: Any, name: str) -> Dict[str, Any]:
     inner = get_args(hint)
     if kind is Any:
         return {}
+    if kind is StoredFile:
+        return {"type": "object", "required": ["$file", "size"]}
     if kind is Literal:
         return {"enum": list(inner)}
     if kind is Union or kind is getattr(types, "UnionType", Union):
         return {"anyOf": [_schema_of_type(part, name) for part in inner]}
     if kind not in _JSON_TYPES:
-        raise TypeError(f"Parameter '{name}' has the type {hint}, which is not a JSON type. Use str, int, float, bool, list or dict, or pass input_schema.")
+        raise TypeError(f"Parameter '{name}' has the type {hint}, which is not a JSON type. Use str, int, float, bool, list, dict or StoredFile, or pass input_schema.")
     contents = {"items" if kind is list else "additionalProperties": _schema_of_type(inner[-1], name)} if inner else {}
     return {"type": _JSON_TYPES[kind], **contents}

@@ -6,6 +6,7 @@ from __future__ import annotations
 from decimal import Decimal
 from typing import Any, Dict, FrozenSet, List, Literal, Mapping, Optional, Sequence, TypedDict, Union
 
+from .files import StoredFile
 from .records import Record, each
 
 Amount = Union[int, float, str, Decimal]
@@ -388,7 +389,7 @@ class AssignedTask(Record):
     """If this task answers a question that you asked, the task_id that you passed with the question. Null for a new task."""
     lessons: Optional[List[str]]
     """The texts of the lessons for the task. Everybody who can call the worker may read them."""
-    files: Optional[List[Any]]
+    files: List[StoredFile]
     """The references of all files in the input. Read them with files.read."""
     parts: Optional[List[TaskPart]]
     """The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds."""
@@ -2714,7 +2715,7 @@ class TaskResult(Record):
     """The ID of the task that this task resumes, if any."""
     failures: List[FailedStep]
     """The steps that failed, including those of nested plans. recursive.resume repeats them."""
-    files: List[Any]
+    files: List[StoredFile]
     """The references of all files in the output. Read them with files.read."""
     input: Optional[Any]
     """The task's input. Present only if recursive.get was called with with_input."""

@@ -1,17 +1,20 @@
-"""Files and links in the results of tools and tasks."""
+"""Files and links in the inputs and outputs of tools and tasks."""
 
 from __future__ import annotations
 
 import base64
+import os
 import re
 from dataclasses import dataclass
-from typing import Any, Dict, List, Mapping, Optional, cast
-from urllib.parse import quote, unquote
+from typing import IO, Any, List, Mapping, Optional, Union
+from urllib.parse import unquote
+
+from .records import Record
 
 
 @dataclass(frozen=True)
 class File:
-    """A file or a link. An offered function or a task handler can return a File, or a list of Files and strings."""
+    """A file or a link. Like an open binary file, it can stand anywhere in the input or output of a task or tool."""
 
     data: Optional[bytes]
     """The file's contents, or None for a link."""
@@ -22,27 +25,36 @@ class File:
     link: Optional[str] = None
     """The URL of a link, or None for a file."""
 
-    def to_block(self) -> Dict[str, Any]:
-        """Convert the file to an MCP content block."""
-        mime_type = self.mime_type or "application/octet-stream"
-        if self.data is None:
-            return {"type": "resource_link", "uri": self.link, "name": self.name or self.link, "mimeType": mime_type}
-        uri = "file:///" + quote(self.name or "result", safe="")
-        return {"type": "resource", "resource": {"uri": uri, "mimeType": mime_type, "blob": base64.b64encode(self.data).decode()}}
+
+class StoredFile(Record):
+    """A file on the peer. Passing it to a task or tool copies no bytes through this program.
+
+    With HAPClient, await ``read`` and ``save``, except in a plain handler. Otherwise they block.
+    """
+
+    size: int
+    """The size in bytes."""
+    mime_type: Optional[str]
+    """The media type, if it is known."""
+    name: Optional[str]
+    """The name that the sender chose. Never use it as a path."""
+    _transfers: Any = None
+
+    def read(self) -> Any:
+        """Return the contents as bytes."""
+        return self._transfers.read(self)
+
+    def save(self, target: Union[str, "os.PathLike[str]", IO[bytes]]) -> Any:
+        """Write the contents to a binary stream, or to a path, replacing any file there."""
+        return self._transfers.save(self, target)
+
+    def __deepcopy__(self, _: Any) -> StoredFile:
+        return self
 
 
 def files_of(result: Mapping[str, Any]) -> List[File]:
-    """Return the files and links in the result of a tool or task."""
+    """Return the links and the files that a result embeds for a model, up to 3 MB. A task's ``files`` has all its files."""
     return [_file_of(block) for block in result["blocks"] if block["type"] in ("resource", "resource_link", "image", "audio")]
-
-
-def blocks_of(result: Any) -> Optional[List[Dict[str, Any]]]:
-    """Convert a function's result to MCP content blocks if it is a file, or a list of files and strings. Returns None for any other result."""
-    items = cast(List[Any], result) if isinstance(result, list) else [result]
-    parts = [File(item) if isinstance(item, bytes) else item for item in items]
-    if not any(isinstance(part, File) for part in parts) or not all(isinstance(part, (File, str)) for part in parts):
-        return None
-    return [part.to_block() if isinstance(part, File) else {"type": "text", "text": part} for part in parts]
 
 
 def _file_of(block: Mapping[str, Any]) -> File:

@@ -51,6 +51,8 @@ def read(value: Any, kind: Type[Record] = Record) -> Any:
     """Convert the dicts in parsed JSON to records. The outermost records have type ``kind``."""
     if isinstance(value, list):
         return [read(item, kind) for item in cast(List[Any], value)]
+    if isinstance(value, Record) and "$file" in value:
+        return value
     if isinstance(value, dict):
         others = kind._others or Record
         return kind({name: read(member, kind._records.get(name, others)) for name, member in cast(Dict[str, Any], value).items()})

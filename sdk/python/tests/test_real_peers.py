@@ -20,7 +20,7 @@ from types import CodeType
 from typing import Any, Callable, Dict, List, TypeVar
 from unittest import mock
 
-from hap_sdk import File, HAPClient, HAPError, SyncHAPClient, TaskError, api, files_of
+from hap_sdk import File, HAPClient, HAPError, StoredFile, SyncHAPClient, TaskError, api, files_of
 from hap_sdk._async.tasks import Task as AsyncTask
 from hap_sdk._sync.tasks import Task
 
@@ -341,6 +341,31 @@ class RealPeers(TwoPeers):
                 self.assertEqual(("input-required", "Which city?"), (asked.status, asked.questions[0].text))
                 done = await client.recursive.answer(asked.task_id, "Oslo")
                 self.assertEqual(("completed", [File(b"Oslo", "application/pdf", "ticket.pdf")]), (done.status, files_of(done)))
+
+        asyncio.run(run())
+
+    def test_file_of_5_mb_passes_from_a_path_through_a_task_and_a_tool(self) -> None:
+        def upper(task: AsyncTask) -> Any:
+            return {"page": File(task.files[0].read().upper(), name=task.files[0].name)}
+
+        async def count_letter(page: StoredFile) -> Any:
+            """Counts a letter."""
+            return {"count": (await page.read()).count(b"A"), "page": page}
+
+        async def run() -> None:
+            path = Path(self.directory.name, "in.txt")
+            path.write_bytes(b"abcde" * 1_000_000)
+            async with HAPClient(Path(self.directory.name, "provider")) as seller, HAPClient(Path(self.directory.name, "peer")) as buyer:
+                worker, tool = await seller.recursive.serve("upper", upper), await seller.tool.offer(count_letter)
+                plan: Any = {"steps": [{"id": "a", "tool": worker.id}, {"id": "b", "tool": tool.id, "input": {"$from": "a"}}]}
+                done: Any = await buyer.recursive.run("Shout.", files=[path], plan=plan)
+                self.assertEqual((None, 1_000_000, "text/plain"), (done.error, done.output["count"], done.output.page.mime_type))
+                await done.files[0].save(path)
+                self.assertTrue(path.read_bytes() == b"ABCDE" * 1_000_000)
+                with path.open("rb") as stream:
+                    self.assertEqual(done.files[0], self.provider.files.upload(stream))
+                with self.assertRaisesRegex(TypeError, "plain dict"):
+                    await buyer.tool.call(tool, {"page": dict(done.files[0])})
 
         asyncio.run(run())
 

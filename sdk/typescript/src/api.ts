@@ -6,6 +6,18 @@ export interface CallOptions {
   signal?: AbortSignal
 }
 
+/** A file in an input or output. The SDK returns it as a StoredFile, which documents these members. */
+export interface ReadableFile {
+  readonly $file: string
+  readonly size: number
+  readonly mimeType: string | undefined
+  readonly name: string | undefined
+  stream(options?: CallOptions): AsyncGenerator<Uint8Array, void>
+  bytes(options?: CallOptions): Promise<Uint8Array>
+  text(options?: CallOptions): Promise<string>
+  save(path: string, options?: CallOptions): Promise<void>
+}
+
 /** The error codes, mapped to their JSON-RPC numbers. */
 export const errorCodes = {
   "INTERNAL": -32603,
@@ -854,7 +866,7 @@ export interface FilesReadParams {
 
 /** The parameters of files.write. */
 export interface FilesWriteParams {
-  /** The piece, in base64. Default: "". */
+  /** The piece, in base64. */
   data?: string | null | undefined
   /** A random ID that the pieces of one file share. A file of one piece needs none. */
   uploadId?: string | null | undefined
@@ -2493,7 +2505,7 @@ export interface AssignedTask {
   /** The texts of the lessons for the task. Everybody who can call the worker may read them. */
   lessons?: string[] | null
   /** The references of all files in the input. Read them with files.read. */
-  files?: unknown[] | null
+  files?: ReadableFile[] | null
   /** The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds. */
   parts?: TaskPart[] | null
   /** The object with which the caller described the task, if any. */
@@ -4647,7 +4659,7 @@ export interface TaskResult {
   /** The steps that failed, including those of nested plans. recursive.resume repeats them. */
   failures: FailedStep[]
   /** The references of all files in the output. Read them with files.read. */
-  files: unknown[]
+  files: ReadableFile[]
   /** The task's input. Present only if recursive.get was called with withInput. */
   input?: unknown
   /** A message for the author that lists the redactions in the recorded run. Absent if there are none. */

@@ -3,6 +3,7 @@ import { type CallOptions, type Method, type RecursiveRunParams, type TaskResult
 import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
+import { parseWithFiles, uploadAll } from './stored-files.js'
 import { HttpsTransport, NoResponseError, type PeerOptions, ProofError, type Reply, type Transport } from './transport.js'
 
 // The backoff before each retry, in milliseconds. The total covers a peer restart.
@@ -17,6 +18,9 @@ const maxRemoteTasks = 64
 // A proxy, or fetch itself, closes a quiet connection after a longer time than this.
 const minIdleTimeoutMs = 20_000
 
+const sendsFiles = /^(recursive\.(run|answer|complete)|tool\.(invoke|respond))$/
+// Only these methods return references that the peer has checked.
+const returnsFiles = /^(recursive\.(?!plan)\w+|tool\.(invoke|recover|serve))$/
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
 /** Returns a key for a tool call. The prefix tells the peer that the caller did not choose the key, so a lost result is refunded. */
@@ -46,6 +50,8 @@ export class Connection {
 
   /** Calls a method. */
   async call(method: Method, params: object = {}, options: CallOptions = {}): Promise<unknown> {
+    const uploaded = sendsFiles.test(method) && uploadAll(this, params, options)
+    if (uploaded instanceof Promise) params = await uploaded
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
     if (method === 'recursive.run') return this.#runTask(params, options, () => this.#watchTask(call, params, send))
@@ -96,7 +102,7 @@ export class Connection {
     try {
       return await this.#withRetries(call, options, async () => {
         const response = await this.#post(call, 'application/json', options)
-        return call.resultOf(JSON.parse(await readBody(response)) as Message)
+        return call.resultOf(this.#parse(call, await readBody(response)))
       })
     } catch (error) {
       if (call.method === 'tool.invoke' && options.signal?.aborted) {
@@ -124,7 +130,7 @@ export class Connection {
     const response = await this.#withRetries(call, options, () => this.#post(call, 'application/x-ndjson', options), backoffs)
     try {
       for await (const line of readLines(response)) {
-        const message = JSON.parse(line) as Message
+        const message = this.#parse(call, line)
         if (!message.method) call.resultOf(message)
         yield message
       }
@@ -136,6 +142,10 @@ export class Connection {
   /** Closes idle connections, and stops the peer if this client started it. */
   async close(): Promise<void> {
     await this.#transport.close?.()
+  }
+
+  #parse({ method }: Call, json: string): Message {
+    return (returnsFiles.test(method) ? parseWithFiles(this, json) : JSON.parse(json)) as Message
   }
 
   async #withRetries<T>(call: Call, { signal }: CallOptions, send: () => Promise<T>, backoffs = retryDelays): Promise<T> {

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage, folderOf, hasAsyncContext } from '#node'
+import { AsyncLocalStorage, folderOf, hasAsyncContext, readStream } from '#node'
 import {
   type Api,
   type BudgetTerms,
@@ -31,6 +31,7 @@ import { type OfferOptions, type ToolFunction, toolService } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
 import { type Offer, Server, type Service } from './serving.js'
 import { type LiveSession, Sessions } from './sessions.js'
+import { type FilesApi, StoredFile, upload } from './stored-files.js'
 import { type DoTask, type RecursiveApi, taskService } from './tasks.js'
 import { type PeerOptions, withEnvironment } from './transport.js'
 
@@ -118,6 +119,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly agent: Api['agent']
   readonly bridge: Api['bridge']
   readonly circle: Api['circle']
+  readonly files: FilesApi
   readonly gossip: GossipApi
   readonly guard: Api['guard']
   readonly learning: Api['learning']
@@ -174,6 +176,10 @@ export class Hyperspace implements AsyncDisposable {
     this.skills = api.skills
     this.trust = api.trust
     this.wallet = api.wallet
+    this.files = {
+      upload: (source, options) => upload(this.#connection, typeof source === 'string' ? readStream(source) : source, options),
+      open: reference => new StoredFile(this.#connection, reference),
+    }
     this.gossip = { publish: api.gossip.publish, subscribe: (topic, options) => this.#subscribe(topic, options) }
     this.matrix = { ...api.matrix, ...this.#matrix() }
     this.recursive = {

@@ -8,4 +8,5 @@ export type { ClientOptions, MicropaymentsClient, PaidResponse, PaymentChannel }
 export type { PeerOptions } from './transport.js'
 export type { Offer } from './serving.js'
 export type { LiveSession } from './sessions.js'
+export { type FileOptions, type FileReference, type FileSource, type FilesApi, StoredFile } from './stored-files.js'
 export type { DoTask, RecursiveApi, ServeOptions, Task } from './tasks.js'

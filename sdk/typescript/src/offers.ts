@@ -3,7 +3,7 @@ import { HyperspaceError } from './errors.js'
 import type { Service } from './serving.js'
 
 /**
- * A function that implements a tool. Returns a string, JSON data, a file (`File`, `Blob`, `Uint8Array`), a `URL`, or an array of files and strings.
+ * A function that implements a tool. Returns a string, a file (`File`, `Blob`, bytes or a stream), a `URL`, or JSON data, which can contain files.
  * If the function throws, the caller is refunded. A stranger receives only a `TaskError`. `signal` is aborted when the peer stops waiting.
  */
 export type ToolFunction<Params> = (params: Params, call: { signal: AbortSignal }) => unknown

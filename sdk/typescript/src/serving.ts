@@ -2,7 +2,7 @@ import { inspect } from '#node'
 import type { HandlerFault, ToolOffer } from './api.js'
 import { type Connection, type Message, delay } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
-import { blocksOf } from './files.js'
+import { uploadAll, withLinks } from './stored-files.js'
 
 const reconnectDelayMs = 250
 const defaultDrainMs = 25_000
@@ -44,7 +44,7 @@ export interface Service {
 interface Work {
   readonly id: string
   readonly stop: AbortController
-  result?: { output: unknown; blocks?: object[] } | { error: string; rejected?: true; exception?: HandlerFault }
+  result?: { output: unknown } | { error: string; rejected?: true; exception?: HandlerFault }
   sending?: Promise<void>
 }
 
@@ -144,8 +144,7 @@ export class Server implements Offer {
     const { signal } = work.stop
     try {
       const output = (await this.#service.run(assigned as never, signal)) ?? ''
-      const blocks = await blocksOf(output)
-      work.result = blocks ? { output: '', blocks } : { output }
+      work.result = { output: withLinks(output) }
     } catch (error) {
       if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, error)
       if (error instanceof TaskError) work.result = { ...failureOf(error), rejected: true }
@@ -159,6 +158,7 @@ export class Server implements Offer {
     const { id, result } = work
     const hasFailed = !result || 'error' in result
     try {
+      if (!hasFailed) result.output = await uploadAll(this.#connection, result.output, { signal: work.stop.signal })
       if (new Blob([JSON.stringify(result ?? {})]).size > maxResultBytes) throw new RangeError('TOO_LARGE: The result exceeds about 4 MB.')
       if (this.#servesCalls) await this.#connection.call('tool.respond', { callId: id, ...result }, { signal: work.stop.signal })
       else await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId: id, ...result }, { signal: work.stop.signal })
@@ -170,7 +170,9 @@ export class Server implements Offer {
       if (code === 'CONNECTION_LOST' && !isRetry) return this.#send(work, true)
       if (!hasFailed && !['NO_PEER', 'CONNECTION_LOST', 'TIMEOUT', 'NOT_FOUND'].includes(code)) {
         // The output is not valid JSON or is too large.
-        work.result = failureOf(error)
+        work.result = failureOf(code === 'TOO_LARGE' ? `${code}: ${(error as HyperspaceError).advice}` : error)
+        // The error of a stream names a local path.
+        if (Object(error).syscall) work.result = { error: 'A file of the result could not be read.', exception: faultOf(error) }
         return this.#send(work)
       }
       if (this.#servesCalls) this.#running.delete(id)

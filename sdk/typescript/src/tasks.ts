@@ -2,9 +2,12 @@ import type { Api, AssignedTask, CallOptions, RecursiveServeParams } from './api
 import type { Connection } from './connection.js'
 import { HyperspaceError } from './errors.js'
 import type { Offer, Service } from './serving.js'
+import type { StoredFile } from './stored-files.js'
 
 /** A task assigned to this worker. Tool calls and subtasks that use its `sessionId` are paid from the task's earnings. */
 export interface Task extends AssignedTask {
+  /** All files in the input. */
+  readonly files: StoredFile[]
   /** Aborted when the task is cancelled or outlasts the closing of its worker. */
   readonly signal: AbortSignal
   /** Sends a one-sentence progress update to the caller. Never fails: an update that cannot be delivered is dropped. */
@@ -14,7 +17,7 @@ export interface Task extends AssignedTask {
 }
 
 /**
- * A task handler. Returns a string, JSON data, a question, a file, a `URL`, or an array of files and strings. If the handler throws, the task fails and the
+ * A task handler. Returns a string, a question, a file, a `URL`, or JSON data, which can contain files. If the handler throws, the task fails and the
  * caller is refunded. A `TaskError` rejects the input: the caller receives its message, and does not try again. Other errors reach the peer's log.
  */
 export type DoTask = (task: Task) => unknown
@@ -40,7 +43,7 @@ export function taskService(connection: Connection, taskType: string, work: DoTa
       }
     }
     const ask = (question: string, data?: unknown) => ({ state: 'input-required', taskId, question, data })
-    return work({ ...assigned, signal, progress, ask })
+    return work({ ...assigned, files: assigned.files as StoredFile[], signal, progress, ask })
   }
   return { method: 'recursive.serve', params: { taskType, ...options, signal: undefined }, label: `A task of type ${taskType}`, run }
 }

@@ -8,6 +8,12 @@ export const hasAsyncContext = false
 
 export const folderOf = (): undefined => undefined
 
+export function readStream(): never {
+  throw new HyperspaceError('OPERATION_DENIED', 'A path requires Node.js. Use bytes or a stream.')
+}
+
+export const writeStream = readStream
+
 export class AsyncLocalStorage {
   constructor() {
     const remedy = 'Rate a run that throws with reward: false, and limit other models with a token of the gateway.'

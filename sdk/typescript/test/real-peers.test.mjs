@@ -182,6 +182,25 @@ test('files and questions pass through tools and tasks', { skip }, async () => {
   await serving.close()
 })
 
+test('a file of 5 MB passes from a path through two steps, and parsed text names no file', { skip }, async () => {
+  const [path, copy, text] = [join(folder, 'in.txt'), join(folder, 'out.txt'), 'abcde'.repeat(1_000_000)]
+  writeFileSync(path, text)
+  const servers = [
+    await worker.recursive.serve('upper', async ({ files: [file] }) => ({ page: new File([(await file.text()).toUpperCase()], file.name) })),
+    await worker.recursive.serve('pass', ({ task, data }) => data ?? JSON.parse(task)),
+  ]
+  const plan = { steps: [{ id: 'a', taskType: 'upper' }, { id: 'b', taskType: 'pass', input: { $from: 'a.page' } }] }
+  const { output, files } = await caller.recursive.run({ task: 'Shout.', files: [await caller.files.upload(path)], plan })
+  await output.save(copy)
+  assert.deepEqual([files[0].name, files[0].mimeType, readFileSync(copy, 'utf8') === text.toUpperCase()], ['in.txt', 'text/plain', true])
+
+  const secret = await worker.files.upload(Buffer.from('secret'))
+  const once = { steps: [{ id: 'a', taskType: 'pass', tries: 1 }] }
+  assert.match((await caller.recursive.run({ task: JSON.stringify(secret), plan: once })).error, /plain object/)
+  await assert.rejects(caller.files.open(secret).text(), /NOT_FOUND/)
+  await Promise.all(servers.map(server => server.close()))
+})
+
 test('a large result is delivered, and a result beyond the limit fails the task', { skip }, async () => {
   const serving = await worker.recursive.serve('repeat', ({ data }) => 'ø'.repeat(data))
   await waitForWorker('repeat')

@@ -4,6 +4,7 @@ import { useQuery } from '../data'
 import { amount, count, duration, number, pretty, toolName } from '../format'
 import { QueryResult, Card, Confirm, Dialog, Empty, Field, Form, Peer, Status, When } from '../components'
 import { peer } from '../peer'
+import { Files } from './files'
 import { Progress, Slots, describe, sessionOf, useLoads, useProgress, useTasks } from './work'
 
 const pageSize = 20
@@ -123,6 +124,7 @@ function Task({ id }: { id: string }) {
           <>
             <h3>Request</h3>
             <pre tabIndex={0}>{pretty(t.input ?? null)}</pre>
+            <Files of={t.input} />
             {t.error && <p class="error outcome">{t.error}</p>}
             {t.questions.map(question => (
               <Question key={question.stepId} taskId={id} question={question} onDone={task.refresh} />
@@ -156,22 +158,13 @@ function Task({ id }: { id: string }) {
   )
 }
 
-/** The fields of an MCP content block that identify a file or a link. */
-interface Block {
-  type: string
-  uri?: string
-  mimeType?: string
-  resource?: { uri?: string }
-}
-
 function Output({ task }: { task: TaskResult }) {
   const texts = [task.text, task.output].filter(part => part != null).map(pretty)
-  const files = (task.blocks as Block[]).filter(block => block.type !== 'text').map(block => block.uri ?? block.resource?.uri ?? block.mimeType ?? block.type)
-  return texts.length + files.length === 0 ? null : (
+  return texts.length === 0 ? null : (
     <>
       <h3>Output</h3>
       {texts.map(text => <pre key={text} tabIndex={0}>{text}</pre>)}
-      {files.length > 0 && <p class="files">Files and links: {files.join(', ')}</p>}
+      <Files of={task.output} />
     </>
   )
 }
@@ -186,6 +179,7 @@ function Question({ taskId, question, onDone }: { taskId: string; question: Open
     <div class="question">
       <p><b>{question.stepId}:</b> {question.text}</p>
       {question.data != null && <pre tabIndex={0}>{pretty(question.data)}</pre>}
+      <Files of={question.data} />
       <div class="actions">
         {(question.approval ? (['Approve', 'Deny'] as const) : (['Answer'] as const)).map(name => (
           <button key={name} class={name === 'Deny' ? '' : 'primary'} onClick={() => setAction(name)}>{name}</button>

@@ -3,6 +3,7 @@ import { Card, Empty, QueryResult, Stats, Status } from '../components'
 import { type Query, useQuery } from '../data'
 import { count, duration, number, toolName } from '../format'
 import { peer } from '../peer'
+import { fileName, isFile } from './files'
 
 const maxRows = 4
 const maxDrawnSlots = 16
@@ -31,7 +32,10 @@ export function useLoads(): (Tool & { load: ToolLoad })[] {
 
 /** Returns a request as one line. Structured input is shown by its text fields, which usually hold the question. */
 export function describe(input: unknown): string {
-  const texts = (value: unknown): string[] => (typeof value === 'string' ? [value] : typeof value === 'object' ? Object.values(value ?? {}).flatMap(texts) : [])
+  const texts = (value: unknown): string[] => {
+    if (isFile(value)) return [fileName(value)]
+    return typeof value === 'string' ? [value] : typeof value === 'object' ? Object.values(value ?? {}).flatMap(texts) : []
+  }
   return (texts(input).join(' · ') || JSON.stringify(input ?? null)).slice(0, 300)
 }
 

@@ -51,11 +51,15 @@ async def run_handler(function: Callable[..., Any], *args: Any) -> Any:
 
 def from_handler(call: Coroutine[Any, Any, None]) -> Awaitable[None]:
     """Return a call for the handler to await. A plain function cannot await, so its call is completed first."""
+    return result_for_handler(call) or _Done()
+
+
+def result_for_handler(call: Coroutine[Any, Any, Any]) -> Any:
+    """Return a call to await, or its result if a plain function is calling."""
     handler = _handler.get()
     if handler is None or handler[1] is not current_thread():
         return call
-    asyncio.run_coroutine_threadsafe(call, handler[0]).result()
-    return _Done()
+    return asyncio.run_coroutine_threadsafe(call, handler[0]).result()
 
 
 class Startable:

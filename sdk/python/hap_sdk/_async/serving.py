@@ -8,7 +8,6 @@ from typing import Any, Awaitable, Callable, Dict, Mapping, Optional, Type
 
 from .._rpc import encode
 from ..errors import HAPError, TaskError
-from ..files import blocks_of
 from ..records import read
 from .calls import Caller, running_work
 from .io import BackgroundTask, CancelledError, Startable, sleep
@@ -142,7 +141,7 @@ class Offer(Startable):
         message = await self._assignments.next()
         if message is None:
             return False
-        params = message.get("params", {})
+        params = self._caller.transfers.receive(self._method, message.get("params", {}))
         work_id = params.get("callId") or params.get("taskId")
         if "id" in message:
             offer = message["result"]
@@ -168,8 +167,7 @@ class Offer(Startable):
         running_work.set(work)
         try:
             output = await self._handler(work)
-            blocks = blocks_of(output)
-            result = {"output": "" if output is None or blocks else output, "blocks": blocks}
+            result = {"output": "" if output is None else output}
         except (Exception, CancelledError) as error:
             # If only an operation inside the handler was cancelled, report the work as failed.
             if isinstance(error, CancelledError) and work.is_cancelled:
@@ -187,6 +185,8 @@ class Offer(Startable):
         """Send a result. If the peer is unavailable, a task's result is sent again when the peer redelivers the task."""
         result = work._result or {}
         try:
+            if "output" in result:
+                result = work._result = {"output": await self._caller.transfers.send_result(result["output"])}
             if len(encode(result)) > _MAX_RESULT_BYTES:
                 raise ValueError("TOO_LARGE: The result exceeds about 4 MB.")
             if self._serves_calls:
@@ -194,14 +194,14 @@ class Offer(Startable):
             else:
                 await self._caller.call("recursive.fail" if "error" in result else "recursive.complete", {"taskId": work._id, **result})
             self._running.pop(work._id, None)
-        except (HAPError, TypeError, ValueError) as error:
+        except (HAPError, OSError, TypeError, ValueError) as error:
             code = error.code if isinstance(error, HAPError) else None
             if code == "CONNECTION_LOST" and not is_retry:
                 # Retrying is safe: the peer returns NOT_FOUND if it already has the result.
                 await self._send(work, True)
             elif "output" in result and code not in ("NO_PEER", "CONNECTION_LOST", "TIMEOUT", "NOT_FOUND"):
                 # The output is not valid JSON or is too large.
-                work._result = _failure(error)
+                work._result = {"error": f"{code}: {_failure(error)['error']}"} if code == "TOO_LARGE" else _failure(error)
                 await self._send(work)
             elif self._serves_calls:
                 self._running.pop(work._id, None)

@@ -21,6 +21,7 @@ from ..records import Record, read
 from .exchange import send_request
 from .io import BackgroundTask, CancelledError, Semaphore, repeat, sleep
 from .live import Live, LiveSession
+from .transfers import Transfers
 
 T = TypeVar("T")
 Budget = Union[Amount, BudgetTermsInput, Record]
@@ -61,6 +62,7 @@ class Caller:
         self._watched_work: Dict[object, object] = {}
         self._warnings: Dict[str, object] = {}
         self.is_remote = False
+        self.transfers = Transfers(self)
         self._budget, self._session_key = budget, rpc.new_id()
         self._default_session: Optional[str] = None
         self.on_close: List[Callable[[], None]] = []
@@ -73,7 +75,7 @@ class Caller:
 
         timeout: The time in seconds after which an attempt fails and no retry begins. Default: the client's timeout.
         """
-        sent = {name: value for name, value in params.items() if value is not None}
+        sent = self.transfers.send(method, {name: value for name, value in params.items() if value is not None})
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
         work = running_work.get()
@@ -246,7 +248,7 @@ class Caller:
         try:
             is_retryable = key is not None or method in REPEATABLE
             result = self.with_retries(lambda address: send_request(address, body, timeout or self._timeout), is_retryable, timeout)
-            return rpc.result(result)
+            return self.transfers.receive(method, rpc.result(result))
         except (NoResponse, HAPError) as error:
             raise rpc.failure(error, method, request_id, params.get(key or "")) from error.__cause__
         except (CancelledError, KeyboardInterrupt):

@@ -33,6 +33,11 @@ def from_handler(call: None) -> None:
     """Do nothing, because the call has already completed. Mirrors the async client for the generated code."""
 
 
+def result_for_handler(result: Any) -> Any:
+    """Return the result of a completed call. Mirrors the async client for the generated code."""
+    return result
+
+
 class Startable:
     """An object that ``with`` starts unless it is running."""
 

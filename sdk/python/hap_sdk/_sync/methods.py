@@ -14,6 +14,7 @@ from .payments import PayingClientMixin
 from .streams import Subscription, TokenStream
 from .tasks import ServeMixin
 from .tools import ToolMixin
+from .transfers import FilesMixin
 
 
 class Methods(Namespace):
@@ -458,7 +459,7 @@ class DashboardMethods(Methods):
         return self._caller.call("dashboard.link", {}, api.DashboardAddress)
 
 
-class FilesMethods(Methods):
+class FilesMethods(FilesMixin, Methods):
     """files.*"""
 
     def read(self, file: Mapping[str, Any], *, offset: Optional[int] = None) -> api.FilePiece:
@@ -473,7 +474,7 @@ class FilesMethods(Methods):
     def write(
         self,
         *,
-        data: Optional[str] = None,
+        data: Optional[Union[bytes, str]] = None,
         upload_id: Optional[str] = None,
         offset: Optional[int] = None,
         last: Optional[bool] = None,
@@ -483,7 +484,7 @@ class FilesMethods(Methods):
         """Uploads a file to this peer, in pieces of up to 768 KiB. The last piece returns the file's reference, which can stand anywhere
         in the input or output of a task or tool. The SDKs call this method for you.
 
-        data: The piece, in base64. Default: .
+        data: The piece, in base64.
         upload_id: A random ID that the pieces of one file share. A file of one piece needs none.
         offset: The position of the piece, in bytes. Send the pieces in order, less than a minute apart. Default: 0.
         last: Whether the piece ends the file. Default: True.

@@ -67,7 +67,7 @@ class ToolMixin(Namespace):
     ) -> Offer:
         """Offer a function as a tool until the returned offer or the client is closed.
 
-        function: Receives the tool's parameters as keyword arguments. Returns a string, JSON data, a File, or a list of Files and strings.
+        function: Receives the tool's parameters as keyword arguments. Returns a string, a File, or JSON data, which can contain files.
             If the function raises, the caller is refunded and receives only the message of a TaskError. Other exceptions are logged.
         name: The tool name. Default: the function's name.
         description: A description of the tool for agents. Default: the function's docstring.

@@ -176,9 +176,12 @@ try {
     const { id } = await until(`the tool ${name}`, async () => (await sell('tool.discover', { query: `${name} step` })).find(t => t.name === name))
     steps.push({ id: name, tool: id, input: { $from: steps.at(-1).id }, tries: 1 })
   }
-  await sell('recursive.run', { task: { text: 'Answer ticket 4711' }, plan: { steps }, budget: 1 })
+  const { file } = await sell('files.write', { data: btoa('%PDF'), name: '../ticket.pdf' })
+  await sell('recursive.run', { task: { file, text: 'Answer ticket 4711' }, plan: { steps }, budget: 1 })
   await page.getByRole('link', { name: 'Overview' }).click()
   await page.getByRole('link', { name: '1 task waiting for your answer' }).click()
+  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download ticket.pdf' }).first().click()])
+  assert.deepEqual([download.suggestedFilename(), `${await (await download.createReadStream()).toArray()}`], ['ticket.pdf', '%PDF'])
   await page.getByRole('button', { name: 'Approve' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Approve' }).click()
   await page.getByRole('row', { name: /Answer ticket 4711 draft on buyer .*1 failed attempt .* 0\.03/ }).waitFor()

@@ -12,7 +12,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Recursive.Routing;
 
 /// <summary>Remembers the worker that serves each task type of a conversation. This type is thread-safe.</summary>
-internal sealed class Conversations(PeerOptions options, PeerIdentity identity, TimeProvider time, ILoggingAdapter log) : IDisposable
+internal sealed class ConversationStore(PeerOptions options, PeerIdentity identity, TimeProvider time, ILoggingAdapter log) : IDisposable
 {
     private const string FileName = "conversations.db";
     private const string Schema = """

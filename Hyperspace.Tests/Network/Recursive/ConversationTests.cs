@@ -1,0 +1,69 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Recursive;
+
+[ThoroughClass]
+public sealed class ConversationTests : VirtualTimeTest
+{
+    private static readonly RecursiveRun Turn = new(JsonSerializer.SerializeToElement("Hello"), "chat", Budget: 0.1m, ConversationId: "1");
+
+    [Fact]
+    public async Task Conversation_stays_with_its_worker_after_a_restart_and_belongs_to_its_caller()
+    {
+        var peers = await Network.StartCircleAsync(2);
+        await using var first = await TaskAgent.ServeAsync(peers[1], "chat", ReplyAsync, price: 0.001);
+        var id = await SendAsync(peers[0].Api, Turn);
+        await peers[0].RestartAsync();
+        await using var cheaper = await TaskAgent.ServeAsync(peers[0], "chat", ReplyAsync);
+
+        Assert.Equal(id, await SendAsync(peers[0].Api, Turn));
+        Assert.Empty(cheaper.Tasks);
+
+        var named = Turn with { Worker = $"{peers[1].Id}/task.chat" };
+        var token = await peers[0].CallAsPersonAsync(new TokenCreate("tenant", Limit: 1m));
+        using var tenant = new ApiClient(peers[0].CreateHttpClient(), peers[0].Api.Address.Url, token.Secret);
+        Assert.Equal(id, await SendAsync(peers[0].Api, named));
+        Assert.Distinct([
+            id,
+            await SendAsync(tenant, named),
+            await SendAsync(peers[1].Api, named),
+            await SendAsync(peers[0].Api, named with { ConversationId = "2" }),
+        ]);
+
+        static Task<JsonNode?> ReplyAsync(TaskAgent _, JsonNode task) => Task.FromResult(task["conversationId"]);
+    }
+
+    [Theory]
+    [InlineData("\"Read it.\"", "Read it.")]
+    [InlineData("""{"message":"m","files":1}""", """{"message":"m","files":1}""")]
+    [InlineData("""{"$parts":[{"content":"a","metadata":{"k":1}},{"content":[1]}]}""", "a")]
+    public async Task Named_worker_receives_the_same_message_as_a_selected_one(string input, string text)
+    {
+        var peer = await Network.StartAsync("peer");
+        await using var worker = await TaskAgent.ServeAsync(peer, "chat", (_, task) => Task.FromResult(task["task"]));
+        var file = await Network.RunAsync(peer.Api.UploadAsync([1], "a.pdf"));
+        var run = Turn with
+        {
+            Task = JsonSerializer.Deserialize<JsonElement>(input),
+            Files = [file],
+            Metadata = JsonSerializer.SerializeToElement(new { n = 7 }),
+        };
+
+        Assert.Equal(text, await SendAsync(peer.Api, run));
+        Assert.Equal(text, await SendAsync(peer.Api, run with { Worker = $"{peer.Id}/task.chat" }));
+        Assert.Single(worker.Tasks.DistinctBy(task => $"{task["data"]}{task["parts"]}{task["conversationId"]}"));
+        Assert.All(worker.Tasks, task => Assert.Equal((7, "application/pdf"), ((int)task["metadata"]!["n"]!, (string?)task["files"]![0]!["mimeType"])));
+    }
+
+    private async Task<string?> SendAsync(ApiClient caller, RecursiveRun run)
+    {
+        var task = await Network.RunAsync(caller.CallAsync(run));
+        Assert.Null(task.Error);
+        return task.Output?.GetString();
+    }
+}
