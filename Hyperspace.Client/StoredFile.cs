@@ -31,7 +31,7 @@ public sealed record StoredFile(
 /// <summary>Uploads and downloads files in pieces, so that no file is held in memory. A refusal throws <see cref="HyperspaceException"/>.</summary>
 public static class FileExtensions
 {
-    private const int PieceBytes = 768 * 1024;
+    private const int PieceBytes = 360 * 1024;
 
     /// <summary>Uploads the file at a path. The peer derives a missing media type from its name.</summary>
     public static async Task<StoredFile> UploadAsync(

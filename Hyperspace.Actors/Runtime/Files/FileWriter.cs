@@ -2,16 +2,23 @@ using System.Security.Cryptography;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Libp2p;
+using Microsoft.Win32.SafeHandles;
 
 namespace Hyperspace.Actors.Runtime.Files;
 
 /// <summary>Receives the bytes of one file. Disposing it discards a file that was not committed. This type is not thread-safe.</summary>
 public sealed class FileWriter : IDisposable
 {
+    private const long FlushBytes = 16 << 20;
+
     private readonly FileStore _store;
     private readonly FileSource _source;
     private readonly FileStream _file;
+    private readonly SafeFileHandle _handle;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private Task _flushing = Task.CompletedTask;
+    private long _flushedLength;
     private bool _isDisposed;
 
     internal FileWriter(FileStore store, FileSource source, string path)
@@ -19,6 +26,7 @@ public sealed class FileWriter : IDisposable
         _store = store;
         _source = source;
         _file = PrivateFiles.Open(path, FileMode.CreateNew);
+        _handle = _file.SafeFileHandle;
     }
 
     /// <summary>The number of bytes written.</summary>
@@ -40,7 +48,14 @@ public sealed class FileWriter : IDisposable
         {
             Length += bytes.Length;
             _hash.AppendData(bytes);
-            RandomAccess.Write(_file.SafeFileHandle, bytes, Length - bytes.Length);
+            RandomAccess.Write(_handle, bytes, Length - bytes.Length);
+            if (Length - _flushedLength >= FlushBytes && _flushing.IsCompletedSuccessfully)
+            {
+                // The disk works during the transfer, so that the commit has little left to flush.
+                _flushedLength = Length;
+                _flushing = DiskWork.RunAsync(() => RandomAccess.FlushToDisk(_handle));
+            }
+
             return null;
         }
         catch (IOException e)
@@ -54,6 +69,7 @@ public sealed class FileWriter : IDisposable
     {
         try
         {
+            await _flushing.ConfigureAwait(false);
             _file.Flush(flushToDisk: true);
             await _file.DisposeAsync().ConfigureAwait(false);
             await _store.CommitAsync(_file.Name, Current, holder, _source).ConfigureAwait(false);
@@ -72,6 +88,7 @@ public sealed class FileWriter : IDisposable
         {
             _isDisposed = true;
             _store.Release(Length, _source);
+            _flushing.OnFailure(failure => _store.Explain(failure));
             _hash.Dispose();
             _file.Dispose();
             File.Delete(_file.Name);

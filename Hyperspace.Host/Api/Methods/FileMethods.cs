@@ -13,7 +13,8 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>files.*</c> API methods. Files travel in pieces, so that every transport of the API carries them.</summary>
 internal sealed class FileMethods(PeerActors actors, FileStore store, TimeProvider time)
 {
-    private const int PieceBytes = 768 * 1024;
+    // In base64, a piece fits in a pooled buffer of 512 KiB.
+    private const int PieceBytes = 360 * 1024;
 
     private static readonly Lazy<FileExtensionContentTypeProvider> MediaTypes = new();
 

@@ -2,7 +2,7 @@ import { writeStream } from '#node'
 import type { CallOptions, FilePiece, WrittenFile } from './api.js'
 import type { Connection } from './connection.js'
 
-const pieceBytes = 768 * 1024
+const pieceBytes = 360 * 1024
 const maxDepth = 64
 const readStreams = new WeakSet<object>()
 const connections = new WeakMap<StoredFile, Connection>()

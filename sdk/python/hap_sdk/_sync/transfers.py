@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 Source = Union[str, "os.PathLike[str]", bytes, IO[bytes]]
 
-_PIECE_BYTES = 768 * 1024
+_PIECE_BYTES = 360 * 1024
 _MAX_DEPTH = 64
 _SENDS_FILES = ("recursive.run", "recursive.answer", "tool.invoke")
 # Only these methods return references that the peer has checked.
