@@ -207,6 +207,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return;
         }
 
+        if (step is { Status: not WorkStatus.Working, Question: { } question })
+        {
+            await network.DismissAsync(worker, question.TaskId).ConfigureAwait(false);
+            return;
+        }
+
         if (state.Ended?.Status == WorkStatus.Canceled && IsAgent(worker) && step.Input!.Contains(subtaskId.Value, StringComparison.Ordinal))
         {
             // An agent may have spent the price on subtasks, so it is paid for work that the caller no longer wants.

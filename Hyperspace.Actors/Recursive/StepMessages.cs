@@ -50,6 +50,7 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
         }
 
         // Tools take objects, so text becomes the parameter "message". Files beside the data stay in the input, so that the tool's schema can refuse them.
+        input = TaskMessage.WithoutHistory(input);
         var data = TaskMessage.Unwrap(input);
         data = FileRef.FindAll(data).Count == FileRef.FindAll(input).Count ? data : input;
         return data.StartsWith('"') ? WorkerInput.CreateParameters("{}", data, origin) : data;

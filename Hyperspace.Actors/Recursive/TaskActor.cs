@@ -259,7 +259,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                     .PipeTo(Self, Sender, reply => new SubtaskAnswered(forward, reply), e => new SubtaskAnswered(forward, ReportException(e)));
                 break;
             case TaskEffects.CancelSteps(var steps):
-                CancelSteps(steps);
+                CancelSteps(
+                    state.Ended is null ? steps : steps.AddRange(state.Steps.Where(step => step is { Status: WorkStatus.InputRequired, Worker: not null }))
+                );
                 break;
             case TaskEffects.Settle:
                 Settle(state);

@@ -76,6 +76,7 @@ public static class TasksExtensions
                         resolver.GetService<ISwitch>(),
                         resolver.GetService<ITrust>(),
                         registry,
+                        resolver.GetService<ToolsRuntime>(),
                         services.Time
                     );
                     var budget = new TaskBudget(services);

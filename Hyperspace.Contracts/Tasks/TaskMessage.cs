@@ -53,6 +53,12 @@ public sealed record TaskMessage(IReadOnlyList<MessagePart> Parts, string? Metad
     /// <summary>The member that marks an object as a message.</summary>
     public const string Key = "$parts";
 
+    /// <summary>The member of a data part in which a thread lists its messages.</summary>
+    public const string HistoryName = "messages";
+
+    /// <summary>The metadata of the data part that has a thread's messages.</summary>
+    public const string HistoryMark = """{"hyperspace/history":true}""";
+
     /// <summary>The conversation's ID as the worker knows it: a UUID that no other caller can use. Null outside a conversation.</summary>
     public string? ConversationId { get; init; }
 
@@ -138,6 +144,23 @@ public sealed record TaskMessage(IReadOnlyList<MessagePart> Parts, string? Metad
 
         var message = FromValue(json);
         return message.Data ?? MessagePart.FromText(message.Text).Content;
+    }
+
+    /// <summary>Returns a JSON value without a thread's messages, for a recipient that keeps its own history or has none.</summary>
+    public static string WithoutHistory(string json)
+    {
+        if (
+            !json.Contains(HistoryMark, StringComparison.Ordinal)
+            || FromValue(json) is not { Parts: [.., { Metadata: HistoryMark, Content: ['{', ..] } last] } message
+        )
+        {
+            return json;
+        }
+
+        var data = StrictJson.ParseNode(last.Content)!.AsObject();
+        data.Remove(HistoryName);
+        MessagePart[] rest = data.Count == 0 ? [] : [new(data.ToJsonString())];
+        return (message with { Parts = [.. message.Parts.SkipLast(1), .. rest] }).ToValue();
     }
 
     /// <summary>Returns the parts and the metadata as the simplest JSON value that holds them.</summary>

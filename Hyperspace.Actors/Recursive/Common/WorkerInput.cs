@@ -144,6 +144,7 @@ internal static class WorkerInput
     // TaskMessage.FromParameters is the inverse.
     private static JsonObject CreateContent(string input, bool acceptsData, bool isPeerWorker)
     {
+        input = isPeerWorker ? input : TaskMessage.WithoutHistory(input);
         var node = StrictJson.ParseNode(input);
         if (node?.GetValueKind() == JsonValueKind.String)
         {
@@ -157,7 +158,7 @@ internal static class WorkerInput
         }
 
         // Other agents may read only text, so they receive a copy if it fits.
-        var needsCopy = !isPeerWorker && input.Length <= MaxCopiedLength;
+        var needsCopy = !isPeerWorker && input.Length <= MaxCopiedLength && FileRef.FindAll(input).Count == 0;
         return new() { [Message] = needsCopy ? TaskMessage.FromValue(node.ToText()).Summary : "", [Data] = node };
     }
 

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -29,6 +30,7 @@ internal sealed class TaskNetwork(
     ISwitch network,
     ITrust trust,
     IReadOnlyActorRegistry registry,
+    ToolsRuntime tools,
     TimeProvider time
 )
 {
@@ -110,6 +112,14 @@ internal sealed class TaskNetwork(
     /// <summary>Notifies a worker that a work item is canceled.</summary>
     public Task CancelAsync(PeerId worker, string workId) => SendAsync(worker, RpcMethods.TaskCancel, new TaskCancel { WorkId = workId });
 
+    /// <summary>Notifies a local or remote worker that its question will not be answered.</summary>
+    public Task DismissAsync(ToolId worker, string questionId)
+    {
+        var parts = worker.Value.Split('/', 2);
+        var (peer, cancel) = (PeerId.Parse(parts[0]), new TaskCancel { Tool = parts[1], QuestionId = questionId });
+        return peer == LocalPeerId ? DismissLocalAsync(peer, cancel) : SendAsync(peer, RpcMethods.TaskCancel, cancel);
+    }
+
     /// <summary>Notifies a lost worker that it was replaced. Retries with backoff for about an hour.</summary>
     public async Task NotifyReplacedAsync(PeerId worker, string workId, CancellationToken cancellationToken)
     {
@@ -126,6 +136,16 @@ internal sealed class TaskNetwork(
 
     /// <summary>Returns whether a peer recently failed to respond.</summary>
     public bool IsUnresponsive(string peer) => PeerId.TryParse(peer, out var id) && network.IsUnresponsive(id);
+
+    // As for an answer, the question's unguessable ID proves that the task is the caller's.
+    private Task DismissLocalAsync(PeerId caller, TaskCancel request)
+    {
+        var seller = tools.Components.Seller;
+        return
+            seller.Catalog.State.Tools.GetValueOrDefault(request.Tool) is { } tool && (caller == LocalPeerId || seller.Offers(tool.Definition.Audience, caller))
+            ? seller.Catalog.Runners.GetRunner(tool.Provider).DismissAsync(tool.Provider.Configuration, request.QuestionId)
+            : Task.CompletedTask;
+    }
 
     private bool TryCountOffer(string taskType)
     {
@@ -181,9 +201,16 @@ internal sealed class TaskNetwork(
     {
         // A caller can cancel only its own work.
         var request = TaskCancel.Parser.ParsePayload(call.Payload.Span);
-        var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), request.WorkId) { IsReplaced = request.Replaced };
-        registry.Get<ActorKeys.Workers>().Tell(cancel, ActorRefs.NoSender);
-        await Task.CompletedTask.ConfigureAwait(false);
+        if (request.QuestionId.Length > 0)
+        {
+            await DismissLocalAsync(call.Caller, request).ConfigureAwait(false);
+        }
+        else
+        {
+            var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), request.WorkId) { IsReplaced = request.Replaced };
+            registry.Get<ActorKeys.Workers>().Tell(cancel, ActorRefs.NoSender);
+        }
+
         yield return ReadOnlyMemory<byte>.Empty;
     }
 }

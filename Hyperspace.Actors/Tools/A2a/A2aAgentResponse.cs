@@ -107,9 +107,11 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
     /// <summary>Returns the agent's messages in the task's history that follow the client's last message.</summary>
     public IReadOnlyList<JsonElement> GetLastTurn() => [.. Body.GetArrayOrEmpty("history").Reverse().TakeWhile(IsFromAgent).Reverse()];
 
+    /// <summary>Whether the task has ended without a result.</summary>
+    public bool HasFailed => State is "failed" or "canceled" or "cancelled" or "rejected" or "auth-required";
+
     /// <summary>Whether the agent has stopped sending updates. Any further update requires a new message from the client.</summary>
-    public bool IsFinal =>
-        Error is not null || IsMessage || State is "completed" or "failed" or "canceled" or "cancelled" or "rejected" or "input-required" or "auth-required";
+    public bool IsFinal => Error is not null || IsMessage || HasFailed || State is "completed" or "input-required";
 
     /// <summary>Whether the response is a complete task, message or error, rather than a partial task update.</summary>
     public bool IsComplete => Error is not null || IsMessage || Body.GetStringOrNull("taskId") is null;

@@ -7,6 +7,8 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
@@ -28,28 +30,26 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
     // More messages than fit in a response. Some agents return no history if the length is omitted.
     private const int FullHistoryLength = 1_000_000;
 
-    // The names of a file's fields in the tool's parameters, in A2A 0.3 and in A2A 1.0.
+    // The names of a file's fields in its reference, in A2A 0.3 and in A2A 1.0.
     private static readonly (string Name, string Legacy, string Current)[] FileFields =
     [
         ("data", "bytes", "raw"),
-        ("uri", "uri", "url"),
+        (LinkRef.Key, "uri", "url"),
         ("mimeType", "mimeType", "mediaType"),
         ("name", "name", "filename"),
     ];
 
-    private static readonly string[] IdFields = ["contextId", "taskId"];
-
     /// <summary>Sends a message and yields the agent's responses until the stream ends or the caller stops enumerating.</summary>
-    /// <param name="arguments">The tool's parameters: message, data, files, contextId and taskId.</param>
+    /// <param name="message">The message, whose file references include their contents.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
-    public async IAsyncEnumerable<A2aAgentResponse> SendAsync(JsonElement arguments, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<A2aAgentResponse> SendAsync(TaskMessage message, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // A new task returns immediately, because its id is needed to cancel it. For an answer, an immediate response would only repeat the question.
-        var isBlocking = arguments.GetStringOrNull("taskId") is not null;
+        var isBlocking = message.ReplyTo is not null;
         var parameters = new JsonObject
         {
-            ["message"] = CreateMessage(arguments),
+            ["message"] = CreateMessage(message),
             ["configuration"] = agent.IsLegacy ? new JsonObject { ["blocking"] = isBlocking } : new JsonObject { ["returnImmediately"] = !isBlocking },
         };
         using var request = CreateRequest(agent.Streams ? Operation.SendStreamingMessage : Operation.SendMessage, parameters);
@@ -157,56 +157,46 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
 
     private static StringContent CreateContent(JsonObject json, string type) => new(json.ToJsonString(), new MediaTypeHeaderValue(type, "utf-8"));
 
-    private JsonObject CreateMessage(JsonElement arguments)
+    private JsonObject CreateMessage(TaskMessage message)
     {
-        var parts = CreateParts(arguments);
-        var message = new JsonObject
+        // Many agents read only text. Data with metadata, such as a function's result, has its own reader.
+        var needsCopy = message.Parts.All(part => part is { IsData: true, Metadata: null }) && message.Files.Count == 0;
+        var parts = needsCopy ? message.Parts.Prepend(MessagePart.FromText(message.Summary)) : message.Parts;
+        var json = new JsonObject
         {
             ["messageId"] = Guid.NewGuid().ToString(),
             ["role"] = agent.IsLegacy ? "user" : "ROLE_USER",
-            ["parts"] = parts,
+            ["parts"] = new JsonArray([.. parts.Select(CreatePart)]),
         };
-        foreach (var id in IdFields)
-        {
-            if (arguments.GetStringOrNull(id) is { Length: > 0 } value)
-            {
-                message[id] = value;
-            }
-        }
-
-        if (agent.IsLegacy)
-        {
-            message["kind"] = "message";
-            foreach (var part in parts)
-            {
-                // A part's only property is named after its kind: text, data or file.
-                part!["kind"] = part.AsObject().GetAt(0).Key;
-            }
-        }
-
-        return message;
+        AddIfPresent(json, "contextId", message.ConversationId);
+        AddIfPresent(json, "taskId", message.ReplyTo);
+        return Describe(json, "message", message.Metadata);
     }
 
-    private JsonArray CreateParts(JsonElement arguments)
+    private JsonObject CreatePart(MessagePart part)
     {
-        var text = new JsonObject { ["text"] = arguments.GetStringOrNull("message") };
-        var parts = new JsonArray(text);
-        if (arguments.GetPropertyOrDefault("data") is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } data)
+        using var content = StrictJson.Parse(part.Content);
+        return part switch
         {
-            parts.Add(CreateDataPart(data));
-        }
+            { Text: { } text } => Describe(new() { ["text"] = text }, "text", part.Metadata),
+            { IsData: true } => Describe(CreateDataPart(content.RootElement), "data", part.Metadata),
+            _ => Describe(CreateFilePart(content.RootElement), "file", part.Metadata),
+        };
+    }
 
-        foreach (var file in arguments.GetArrayOrEmpty("files"))
+    private JsonObject Describe(JsonObject json, string kind, string? metadata)
+    {
+        AddIfPresent(json, "kind", agent.IsLegacy ? kind : null);
+        AddIfPresent(json, "metadata", StrictJson.ParseNode(metadata ?? "null"));
+        return json;
+    }
+
+    private static void AddIfPresent(JsonObject json, string name, JsonNode? value)
+    {
+        if (value is not null)
         {
-            parts.Add(CreateFilePart(file));
+            json[name] = value;
         }
-
-        if (parts.Count > 1 && arguments.GetStringOrNull("message") is "")
-        {
-            parts.Remove(text);
-        }
-
-        return parts;
     }
 
     private JsonObject CreateDataPart(JsonElement data)

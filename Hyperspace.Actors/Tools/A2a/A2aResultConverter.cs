@@ -6,6 +6,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.A2a;
@@ -22,7 +23,8 @@ internal static class A2aResultConverter
     /// <summary>Converts a finished or interrupted task, a message or an error to a tool result.</summary>
     /// <param name="response">The agent's last response.</param>
     /// <param name="isAnswer">Whether the call answered a question, so that the task's artifacts may predate the call.</param>
-    public static ToolRunResult ToResult(A2aAgentResponse response, bool isAnswer)
+    /// <param name="contextId">The caller's ID of the conversation, or null.</param>
+    public static ToolRunResult ToResult(A2aAgentResponse response, bool isAnswer, string? contextId)
     {
         if (response.Error is { } error)
         {
@@ -48,18 +50,18 @@ internal static class A2aResultConverter
         return response.State switch
         {
             "completed" => FromParts([.. artifacts, .. remarks.Where(p => p.Text is null || !omitsText)], GetThoughts(response)),
-            "input-required" => CreateInputRequiredResult(response, FromParts([.. artifacts, .. remarks])),
+            "input-required" => CreateInputRequiredResult(response, contextId, FromParts([.. artifacts, .. remarks])),
             _ => CreateFailure(response, FromParts(status).Content, FromParts(artifacts)),
         };
     }
 
-    private static ToolRunResult CreateInputRequiredResult(A2aAgentResponse response, ToolRunResult question)
+    private static ToolRunResult CreateInputRequiredResult(A2aAgentResponse response, string? contextId, ToolRunResult question)
     {
         var ids = new JsonObject
         {
             ["state"] = response.State,
             ["taskId"] = response.TaskId,
-            ["contextId"] = response.ContextId,
+            ["contextId"] = contextId,
             ["question"] = question.Content,
         };
         if (question.Structured is { } data)
@@ -73,7 +75,11 @@ internal static class A2aResultConverter
     }
 
     private static ToolRunResult CreateFailure(A2aAgentResponse response, string reason, ToolRunResult artifacts) =>
-        ToolRunResult.Failure(ErrorCodes.ToolFailed, DescribeFailure(response, reason), artifacts.Content, artifacts.Structured, artifacts.Blocks);
+        ToolRunResult.Failure(ErrorCodes.ToolFailed, DescribeFailure(response, reason), artifacts.Content, artifacts.Structured, artifacts.Blocks) with
+        {
+            // The agent or its owner has decided, so the task must not be sent again.
+            IsRejected = response.State is "rejected" or "canceled" or "cancelled",
+        };
 
     private static string DescribeFailure(A2aAgentResponse response, string reason)
     {
@@ -126,13 +132,13 @@ internal static class A2aResultConverter
     private static ToolRunResult FromParts(IEnumerable<Part> parts, JsonArray? thoughts = null)
     {
         var blocks = new List<ContentBlock>();
-        var data = new List<string>();
+        var data = new List<MessagePart>();
         var unreadableParts = 0;
         foreach (var part in parts)
         {
             if (part.Data is { } json)
             {
-                data.Add(json);
+                data.Add(new(json, part.Metadata));
             }
             else if (ToContentBlock(part) is { } block)
             {
@@ -151,13 +157,11 @@ internal static class A2aResultConverter
             first.Json = annotated.ToJsonString();
         }
 
-        var structured = data.Count switch
-        {
-            0 => null,
-            1 => data[0],
-            _ => $"[{string.Join(',', data)}]",
-        };
-        var text = ContentBlocks.ToText(blocks);
+        // A client recognizes a function call by its part's metadata.
+        var message = new TaskMessage(data);
+        var hasMetadata = data.Exists(part => part.Metadata is not null);
+        var structured = data.Count switch { 0 => null, _ when hasMetadata => message.ToValue(), 1 => data[0].Content, _ => $"[{string.Join(',', data.Select(part => part.Content))}]" };
+        var text = hasMetadata && blocks.Count == 0 ? message.Summary : ContentBlocks.ToText(blocks);
         var run = ToolRunResult.Success(text, structured, blocks.All(ContentBlocks.IsPlainText) ? [] : blocks);
         return unreadableParts == 0
             ? run
@@ -221,6 +225,9 @@ internal static class A2aResultConverter
     /// <summary>A part of a message or an artifact. At most one of the first four values is set, and none if the part cannot be parsed.</summary>
     private sealed record Part(string? Text, string? Data, string? Url, byte[]? Bytes, string MediaType, string Name)
     {
+        /// <summary>The metadata of a data part as a JSON object, or null.</summary>
+        public string? Metadata { get; private init; }
+
         public static Part Parse(JsonElement part)
         {
             // A2A 0.3 nests file fields in a "file" object.
@@ -245,7 +252,12 @@ internal static class A2aResultConverter
 
             if (part.GetPropertyOrDefault("data") is { ValueKind: not JsonValueKind.Undefined } data)
             {
-                return empty with { Data = data.GetRawText() };
+                var metadata = part.GetPropertyOrDefault("metadata");
+                return empty with
+                {
+                    Data = data.GetRawText(),
+                    Metadata = metadata.ValueKind == JsonValueKind.Object && metadata.GetPropertyCount() > 0 ? metadata.GetRawText() : null,
+                };
             }
 
             return empty;

@@ -1,9 +1,11 @@
 using System.Buffers.Text;
 using System.Net;
+using System.Security.Cryptography;
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.A2a;
@@ -42,6 +44,8 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
 
     public string Type => TypeName;
 
+    public TimeSpan MaxRunDuration => ToolLimits.MaxAgentRunDuration;
+
     public Refusal? Validate(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents cannot be registered directly. Use bridge.announceA2AAgent.");
 
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken)
@@ -74,14 +78,6 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             );
         }
 
-        if (arguments.RootElement.GetStringOrNull("contextId") is { Length: < MinIdLength } && arguments.RootElement.GetStringOrNull("taskId") is null)
-        {
-            return ToolRunResult.Failure(
-                ErrorCodes.InvalidParams,
-                $"contextId must have at least {MinIdLength} characters so that it cannot be guessed. Use a random UUID."
-            );
-        }
-
         if (!arguments.RootElement.GetArrayOrEmpty("files").All(IsValidFile))
         {
             return ToolRunResult.Failure(ErrorCodes.InvalidParams, "Invalid 'files': each file must have either 'data' in base64 or 'uri'.");
@@ -89,9 +85,13 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
 
         try
         {
-            var response = await CallAgentAsync(agent, arguments.RootElement, cancellationToken).ConfigureAwait(false);
-            var isAnswer = arguments.RootElement.GetStringOrNull("taskId") is not null;
-            var run = A2aResultConverter.ToResult(response, isAnswer).Mask(new CredentialMask(agent.Headers));
+            var sent = TaskMessage.FromParameters(parameters, call?.Key.Caller ?? "");
+            var attached = arguments.RootElement.GetArrayOrEmpty("files").Select(ToPart).ToList();
+            var message = sent with { Parts = [.. sent.Parts.Where(part => attached.Count == 0 || part.Text != ""), .. attached] };
+            var mask = new CredentialMask(agent.Headers);
+            var report = ProgressReports.ForMessages(call?.OnProgress);
+            var response = await CallAgentAsync(agent, message, text => report?.Invoke(mask.Apply(text)), cancellationToken).ConfigureAwait(false);
+            var run = A2aResultConverter.ToResult(response, message.ReplyTo is not null, arguments.RootElement.GetStringOrNull("contextId")).Mask(mask);
             return run with { Backend = response.Error is { } error ? FailureReasons.Classify((HttpStatusCode)error.Code) : BackendStatus.Up };
         }
         catch (Exception e) when (IsTransportFailure(e, cancellationToken))
@@ -109,30 +109,63 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         return HttpRunner.ProbeAsync(GetHttpClient(agent), new Uri(agent.Interface!.Url), cancellationToken);
     }
 
+    public Task DismissAsync(string configuration, string questionId) =>
+        questionId.Length >= MinIdLength && A2aConfiguration.Parse(configuration) is { Interface: { } address } agent
+            ? CancelAsync(new A2aClient(GetHttpClient(agent), address, agent.Headers), questionId)
+            : Task.CompletedTask;
+
+    // A caller without a peer, such as an HTTP buyer, has no references and embeds its files.
+    private static MessagePart ToPart(JsonElement file)
+    {
+        var (type, name) = (file.GetStringOrNull("mimeType"), file.GetStringOrNull("name"));
+        if (file.GetStringOrNull("data") is not { } data)
+        {
+            return MessagePart.FromLink(new(file.GetStringOrNull("uri")!, type, name));
+        }
+
+        var bytes = Convert.FromBase64String(data);
+        var reference = new FileRef(Convert.ToHexStringLower(SHA256.HashData(bytes)), bytes.Length, type, name).ToJson();
+        reference["data"] = data;
+        return new(reference.ToJsonString());
+    }
+
     private HttpClient GetHttpClient(A2aConfiguration agent) => agent.IsForeign ? http.PublicOnly : http.Unrestricted;
 
     private static bool IsValidFile(JsonElement file) =>
         file.GetStringOrNull("data") is { } data ? file.GetStringOrNull("uri") is null && Base64.IsValid(data) : file.GetStringOrNull("uri") is not null;
 
-    private async Task<A2aAgentResponse> CallAgentAsync(A2aConfiguration agent, JsonElement arguments, CancellationToken cancellationToken)
+    private async Task<A2aAgentResponse> CallAgentAsync(
+        A2aConfiguration agent,
+        TaskMessage message,
+        Action<string> onProgress,
+        CancellationToken cancellationToken
+    )
     {
         A2aAgentResponse? refused = null;
-        var answeredId = arguments.GetStringOrNull("taskId");
+        var answeredId = message.ReplyTo;
 
         // The JavaScript SDK runs the agent and then rejects an answer's stream that does not start with the task. A fallback would run the agent again.
         var preferred = answeredId is not null && !agent.Interface!.IsLegacy ? agent.Interface with { Streams = false } : agent.Interface!;
         foreach (var variant in preferred.GetVariants())
         {
             var client = new A2aClient(GetHttpClient(agent), variant, agent.Headers);
-            var task = new A2aTaskTracker();
+            var task = new A2aTaskTracker(onProgress);
             if (answeredId is not null)
             {
-                task.BeginAnswer(await client.GetTaskAsync(answeredId, cancellationToken).ConfigureAwait(false));
+                var asking = await client.GetTaskAsync(answeredId, cancellationToken).ConfigureAwait(false);
+                task.BeginAnswer(asking);
+                message = message with { ConversationId = asking.ContextId ?? message.ConversationId };
             }
 
             try
             {
-                var response = await SendAndStreamAsync(client, arguments, task, cancellationToken).ConfigureAwait(false);
+                var sending = SendAndStreamAsync(client, message, task, cancellationToken);
+                if (answeredId is not null && !variant.Streams)
+                {
+                    await PollProgressAsync(client, answeredId, task, sending).ConfigureAwait(false);
+                }
+
+                var response = await sending.ConfigureAwait(false);
                 if (response.Error is not { IsUnsupported: true } || task.Id is not null)
                 {
                     response = await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
@@ -156,10 +189,27 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         return refused!;
     }
 
+    /// <summary>Reports a task's progress until a blocking request has ended.</summary>
+    private async Task PollProgressAsync(A2aClient client, string id, A2aTaskTracker task, Task request)
+    {
+        while (await Task.WhenAny(request, Task.Delay(MaxPollInterval, time)).ConfigureAwait(false) != request)
+        {
+            using var limit = new CancellationTokenSource(MaxPollInterval, time);
+            try
+            {
+                task.Report(await client.GetTaskAsync(id, limit.Token).ConfigureAwait(false));
+            }
+            catch (Exception e) when (IsTransportFailure(e, CancellationToken.None))
+            {
+                // The request itself reports an agent that is unreachable.
+            }
+        }
+    }
+
     /// <summary>Sends the message and reads any task updates that the agent streams.</summary>
     private static async Task<A2aAgentResponse> SendAndStreamAsync(
         A2aClient client,
-        JsonElement arguments,
+        TaskMessage message,
         A2aTaskTracker task,
         CancellationToken cancellationToken
     )
@@ -168,7 +218,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         var messages = new List<JsonElement>();
         try
         {
-            await foreach (var response in client.SendAsync(arguments, cancellationToken).ConfigureAwait(false))
+            await foreach (var response in client.SendAsync(message, cancellationToken).ConfigureAwait(false))
             {
                 if (response.Error is not null && task.Id is not null)
                 {

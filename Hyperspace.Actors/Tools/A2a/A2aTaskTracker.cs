@@ -6,11 +6,13 @@ namespace Hyperspace.Actors.Tools.A2a;
 /// <summary>
 /// Tracks an agent's task during one call. Assembles the streamed artifacts, and detects when the agent repeats a question that was already answered.
 /// </summary>
-internal sealed class A2aTaskTracker
+/// <param name="onProgress">Receives a message for each sign that the task advances, or null.</param>
+internal sealed class A2aTaskTracker(Action<string>? onProgress)
 {
     private readonly OrderedDictionary<string, List<JsonElement>> _artifacts = [];
     private bool _hasArtifactUpdates;
     private JsonElement _questionStatus;
+    private string? _reported;
 
     /// <summary>The task's id, or null until the agent has accepted the message.</summary>
     public string? Id { get; private set; }
@@ -39,9 +41,28 @@ internal sealed class A2aTaskTracker
         ReplaceArtifacts(asking.Body);
     }
 
+    /// <summary>Reports a running task's status as progress. A poll that finds no change is no progress.</summary>
+    public void Report(A2aAgentResponse response)
+    {
+        var body = response.Body.ToString();
+        if (response.IsFinal || (Interlocked.Exchange(ref _reported, body) == body && response.IsComplete))
+        {
+            return;
+        }
+
+        var parts = response.StatusMessage.GetArrayOrEmpty("parts").Where(part => !A2aAgentResponse.IsThought(part));
+        onProgress?.Invoke(string.Concat(parts.Select(part => part.GetStringOrNull("text"))) is { Length: > 0 } text ? text : "working");
+    }
+
     /// <summary>Records a task or an update that the agent sent.</summary>
     public void Apply(A2aAgentResponse response)
     {
+        // The start of a task is no progress, unless the agent describes it.
+        if (Id is not null || response.StatusMessage.ValueKind == JsonValueKind.Object)
+        {
+            Report(response);
+        }
+
         Id ??= response.TaskId;
         if (response.Body.GetPropertyOrDefault("artifact") is { ValueKind: JsonValueKind.Object } artifact)
         {
@@ -66,11 +87,11 @@ internal sealed class A2aTaskTracker
 
     /// <summary>
     /// Returns the task assembled from the streamed artifacts and final status, or the given response if the stream did not deliver both. The stream is
-    /// preferred to polling, because the agent may not store the artifact chunks.
+    /// preferred to polling, because the agent may store neither the artifact chunks nor a failure.
     /// </summary>
     public A2aAgentResponse Assemble(A2aAgentResponse last)
     {
-        if (!_hasArtifactUpdates || last is not { IsFinal: true, IsMessage: false, Error: null })
+        if (!(_hasArtifactUpdates || last.HasFailed) || last is not { IsFinal: true, IsMessage: false, Error: null })
         {
             return last;
         }

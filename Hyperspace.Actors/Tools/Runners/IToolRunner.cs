@@ -39,6 +39,9 @@ internal interface IToolRunner
     async Task<BackendStatus> ProbeAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
         await PrepareAsync(definition, configuration, caller: null, cancellationToken).ConfigureAwait(false) is null ? BackendStatus.Up : BackendStatus.Down;
 
+    /// <summary>Ends the backend's task that asked a question, because its caller will not answer. Best effort.</summary>
+    Task DismissAsync(string configuration, string questionId) => Task.CompletedTask;
+
     /// <summary>Adds the caller's identity to the parameters if the tool needs it.</summary>
     /// <param name="parameters">The parameters as a JSON object.</param>
     /// <param name="caller">The calling peer, authenticated by its connection, or null if the client is not a peer.</param>

@@ -107,7 +107,8 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         }
     }
 
-    private async ValueTask<TaskView> AddPreviewAsync(TaskView task) =>
+    /// <summary>Returns a task whose blocks show the files and links of its output.</summary>
+    public async ValueTask<TaskView> AddPreviewAsync(TaskView task) =>
         await FileBlocks.PreviewAsync(files, task.Output) is { Count: > 0 } blocks
             ? task with
             {

@@ -1,3 +1,4 @@
+using Hyperspace.Libp2p;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
@@ -30,8 +31,16 @@ internal static class A2aEndpoint
     private const string MediaType = "application/a2a+json";
     private const int EntityTagBytes = 16;
 
+    // Clients close a connection that is idle for five minutes.
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
+
     public static IServiceCollection AddA2aEndpoint(this IServiceCollection services) =>
-        services.AddSingleton<TaskStateWatcher>().AddSingleton<WebhookNotifier>().AddSingleton<A2aTaskService>().AddSingleton<A2aMethodHandler>();
+        services
+            .AddSingleton<TaskStateWatcher>()
+            .AddSingleton<BridgeFiles>()
+            .AddSingleton<WebhookNotifier>()
+            .AddSingleton<A2aTaskService>()
+            .AddSingleton<A2aMethodHandler>();
 
     public static void MapA2aEndpoint(this WebApplication app)
     {
@@ -40,6 +49,7 @@ internal static class A2aEndpoint
         app.MapGet(CardPath, (HttpContext context, PeerOptions options) =>
             WriteCardAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion))
         );
+        app.MapGet(BridgeFiles.Path + "/{hash}/{size:long}", (string hash, long size, BridgeFiles files) => files.DownloadAsync(new(hash, size)));
         app.Map(BasePath + "/{**path}", ServeAsync);
     }
 
@@ -51,6 +61,7 @@ internal static class A2aEndpoint
     private static async Task ServeAsync(HttpContext context, A2aMethodHandler calls, PeerActors actors, PeerOptions options, ILogger<A2aMethodHandler> log)
     {
         var route = A2aRoute.Parse(context.Request.Method, context.Request.Path.Value![BasePath.Length..]);
+        BridgeFiles.UseOrigin(context.Request);
         JsonNode? id = null;
         var isV03 = false;
 
@@ -144,7 +155,8 @@ internal static class A2aEndpoint
     /// </summary>
     private static async Task StreamAsync(HttpContext context, IAsyncEnumerable<JsonObject> events, Func<JsonObject, JsonObject> wrap)
     {
-        await foreach (var update in events)
+        await using var updates = events.GetAsyncEnumerator();
+        while (await KeepAliveAsync(context.Response, updates.MoveNextAsync().AsTask()))
         {
             if (!context.Response.HasStarted)
             {
@@ -152,9 +164,23 @@ internal static class A2aEndpoint
                 context.Response.Headers.CacheControl = "no-cache";
             }
 
-            await context.Response.WriteAsync($"data: {wrap(update).ToJsonString(JsonText.Plain)}\n\n", context.RequestAborted);
+            await context.Response.WriteAsync($"data: {wrap(updates.Current).ToJsonString(JsonText.Plain)}\n\n", context.RequestAborted);
             await context.Response.Body.FlushAsync(context.RequestAborted);
         }
+    }
+
+    private static async Task<bool> KeepAliveAsync(HttpResponse response, Task<bool> next)
+    {
+        while (response.HasStarted && !next.IsCompleted)
+        {
+            await ((Task)next).WaitAsync(KeepAliveInterval, RealTime.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!next.IsCompleted)
+            {
+                await response.WriteAsync(": still running\n\n", CancellationToken.None);
+            }
+        }
+
+        return await next;
     }
 
     private static async Task<JsonObject> GetCardAsync(PeerActors actors, ToolId agent, CancellationToken cancellationToken)

@@ -1,13 +1,12 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
 /// <summary>
-/// Normalizes and validates the parameters of A2A calls. A parameter that A2A defines but this peer does not support is rejected. Unknown fields are
+/// Normalizes and validates the parameters of A2A calls. Descriptive fields, such as <c>referenceTaskIds</c>, and unknown fields are
 /// ignored, as the specification recommends (section 5.7). Unknown fields in <c>configuration</c> are rejected, because each of them requests a behavior.
 /// </summary>
 internal static class A2aParameters
@@ -35,34 +34,14 @@ internal static class A2aParameters
 
     /// <summary>Validates the options of a SendMessage call.</summary>
     /// <param name="parameters">The call's parameters.</param>
-    /// <param name="agent">The agent that the URL names, or null.</param>
     /// <exception cref="A2aException">An option is invalid or unsupported.</exception>
-    public static void ValidateSend(JsonElement parameters, ToolId? agent)
+    public static void ValidateSend(JsonElement parameters)
     {
         var message = parameters.FindMember("message") ?? default;
         var configuration = parameters.FindMember("configuration") ?? default;
         if (message.FindString("role") is not (null or "ROLE_USER" or "user"))
         {
             throw new A2aException(A2aError.InvalidParams, "Invalid 'message.role': a client's message must have the role ROLE_USER.");
-        }
-
-        if (message.FindMember("referenceTaskIds").EnumerateItems().Any())
-        {
-            throw Unsupported("'message.referenceTaskIds' is not supported. Reuse the earlier task's contextId, or include its result in the message.");
-        }
-
-        if (message.FindMember("extensions").EnumerateItems().Any())
-        {
-            throw Unsupported("'message.extensions' is not supported, because this peer implements no A2A extensions. Omit the field.");
-        }
-
-        if (agent is not null && message.FindString("contextId") is { Length: > 0 and < A2aTaskSubmission.MinUniqueIdLength })
-        {
-            throw new A2aException(
-                A2aError.InvalidParams,
-                $"'message.contextId' must have at least {A2aTaskSubmission.MinUniqueIdLength} characters, "
-                    + "so that the agent's other callers cannot guess it. Use a random UUID."
-            );
         }
 
         if (configuration.ValueKind == JsonValueKind.Object)

@@ -1,23 +1,20 @@
-using System.Buffers.Text;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>The text, data and files of an A2A message.</summary>
-/// <param name="Text">The text parts, one per line.</param>
-/// <param name="Data">The data part, an array if there are several, or null if there are none.</param>
-/// <param name="Files">The files and links, in the format of an agent's <c>files</c> parameter.</param>
-internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonObject> Files)
+/// <summary>Converts between the parts of A2A and a <see cref="TaskMessage"/>.</summary>
+internal static class A2aParts
 {
     private static readonly string[] ContentFields = ["text", "data", "url", "raw"];
 
     /// <summary>Parses the parts of a client's message.</summary>
     /// <exception cref="A2aException">The message has no content, or a part is invalid.</exception>
-    public static A2aParts Parse(JsonElement message)
+    public static TaskMessage Parse(JsonElement message, Uploads uploads)
     {
         var parts = message.FindMember("parts").EnumerateItems().ToList();
         if (parts.Count == 0 || !parts.TrueForAll(HasOneContent))
@@ -28,14 +25,55 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
             );
         }
 
-        var text = string.Join('\n', parts.Select(part => part.FindString("text")).OfType<string>());
-        var parsed = new A2aParts(text, ReadData(parts), [.. parts.Select(ReadFile).OfType<JsonObject>()]);
-        if (parsed is { Text: "", Data: null, Files: [] })
+        var parsed = parts.Select(part => ReadContent(part, uploads) with { Metadata = ReadMetadata(part) }).ToList();
+        parsed.RemoveAll(part => part is { Content: "\"\"" or "null", Metadata: null });
+        if (parsed.Count == 0)
         {
             throw new A2aException(A2aError.InvalidParams, "The message's 'parts' have no content. Include a part with 'text'.");
         }
 
-        return parsed;
+        return new(parsed, ReadMetadata(message, A2aTaskSubmission.PeerOptions));
+    }
+
+    /// <summary>Returns a task's output as parts. Many clients read only text, so data without text is also sent as JSON text.</summary>
+    public static List<JsonObject> FromOutput(TaskView task)
+    {
+        var output = TaskMessage.FromValue(task.Output ?? "null");
+        var all = output.Parts.Concat(output.Files.Except(output.Parts.Select(part => part.File).OfType<FileRef>()).Select(MessagePart.FromFile)).ToList();
+        if (task.Blocks.Count > 0 && all.TrueForAll(part => part is { File: null, Link: null }))
+        {
+            // An older task stores its text and files as blocks.
+            return [.. task.Blocks.Select(FromBlock), .. all.Where(part => part.IsData).Select(part => FromPart(part))];
+        }
+
+        var parts = task.Output is null or "null" ? [] : all.Select((part, index) => FromPart(part, task.Blocks.ElementAtOrDefault(index))).ToList();
+        var needsCopy = output.Text.Length == 0 && parts.Exists(part => part.ContainsKey("data"));
+        var text = task.Text ?? (needsCopy ? output.Data : null);
+return text is null ? parts : [new() { ["text"] = text }, .. parts];
+    }
+
+    /// <summary>Converts a part. A file is embedded if its preview block has its bytes, and is otherwise a download URL.</summary>
+    public static JsonObject FromPart(MessagePart part, string? preview = null)
+    {
+        var json = new JsonObject();
+        if ((part.File is { } file ? new LinkRef(BridgeFiles.GetUrl(file), file.MimeType, file.Name) : part.Link) is { } link)
+        {
+            var raw = preview is null ? null : (string?)FromBlock(preview)["raw"];
+            json[raw is null ? "url" : "raw"] = raw ?? link.Url;
+            AddIfPresent(json, "filename", link.Name);
+            AddIfPresent(json, "mediaType", link.MimeType);
+        }
+        else
+        {
+            json[part.IsData ? "data" : "text"] = StrictJson.ParseNode(part.Content);
+        }
+
+        if (part.Metadata is { } metadata)
+        {
+            json["metadata"] = StrictJson.ParseNode(metadata);
+        }
+
+        return json;
     }
 
     /// <summary>Converts an MCP content block to an A2A part. A block of an unknown type becomes a data part.</summary>
@@ -64,31 +102,6 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
         return part;
     }
 
-    /// <summary>Returns the input for a worker. A message with only text or only data yields that value. Any other message yields an object.</summary>
-    public JsonNode ToInput() =>
-        this switch
-        {
-            { Data: null, Files: [] } => JsonValue.Create(Text),
-            { Text: "", Data: { } data, Files: [] } => data.DeepClone(),
-            _ => ToObject("text", Text),
-        };
-
-    private JsonObject ToObject(string textName, string text)
-    {
-        var json = new JsonObject { [textName] = text };
-        if (Data is not null)
-        {
-            json["data"] = Data.DeepClone();
-        }
-
-        if (Files.Count > 0)
-        {
-            json["files"] = new JsonArray([.. Files.Select(f => f.DeepClone())]);
-        }
-
-        return json;
-    }
-
     private static bool HasOneContent(JsonElement part) =>
         ContentFields.Where(name => part.FindMember(name) is { ValueKind: not JsonValueKind.Null }).ToList() switch
         {
@@ -97,43 +110,23 @@ internal sealed record A2aParts(string Text, JsonNode? Data, IReadOnlyList<JsonO
             _ => false,
         };
 
-    private static JsonNode? ReadData(List<JsonElement> parts)
+    private static MessagePart ReadContent(JsonElement part, Uploads uploads)
     {
-        var members = parts.Select(part => part.FindMember("data")).OfType<JsonElement>();
-        var data = members.Where(member => member.ValueKind != JsonValueKind.Null).ToList();
-        return data.Count switch
+        var (type, name) = (part.FindString("mediaType"), part.FindString("filename"));
+        return (part.FindString("text"), part.FindString("url"), part.FindString("raw")) switch
         {
-            0 => null,
-            1 => JsonSerializer.SerializeToNode(data[0]),
-            _ => JsonSerializer.SerializeToNode(data),
+            ({ } text, _, _) => MessagePart.FromText(text),
+            (_, { } url, _) => MessagePart.FromLink(new(url, type, name)),
+            (_, _, { } raw) => uploads.Add(raw, type, name),
+            _ => new(JsonSerializer.Serialize(part.FindMember("data"), JsonText.Plain)),
         };
     }
 
-    private static JsonObject? ReadFile(JsonElement part)
+    private static string? ReadMetadata(JsonElement owner, params string[] omitted)
     {
-        var file = new JsonObject();
-        AddIfPresent(file, "name", part.FindString("filename"));
-        AddIfPresent(file, "mimeType", part.FindString("mediaType"));
-        if (part.FindString("url") is { } url)
-        {
-            file["uri"] = url;
-            return file;
-        }
-
-        if (part.FindString("raw") is not { } raw)
-        {
-            return null;
-        }
-
-        // ProtoJSON also permits the URL-safe alphabet and omitted padding.
-        var urlSafe = raw.Replace('+', '-').Replace('/', '_');
-        if (!Base64Url.IsValid(urlSafe))
-        {
-            throw new A2aException(A2aError.InvalidParams, "Invalid 'raw' in a part: expected the file's bytes in base64.");
-        }
-
-        file["data"] = Convert.ToBase64String(Base64Url.DecodeFromChars(urlSafe));
-        return file;
+        var metadata = JsonSerializer.SerializeToNode(owner.FindMember("metadata")) as JsonObject ?? [];
+        Array.ForEach(omitted, name => metadata.Remove(name));
+        return metadata.Count == 0 ? null : metadata.ToJsonString(JsonText.Plain);
     }
 
     // The URI of a file without a name is its hash (RFC 6920).

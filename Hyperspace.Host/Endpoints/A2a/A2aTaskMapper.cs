@@ -146,9 +146,9 @@ internal static class A2aTaskMapper
             parts.Add((JsonNode)part);
         }
 
-        if (question.Data is { } data)
+        foreach (var part in question.Data is { } data ? TaskMessage.FromValue(data).Parts : [])
         {
-            parts.Add((JsonNode)new JsonObject { ["data"] = StrictJson.ParseNode(data) });
+            parts.Add((JsonNode)A2aParts.FromPart(part));
         }
 
         return parts;
@@ -168,27 +168,18 @@ internal static class A2aTaskMapper
 
     private static JsonObject? CreateArtifact(TaskView task)
     {
-        if (task.EndedAt is null)
+        if (task.EndedAt is null || A2aParts.FromOutput(task) is not { Count: > 0 } parts)
         {
             return null;
         }
 
-        // The blocks include the text. A textual output beside them only describes the files.
-        var parts = new JsonArray([.. task.Blocks.Select(A2aParts.FromBlock)]);
-        var output = StrictJson.ParseNode(task.Output ?? "null");
-        var isText = output?.GetValueKind() == JsonValueKind.String;
-        var text = isText ? output?.ToString() : task.Text;
-        if (parts.Count == 0 && text is not null)
+        var artifact = new JsonObject { ["artifactId"] = ArtifactId, ["parts"] = new JsonArray([.. parts]) };
+        if (TaskMessage.FromValue(task.Output ?? "null").Metadata is { } metadata)
         {
-            parts.Add((JsonNode)new JsonObject { ["text"] = text });
+            artifact["metadata"] = StrictJson.ParseNode(metadata);
         }
 
-        if (output is not null && !isText)
-        {
-            parts.Add((JsonNode)new JsonObject { ["data"] = output });
-        }
-
-        return parts.Count == 0 ? null : new JsonObject { ["artifactId"] = ArtifactId, ["parts"] = parts };
+        return artifact;
     }
 
     private static JsonObject? ParseContext(TaskView task) =>

@@ -15,7 +15,8 @@ namespace Hyperspace.Host.Endpoints.A2a;
 /// <summary>Task operations for A2A clients. They act on the same tasks as the <c>recursive.*</c> API methods.</summary>
 /// <param name="actors">The peer's actors.</param>
 /// <param name="webhooks">The webhooks registered for tasks.</param>
-internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks)
+/// <param name="files">The clients' files.</param>
+internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks, BridgeFiles files)
 {
     private const int MaxListedTasks = 10_000;
     private const int DefaultPageSize = 50;
@@ -31,7 +32,7 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
     public async Task<TaskView> SendMessageAsync(JsonElement parameters, ToolId? agent, CancellationToken cancellationToken)
     {
         // Validate the whole request before starting anything that costs money.
-        A2aParameters.ValidateSend(parameters, agent);
+        A2aParameters.ValidateSend(parameters);
         var configuration = parameters.FindMember("configuration") ?? default;
         var webhook = configuration.FindMember("taskPushNotificationConfig") ?? configuration.FindMember("pushNotificationConfig");
         if (webhook is { ValueKind: not JsonValueKind.Null } wanted)
@@ -51,8 +52,8 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
     /// <summary>Starts the task for a parsed message.</summary>
     public async Task<TaskView> RunAsync(A2aTaskSubmission sent, CancellationToken cancellationToken)
     {
-        var started = await AskAsync<TaskView>(
-            new TaskCommands.Run(sent.TaskId, sent.Request with { Traceparent = TraceContext.Current }),
+        var started = await AskTaskAsync(
+            new TaskCommands.Run(sent.TaskId, await files.StoreAsync(sent) with { Traceparent = TraceContext.Current }),
             RequestTimeout,
             cancellationToken
         );
@@ -69,15 +70,15 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
 
     /// <summary>Returns a task's current state.</summary>
     public Task<TaskView> GetAsync(string id, CancellationToken cancellationToken) =>
-        AskAsync<TaskView>(new TaskCommands.Get(new TaskId(id)), RequestTimeout, cancellationToken);
+        AskTaskAsync(new TaskCommands.Get(new TaskId(id)), RequestTimeout, cancellationToken);
 
     /// <summary>Waits for a task to end or to require input, and returns its state.</summary>
     public Task<TaskView> WaitAsync(TaskId id, CancellationToken cancellationToken) =>
-        AskAsync<TaskView>(new TaskCommands.Wait(id), MaxWaitDuration, cancellationToken);
+        AskTaskAsync(new TaskCommands.Wait(id), MaxWaitDuration, cancellationToken);
 
     /// <summary>Cancels a task. A task that has already ended is left unchanged.</summary>
     public Task<TaskView> CancelIfRunningAsync(TaskId id, CancellationToken cancellationToken) =>
-        AskAsync<TaskView>(new TaskCommands.Cancel(id), RequestTimeout, cancellationToken);
+        AskTaskAsync(new TaskCommands.Cancel(id), RequestTimeout, cancellationToken);
 
     /// <summary>Cancels a running task. Throws if the task has already ended.</summary>
     public async Task<TaskView> CancelAsync(string id, CancellationToken cancellationToken)
@@ -158,7 +159,10 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
             return task;
         }
 
-        return await AskAsync<TaskView>(A2aTaskSubmission.ParseAnswer(parameters, task), RequestTimeout, cancellationToken);
+        var uploads = new Uploads();
+        var answer = A2aTaskSubmission.ParseAnswer(parameters, task, uploads);
+        await files.StoreAsync(uploads);
+        return await AskTaskAsync(answer, RequestTimeout, cancellationToken);
     }
 
     private static bool BelongsToContext(string contextId, TaskEntry task) =>
@@ -179,6 +183,9 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
             "TASK_STATE_REJECTED" or "TASK_STATE_AUTH_REQUIRED" => WorkStatus.Waiting,
             _ => throw new A2aException(A2aError.InvalidParams, $"Unknown task state '{state}'. Use an A2A state such as TASK_STATE_WORKING."),
         };
+
+    private async Task<TaskView> AskTaskAsync(object message, TimeSpan timeout, CancellationToken cancellationToken) =>
+        await files.LoadContextAsync(await AskAsync<TaskView>(message, timeout, cancellationToken));
 
     private async Task<TReply> AskAsync<TReply>(object message, TimeSpan timeout, CancellationToken cancellationToken)
     {

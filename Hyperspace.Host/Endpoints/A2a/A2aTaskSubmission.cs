@@ -11,10 +11,11 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>A task request parsed from an A2A client's message.</summary>
+/// <summary>A task request parsed from the message of an A2A or Agent Protocol client.</summary>
 /// <param name="TaskId">The id of the new task. Resending the same message yields the same id, which makes the request idempotent.</param>
 /// <param name="Request">The task to run.</param>
-internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
+/// <param name="Uploads">The files that the task's input refers to.</param>
+internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request, Uploads Uploads)
 {
     /// <summary>The default budget for a task whose message specifies none, in USDC.</summary>
     public const decimal DefaultBudget = 0.1m;
@@ -27,6 +28,9 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     private const int GuidBytes = 16;
     private const int MaxContextBytes = 48 * 1024;
 
+    /// <summary>The members of a client's metadata that address this peer. Workers do not receive them.</summary>
+    public static string[] PeerOptions { get; } = ["budget", "taskType", "timeoutMs"];
+
     /// <summary>Parses the parameters of a SendMessage call.</summary>
     /// <param name="parameters">The parameters as the client sent them.</param>
     /// <param name="agent">The agent that should run the task, or null to use the best-matching agent.</param>
@@ -34,26 +38,40 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
     public static A2aTaskSubmission Parse(JsonElement parameters, ToolId? agent)
     {
         var message = parameters.FindMember("message") ?? default;
-        var parts = A2aParts.Parse(message);
-        var taskType = ParseTaskType(parameters, agent);
+        var uploads = new Uploads();
+        var input = A2aParts.Parse(message, uploads);
         var messageId = FindUniqueMessageId(message);
         var contextId = message.FindString("contextId") is { Length: > 0 } given ? given : CreateContextId(messageId, agent);
-        var input = parts.ToInput().ToJsonString(JsonText.Plain);
-        var context = SerializeBoundedContext(contextId, message);
-        var plan = agent is null ? null : CreatePlan(agent.Value);
-        var budget = ParseBudget(ReadMetadata(parameters, "budget"));
-        var request = new TaskRequest(input, taskType, plan, SessionId: null, budget, TaskRequest.MaxTimeout)
+        var request = CreateRequest(input, ParseTaskType(parameters, agent), agent, parameters) with
         {
-            Context = context,
+            Context = SerializeBoundedContext(contextId, message),
             ConversationId = contextId,
-            HasDeadline = false,
         };
-        return new A2aTaskSubmission(CreateTaskId(contextId, messageId, input), request);
+        return new(CreateTaskId(contextId, messageId, request.Input), request, uploads);
+    }
+
+    /// <summary>Creates the request for a message, with the budget and the deadline in the <c>metadata</c> of a call's parameters.</summary>
+    /// <exception cref="A2aException">The budget or the deadline is invalid.</exception>
+    public static TaskRequest CreateRequest(TaskMessage input, string? taskType, ToolId? agent, JsonElement parameters)
+    {
+        var max = TaskRequest.MaxTimeout;
+        TimeSpan? timeout = ReadMetadata(parameters, "timeoutMs") switch
+        {
+            null => null,
+            { ValueKind: JsonValueKind.Number } number when number.TryGetDouble(out var ms) && ms >= 1 && ms <= max.TotalMilliseconds =>
+                TimeSpan.FromMilliseconds(ms),
+            _ => throw new A2aException(A2aError.InvalidParams, $"Invalid 'metadata.timeoutMs': expected a number from 1 to {max.TotalMilliseconds:0}."),
+        };
+        var plan = agent is null ? null : CreatePlan(agent.Value);
+        return new(input.ToValue(), taskType, plan, SessionId: null, ParseBudget(ReadMetadata(parameters, "budget")), timeout ?? max)
+        {
+            HasDeadline = timeout is not null,
+        };
     }
 
     /// <summary>Parses the parameters of a SendMessage call as the answer to the task's current question.</summary>
     /// <exception cref="A2aException">The parameters are invalid, or the task has no open question.</exception>
-    public static TaskCommands.Answer ParseAnswer(JsonElement parameters, TaskView task)
+    public static TaskCommands.Answer ParseAnswer(JsonElement parameters, TaskView task, Uploads uploads)
     {
         var message = parameters.FindMember("message") ?? default;
         if (message.FindString("contextId") is { Length: > 0 } contextId && contextId != A2aTaskMapper.GetContextId(task))
@@ -75,8 +93,7 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
             throw new A2aException(A2aError.UnsupportedOperation, "An answer cannot change the task's budget. Omit 'metadata.budget'.");
         }
 
-        var answer = A2aParts.Parse(message).ToInput();
-        return new TaskCommands.Answer(task.Id, question.StepId, answer.ToJsonString(JsonText.Plain));
+        return new TaskCommands.Answer(task.Id, question.StepId, A2aParts.Parse(message, uploads).ToValue());
     }
 
     /// <summary>
@@ -93,8 +110,8 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request)
         return Encoding.UTF8.GetByteCount(context) <= MaxContextBytes ? context : A2aTaskMapper.SerializeContext(contextId, message: null);
     }
 
-    // Without a unique message id, a resent message cannot be recognized, so every message starts a new task.
-    private static TaskId CreateTaskId(string contextId, string? messageId, string input)
+    /// <summary>Returns a new task's id. Without a unique message id, a resent message cannot be recognized, and starts another task.</summary>
+    public static TaskId CreateTaskId(string contextId, string? messageId, string input)
     {
         var suffix = messageId is null ? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdPartBytes)) : ComputeHash($"{messageId}\n{input}");
         return new TaskId($"{GetTaskIdPrefix(contextId)}{suffix}");

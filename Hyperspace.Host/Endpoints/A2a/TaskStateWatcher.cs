@@ -12,7 +12,8 @@ namespace Hyperspace.Host.Endpoints.A2a;
 /// <summary>Streams state changes of this peer's tasks.</summary>
 /// <param name="actors">The peer's actors.</param>
 /// <param name="system">The actor system that hosts the relay actors.</param>
-internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
+/// <param name="files">The clients' files.</param>
+internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system, BridgeFiles files)
 {
     private const int MaxBufferedUpdates = 16;
 
@@ -31,7 +32,7 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))
             {
                 await watch(view);
-                yield return view;
+                yield return await files.LoadContextAsync(await actors.AddPreviewAsync(view));
             }
         }
         finally

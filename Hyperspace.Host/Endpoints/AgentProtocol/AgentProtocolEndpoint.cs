@@ -301,6 +301,7 @@ internal static partial class AgentProtocolEndpoint
     {
         try
         {
+            BridgeFiles.UseOrigin(context.Request);
             var call = new ProtocolCall(context, await A2aEndpoint.ReadJsonBodyAsync(context));
             var bodyFields = fields.IsQuery ? RequestFields.None : fields;
             var queryFields = fields.IsQuery ? fields : RequestFields.None;

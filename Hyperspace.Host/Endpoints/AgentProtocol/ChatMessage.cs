@@ -1,7 +1,10 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
@@ -26,6 +29,8 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
         ("tool", "tool"),
         ("tool", "function"),
     ];
+
+    private static readonly string[] FileTypes = ["file", "image", "audio", "video", "text-plain", "image_url", "input_audio", "document"];
 
     /// <summary>Parses a client's list of messages, or a single message. Returns null if the value is absent.</summary>
     /// <exception cref="AgentProtocolException">The value is not a list of messages.</exception>
@@ -57,6 +62,42 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
     /// <summary>Returns the message's content blocks, or null if its content is only text.</summary>
     public JsonArray? GetBlocks() =>
         ToJson()["content"] is JsonArray blocks && blocks.Any(block => block!["type"]?.ToString() is not (null or "text")) ? blocks : null;
+
+    /// <summary>Returns the message's text, files and links. A block of another type is left to the conversation's history.</summary>
+    /// <exception cref="AgentProtocolException">A file has neither contents nor a URL.</exception>
+    public IEnumerable<MessagePart> ToParts(Uploads uploads) =>
+        GetBlocks() is { } blocks
+            ? JsonSerializer.SerializeToElement(blocks).EnumerateArray().Select(block => ToPart(block, uploads)).OfType<MessagePart>()
+            : [MessagePart.FromText(Text)];
+
+    private static MessagePart? ToPart(JsonElement block, Uploads uploads)
+    {
+        var type = block.FindString("type") ?? "text";
+        if (!FileTypes.Contains(type))
+        {
+            return type == "text" ? MessagePart.FromText(block.FindString("text") ?? "") : null;
+        }
+
+        // LangChain's blocks are flat. OpenAI nests the fields under the block's type, and Anthropic under "source".
+        JsonElement?[] owners = [block, block.FindMember(type), block.FindMember("source"), block.FindMember("metadata")];
+        var (mimeType, name) = (Find("mime_type", "mimeType", "media_type"), Find("filename", "name", "title"));
+        var (url, data) = (Find("url", "image_url"), Find("base64", "data", "file_data"));
+        if ((data ?? url)?.Split(";base64,", 2) is [var prefix, var encoded] && prefix.StartsWith("data:", StringComparison.Ordinal))
+        {
+            return uploads.Add(encoded, prefix["data:".Length..], name);
+        }
+
+        return (block.FindString("text"), data, url) switch
+        {
+            ({ } text, _, _) => uploads.Add(Encoding.UTF8.GetBytes(text), mimeType ?? "text/plain", name),
+            (_, not null, _) => uploads.Add(data, mimeType, name),
+            (_, _, not null) => MessagePart.FromLink(new(url, mimeType, name)),
+            _ => throw AgentProtocolException.Invalid($"A content block of type '{type}' has no contents. Pass its bytes in base64, or its URL."),
+        };
+
+        string? Find(params string[] names) =>
+            owners.SelectMany(owner => names.Select(field => owner?.FindString(field))).FirstOrDefault(value => value is not null);
+    }
 
     private static string? FindRole(string? name) => Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role;
 

@@ -15,11 +15,10 @@ internal static class ProtocolFields
     private static readonly FieldRule NoFork = Unsupported("A thread always continues from its latest state. Copy the thread to branch it.");
     private static readonly FieldRule NoSubgraph = Unsupported("An agent has no subgraphs. Use the root namespace.");
     private static readonly FieldRule NoBreakpoint = Unsupported("A run is interrupted only when its agent asks a question.");
-    private static readonly FieldRule NoSettings = Unsupported("Workers do not receive it. Put the values in 'input'.");
     private static readonly FieldRule NoRefresh = Require("false. To extend an item's ttl, put the item again", value => ParseFlag(value) == false);
     private static readonly FieldRule Filter = JsonFilter.Validate;
     private static readonly FieldRule StreamModes = (value, _) => RunRequest.ParseStreamModes(value);
-    private static readonly FieldRule Strategy = OneOf("reject", "interrupt", "rollback");
+    private static readonly FieldRule Strategy = OneOf("enqueue", "reject", "interrupt", "rollback");
     private static readonly FieldRule RunStatus = OneOf("pending", "running", "success", "error", "timeout", "interrupted");
     private static readonly (string, FieldRule) Limit = ("limit", Between(1, MaxPageSize));
     private static readonly (string, FieldRule) Offset = ("offset", Between(0, int.MaxValue));
@@ -37,6 +36,9 @@ internal static class ProtocolFields
     // A run is a single step, so it is within any recursion limit.
     private static readonly RequestFields Config = new(
         ("tags", Strings),
+        ("run_name", AnyString),
+        ("run_id", AnyString),
+        ("max_concurrency", AnyValue),
         ("metadata", AnyObject),
         ("recursion_limit", Between(1, int.MaxValue)),
         ("configurable", ValidateConfigurable)
@@ -57,7 +59,7 @@ internal static class ProtocolFields
             ("command", Command.Validate),
             ("metadata", AnyObject),
             ("config", Config.Validate),
-            ("context", NoSettings),
+            ("context", AnyValue),
             ("stream_mode", StreamModes),
             ("multitask_strategy", Strategy),
             ("if_not_exists", OneOf("create", "reject")),
@@ -75,6 +77,9 @@ internal static class ProtocolFields
             ("stream_resumable", Flag),
             ("stream_subgraphs", Flag),
             ("strict_resume", Flag),
+            // These fields only describe the run to a tracing service.
+            ("langsmith_tracer", AnyObject),
+            ("feedback_keys", Strings),
             // The Python client sends this option but implements it itself.
             ("raise_error", Flag)
         );
@@ -158,7 +163,7 @@ internal static class ProtocolFields
             ("input", AnyValue),
             ("metadata", AnyObject),
             ("config", Config.Validate),
-            ("context", NoSettings),
+            ("context", AnyValue),
             ("multitask_strategy", Strategy),
             ("multitaskStrategy", Strategy)
         );
@@ -206,13 +211,13 @@ internal static class ProtocolFields
     /// <summary>Listing the store's namespaces.</summary>
     public static RequestFields ListNamespaces { get; } = new(("prefix", Strings), ("suffix", Strings), ("max_depth", Between(1, int.MaxValue)), Limit, Offset);
 
+    // A client's settings can hold keys and identities, so they are neither stored nor sent to a worker.
     private static void ValidateConfigurable(JsonElement value, string path)
     {
         AnyObject(value, path);
-        foreach (var field in value.EnumerateObject().Where(f => f.Name != "thread_id" && f.Value.ValueKind != JsonValueKind.Null))
+        if (value.FindMember("checkpoint_id") is { ValueKind: not JsonValueKind.Null } checkpoint)
         {
-            var rule = field.Name == "checkpoint_id" ? NoFork : NoSettings;
-            rule(field.Value, $"{path}.{field.Name}");
+            NoFork(checkpoint, $"{path}.checkpoint_id");
         }
     }
 

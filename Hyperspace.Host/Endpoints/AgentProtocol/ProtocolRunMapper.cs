@@ -23,12 +23,12 @@ internal static class ProtocolRunMapper
     /// <summary>Returns the task id for a run id, or null if the run id is not a UUID.</summary>
     public static TaskId? ToTaskId(string runId) => Guid.TryParse(runId, out var id) ? new TaskId($"{TaskPrefix}{id:N}") : null;
 
-    /// <summary>Returns the Agent Protocol run status of a task.</summary>
+    /// <summary>Returns the Agent Protocol run status of a task. As on LangGraph's server, a question interrupts only the thread.</summary>
     public static string GetStatus(TaskView task) =>
         task.Status switch
         {
-            WorkStatus.Completed => "success",
-            WorkStatus.Canceled or WorkStatus.InputRequired => "interrupted",
+            WorkStatus.Completed or WorkStatus.InputRequired => "success",
+            WorkStatus.Canceled => "interrupted",
             WorkStatus.Failed => GetError(task).Code == ErrorCodes.Timeout ? "timeout" : "error",
             _ => "pending",
         };
@@ -78,7 +78,7 @@ internal static class ProtocolRunMapper
             ["updated_at"] = GetUpdatedAt(task).UtcDateTime,
             ["status"] = GetStatus(task),
             ["metadata"] = metadata,
-            ["multitask_strategy"] = "reject",
+            ["multitask_strategy"] = "enqueue",
         };
         if (task.EndedAt is not null && task.Status != WorkStatus.Completed)
         {
@@ -95,13 +95,7 @@ internal static class ProtocolRunMapper
         return new JsonObject { ["error"] = code, ["message"] = message };
     }
 
-    private static string? FindInputText(TaskView task) =>
-        StrictJson.ParseNode(task.Request.Input) switch
-        {
-            JsonValue input => input.ToString(),
-            JsonObject input when input["messages"] is JsonArray and [.., JsonObject last] => last["content"]?.ToString(),
-            _ => null,
-        };
+    private static string? FindInputText(TaskView task) => TaskMessage.FromValue(task.Request.Input).Text is { Length: > 0 } text ? text : null;
 
     private static ChatMessage ToMessage(JsonObject part, string defaultId)
     {

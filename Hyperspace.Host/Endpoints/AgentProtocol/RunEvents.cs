@@ -86,7 +86,7 @@ internal static class RunEvents
         ProtocolRunMapper.GetStatus(run) switch
         {
             "pending" => "running",
-            "success" => "completed",
+            "success" => run.Status == WorkStatus.InputRequired ? "interrupted" : "completed",
             "interrupted" => "interrupted",
             _ => "failed",
         };

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.A2a;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
@@ -19,17 +20,15 @@ internal static class RunReply
             return null;
         }
 
-        var output = StrictJson.ParseNode(run.Output);
-        var text = output?.GetValueKind() == JsonValueKind.String ? output.GetValue<string>() : run.Text ?? run.Output;
-        JsonArray blocks = run.Blocks.Count > 0 ? [.. run.Blocks.Select(ToLangChain)] : [CreateTextBlock(text)];
+        JsonArray blocks = [.. A2aParts.FromOutput(run).Where(part => !part.ContainsKey("data")).Select(ToLangChain)];
         if (GetData(run) is { } data)
         {
             blocks.Add((JsonNode)CreateDataBlock(data));
         }
 
-        if (run.Blocks.Count == 0 && blocks.Count == 1)
+        if (blocks.All(block => (string?)block!["type"] == "text"))
         {
-            return new ChatMessage(run.Id.Value, "assistant", text);
+            return new ChatMessage(run.Id.Value, "assistant", string.Join('\n', blocks.Select(block => (string?)block!["text"])));
         }
 
         JsonElement? content = JsonSerializer.SerializeToElement(blocks);
@@ -58,7 +57,7 @@ internal static class RunReply
     }
 
     private static JsonObject? GetData(TaskView run) =>
-        StrictJson.ParseNode(run.Output ?? "null") switch
+        StrictJson.ParseNode(TaskMessage.FromValue(run.Output ?? "null") is var output && output.Parts.Any(part => part.IsData) ? output.Data! : "null") switch
         {
             JsonObject data => data,
             JsonArray list => new JsonObject { ["output"] = list },
@@ -66,74 +65,23 @@ internal static class RunReply
         };
 
     // LangChain's newest file blocks use different names in JavaScript and Python. Both languages read the form that has "source_type".
-    private static JsonObject ToLangChain(string mcpBlock)
+    private static JsonObject ToLangChain(JsonObject part)
     {
-        using var document = StrictJson.Parse(mcpBlock);
-        var block = document.RootElement;
-        var file = block.FindMember("resource") ?? block;
-        var type = block.FindString("type");
-        var mimeType = file.FindString("mimeType");
-        var uri = file.FindString("uri");
-        if (type == "text" && block.FindString("text") is { } text)
+        if ((string?)part["text"] is { } text)
         {
             return CreateTextBlock(text);
         }
 
-        var kind = mimeType?.Split('/')[0];
-        var json = new JsonObject { ["type"] = kind is "image" or "audio" ? kind : "file" };
-        if (type is "image" or "audio" or "resource" && (file.FindString("blob") ?? file.FindString("data")) is { } data)
+        var (raw, mimeType) = ((string?)part["raw"], (string?)part["mediaType"] ?? "application/octet-stream");
+        var kind = mimeType.Split('/')[0];
+        return new()
         {
-            json["source_type"] = "base64";
-            json["data"] = data;
-            mimeType ??= "application/octet-stream";
-        }
-        else if (type == "resource" && file.FindString("text") is { } contents)
-        {
-            json["type"] = "text-plain";
-            json["text"] = contents;
-        }
-        else if (type == "resource_link" && uri is not null)
-        {
-            json["source_type"] = "url";
-            json["url"] = uri;
-        }
-        else
-        {
-            return CreateDataBlock(StrictJson.ParseNode(mcpBlock));
-        }
-
-        if (mimeType is not null)
-        {
-            json["mime_type"] = mimeType;
-        }
-
-        json["metadata"] = CreateFileMetadata(block, type, uri);
-        return json;
-    }
-
-    private static JsonObject CreateFileMetadata(JsonElement block, string? type, string? uri)
-    {
-        (string Name, string? Value)[] details =
-        [
-            ("filename", block.FindString("name") ?? GetFileName(uri)),
-            ("uri", type == "resource" ? uri : null),
-            ("title", block.FindString("title")),
-            ("description", block.FindString("description")),
-        ];
-        return new JsonObject(details.Where(d => d.Value is not null).Select(d => KeyValuePair.Create(d.Name, (JsonNode?)d.Value)));
-    }
-
-    // A URI with the scheme "ni" holds a hash instead of a name.
-    private static string? GetFileName(string? uri)
-    {
-        if (uri is null || uri.StartsWith("ni:", StringComparison.Ordinal))
-        {
-            return null;
-        }
-
-        var path = uri.Split('?', '#')[0];
-        var lastSegment = path.Split('/', ':')[^1];
-        return Uri.UnescapeDataString(lastSegment);
+            ["type"] = kind is "image" or "audio" ? kind : "file",
+            ["source_type"] = raw is null ? "url" : "base64",
+            [raw is null ? "url" : "data"] = raw ?? (string?)part["url"],
+            ["mime_type"] = mimeType,
+            ["metadata"] = (string?)part["filename"] is { } name ? new JsonObject { ["filename"] = name } : [],
+        };
     }
 
     private static JsonObject CreateTextBlock(string text) => new() { ["type"] = "text", ["text"] = text };

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.A2a;
@@ -55,7 +56,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
 
         var (messages, data) = ReadInput(body, input);
         var resume = JsonSerializer.SerializeToNode(command?.FindMember("resume"));
-        var hasInput = messages.Any(m => m.Text.Length > 0) || data is not null;
+        var hasInput = messages.Any(m => m.Text.Length > 0 || m.GetBlocks() is not null) || data is not null;
         if (command is null && !hasInput)
         {
             throw AgentProtocolException.Invalid(
@@ -129,93 +130,66 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     public IReadOnlyList<ChatMessage> GetNewMessages(ThreadState state) =>
         [.. Messages.Where(message => state.Messages.Find(m => m.Id == message.Id)?.Text != message.Text)];
 
-    /// <summary>
-    /// Converts the run's input to an answer to a question. The answer is the text, the data, or an object with both. Returns null if the input has no new
-    /// text or data.
-    /// </summary>
-    public JsonNode? ToAnswer(ThreadState state)
-    {
-        var text = JoinTexts(GetNewMessages(state));
-        var data = Data?.DeepClone();
-        if (text.Length == 0)
-        {
-            return data;
-        }
-
-        if (data is null)
-        {
-            return text;
-        }
-
-        return new JsonObject { ["text"] = text, ["data"] = data };
-    }
+    /// <summary>Converts the run's input to an answer to a question. Returns null if the input has nothing new.</summary>
+    public JsonNode? ToAnswer(ThreadState state, Uploads uploads) =>
+        CreateMessage(GetNewMessages(state), history: null, uploads) is { Parts.Count: > 0 } answer ? StrictJson.ParseNode(answer.ToValue()) : null;
 
     /// <summary>Converts the run request to a task submission.</summary>
-    /// <param name="threadId">The thread id, which is used as the A2A context id.</param>
+    /// <param name="threadId">The thread id, which identifies the conversation, or null for a run without a thread.</param>
     /// <param name="state">The thread's state before the run.</param>
-    public A2aTaskSubmission ToTask(string threadId, ThreadState state)
+    /// <param name="interrupted">The messages of the runs that this run interrupts. They stay in the thread.</param>
+    public A2aTaskSubmission ToTask(string? threadId, ThreadState state, params IReadOnlyList<ChatMessage> interrupted)
     {
         // An input without new messages repeats the last request.
+        state = state.Merge(interrupted, null);
         var added = GetNewMessages(state) is { Count: > 0 } fresh ? fresh : Messages.TakeLast(1).ToList();
-        var message = CreateMessage(threadId, added);
-        var sent = A2aTaskSubmission.Parse(JsonSerializer.SerializeToElement(new JsonObject { ["message"] = message }), Agent);
+        var conversation = state.Merge(Messages, null).Messages;
+        var needsHistory = conversation.Count > 1 || added.Any(m => m.GetBlocks() is not null);
+        var uploads = new Uploads();
+        var input = CreateMessage(added, needsHistory ? CreateHistory(conversation, added) : null, uploads);
 
         // The thread already has its replies, which may contain large files. Only a new text replaces a reply.
         var changed = Messages.Where(m => added.Contains(m) || (!state.Messages.Contains(m) && !ProtocolRunMapper.IsTaskId(m.Id)));
-        var context = (JsonObject)StrictJson.ParseNode(sent.Request.Context!)!;
+        var contextId = threadId ?? Guid.NewGuid().ToString();
+        var context = StrictJson.ParseNode(A2aTaskMapper.SerializeContext(contextId, message: null))!;
         context[ProtocolRunMapper.ContextName] = new JsonObject
         {
             ["agentId"] = AgentId,
             ["run"] = Metadata.DeepClone(),
-            ["messages"] = ChatMessage.ToJson(changed),
+            ["messages"] = ChatMessage.ToJson(interrupted.Concat(changed)),
         };
 
-        // A named agent tracks the conversation by its id and needs no history.
-        var conversation = state.Merge(Messages, null).Messages;
-        var needsMessages = Agent is null && (conversation.Count > 1 || added.Any(m => m.GetBlocks() is not null));
-        return sent with
+        var taskType = Agent is null && AgentId != DefaultAgentId ? AgentId : null;
+        var request = A2aTaskSubmission.CreateRequest(input, taskType, Agent, JsonSerializer.SerializeToElement(new { metadata = Metadata })) with
         {
-            Request = sent.Request with
-            {
-                Input = needsMessages ? WithHistory(conversation, added) : sent.Request.Input,
-                Context = context.ToJsonString(JsonText.Plain),
-            },
+            Context = context.ToJsonString(JsonText.Plain),
+            ConversationId = threadId,
         };
+        return new(A2aTaskSubmission.CreateTaskId(contextId, messageId: null, request.Input), request, uploads);
     }
 
-    private JsonObject CreateMessage(string threadId, IReadOnlyList<ChatMessage> added)
+    // Only a message's own metadata reaches the worker. LangChain copies "configurable", with its keys and users, into a run's metadata.
+    private TaskMessage CreateMessage(IReadOnlyList<ChatMessage> added, JsonArray? history, Uploads uploads)
     {
-        var text = Agent is null ? string.Join('\n', added.Select(m => m.Text)) : JoinTexts(added);
-        if (text.Length == 0 && Data is null)
+        var parts = added.SelectMany(message => message.ToParts(uploads)).Where(part => part.Text != "").ToList();
+        var metadata = added.Select(message => message.ToJson()["metadata"] as JsonObject).LastOrDefault(given => given?.Count > 0);
+        if (history is not null)
         {
-            text = Messages.Last(m => m.Text.Length > 0).Text;
+            var data = Data switch
+            {
+                null => [],
+                JsonObject members => (JsonObject)members.DeepClone(),
+                _ => new JsonObject { ["data"] = Data.DeepClone() },
+            };
+            data[TaskMessage.HistoryName] = history;
+            parts.Add(new(data.ToJsonString(JsonText.Plain), TaskMessage.HistoryMark));
+        }
+        else if (Data is not null)
+        {
+            parts.Add(new(Data.ToJsonString(JsonText.Plain)));
         }
 
-        var parts = new JsonArray(new JsonObject { ["text"] = text });
-        if (Data is not null)
-        {
-            parts.Add((JsonNode)new JsonObject { ["data"] = Data.DeepClone() });
-        }
-
-        var metadata = new JsonObject();
-        if (Metadata["budget"] is { } budget)
-        {
-            metadata["budget"] = budget.DeepClone();
-        }
-
-        if (Agent is null && AgentId != DefaultAgentId)
-        {
-            metadata["taskType"] = AgentId;
-        }
-
-        return new JsonObject
-        {
-            ["messageId"] = Guid.NewGuid().ToString(),
-            ["contextId"] = threadId,
-            ["role"] = "ROLE_USER",
-            ["parts"] = parts,
-            ["metadata"] = metadata,
-        };
+        return new(parts, metadata?.ToJsonString(JsonText.Plain));
     }
 
     // As on a LangGraph server, the configuration's labels become part of the run's metadata.
@@ -236,16 +210,6 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         return metadata;
     }
 
-    private static string JoinTexts(IReadOnlyList<ChatMessage> messages)
-    {
-        if (messages.Any(m => m.Role != "assistant" && m.GetBlocks() is not null))
-        {
-            throw AgentProtocolException.Invalid("A message to a named agent, or an answer, can contain only text. Put the file's URL in the text.");
-        }
-
-        return string.Join('\n', messages.Select(m => m.Text));
-    }
-
     private static JsonObject ToWorkerJson(ChatMessage message, bool includesBlocks)
     {
         var json = new JsonObject { ["role"] = message.Role, ["content"] = message.Text };
@@ -263,8 +227,8 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         return json;
     }
 
-    // New messages are sent whole. Earlier messages are sent newest first while they fit, and without their files if only the text fits.
-    private string WithHistory(IEnumerable<ChatMessage> conversation, IReadOnlyList<ChatMessage> added)
+    // Earlier messages are sent newest first while they fit. Blocks that do not fit are left out, but a new message's files are also its parts.
+    private static JsonArray CreateHistory(IEnumerable<ChatMessage> conversation, IReadOnlyList<ChatMessage> added)
     {
         var all = new JsonArray();
         var remaining = MaxHistoryCharacters;
@@ -272,7 +236,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
         {
             var isNew = added.Contains(message);
             var size = message.Text.Length + (message.Fields?.Length ?? 0);
-            var isWhole = isNew || size <= remaining;
+            var isWhole = size <= remaining;
             remaining -= isWhole ? size : message.Text.Length;
             if (isNew || remaining >= 0)
             {
@@ -280,13 +244,6 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             }
         }
 
-        var input = Data is JsonObject data ? (JsonObject)data.DeepClone() : [];
-        if (Data is not null and not JsonObject)
-        {
-            input["data"] = Data.DeepClone();
-        }
-
-        input["messages"] = all;
-        return input.ToJsonString(JsonText.Plain);
+        return all;
     }
 }

@@ -13,11 +13,14 @@ namespace Hyperspace.Host.Endpoints.AgentProtocol;
 /// <param name="threads">The thread operations, which provide a thread's runs.</param>
 /// <param name="tasks">The peer's tasks.</param>
 /// <param name="actors">The peer's actors.</param>
-internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2aTaskService tasks, PeerActors actors)
+/// <param name="files">The clients' files.</param>
+internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2aTaskService tasks, PeerActors actors, BridgeFiles files)
 {
+    private const int MaxStoredFieldsLength = ThreadLimits.MaxThreadBytes / 8;
+
     private readonly StripedLock _threadLocks = new();
 
-    /// <summary>Starts or resumes a run. A thread can have only one active run at a time.</summary>
+    /// <summary>Starts or resumes a run. A thread has one active run, so by default the request waits for an earlier one.</summary>
     /// <param name="threadId">The thread id, or null to use the id in the request body. If neither is set, the run has no thread.</param>
     /// <param name="body">The request body.</param>
     /// <param name="cancellationToken">
@@ -47,10 +50,23 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
 
         if (threadId is null)
         {
-            return await tasks.RunAsync(run.ToTask(Guid.NewGuid().ToString(), ThreadState.Empty), CancellationToken.None);
+            return await tasks.RunAsync(run.ToTask(threadId: null, ThreadState.Empty), CancellationToken.None);
         }
 
-        return await _threadLocks.RunAsync(threadId, () => StartInThreadAsync(threadId, run, body, cancellationToken), cancellationToken);
+        for (var hasWaited = false; ; hasWaited = true)
+        {
+            var (task, isAhead) = await _threadLocks.RunAsync(
+                threadId,
+                () => StartInThreadAsync(threadId, run, body, hasWaited, cancellationToken),
+                cancellationToken
+            );
+            if (!isAhead)
+            {
+                return task;
+            }
+
+            await tasks.WaitAsync(task.Id, cancellationToken);
+        }
     }
 
     private static string? ResolveThreadId(string? threadId, JsonElement body)
@@ -64,7 +80,14 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         };
     }
 
-    private async Task<TaskView> StartInThreadAsync(string threadId, RunRequest run, JsonElement body, CancellationToken cancellationToken)
+    // Returns the request's run, or the run that it must wait for.
+    private async Task<(TaskView Run, bool IsAhead)> StartInThreadAsync(
+        string threadId,
+        RunRequest run,
+        JsonElement body,
+        bool hasWaited,
+        CancellationToken cancellationToken
+    )
     {
         var thread = store.Find(threadId);
         if (thread is null)
@@ -80,10 +103,13 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         var earlier = await threads.GetRunsAsync(thread, await tasks.ListEntriesAsync(cancellationToken), cancellationToken);
         var active = earlier.Where(r => r.EndedAt is null).ToList();
         var state = earlier.Where(r => r.EndedAt is not null).Aggregate(thread.State, (state, r) => state.After(r));
-        var strategy = body.FindString("multitask_strategy") ?? "reject";
-        if (active.LastOrDefault(r => r.Questions.Count > 0) is { } asking && (run.Resume is not null || strategy == "reject"))
+        var strategy = body.FindString("multitask_strategy") ?? "enqueue";
+        var keepsActive = strategy is "enqueue" or "reject";
+
+        // An input that was sent before a question cannot be its answer.
+        if (active.LastOrDefault(r => r.Questions.Count > 0) is { } asking && !hasWaited && (run.Resume is not null || keepsActive))
         {
-            return await AnswerAsync(thread.Id, asking, run, state.WithInput(asking));
+            return (await AnswerAsync(thread.Id, asking, run, state.WithInput(asking)), false);
         }
 
         if (run.Resume is not null)
@@ -91,16 +117,22 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
             throw AgentProtocolException.Conflict($"Thread '{thread.Id}' has no interrupt to resume. Start a run with 'input' instead.");
         }
 
-        if (active is [var busy, ..] && strategy == "reject")
+        if (active is [var busy, ..] && keepsActive)
         {
-            throw AgentProtocolException.Conflict(
-                $"Thread '{thread.Id}' is busy with run {ProtocolRunMapper.ToRunId(busy.Id)}. "
-                    + $"Wait for that run to end, or cancel it by passing \"multitask_strategy\":\"interrupt\"."
-            );
+            return strategy == "enqueue" && busy.Questions.Count == 0
+                ? (busy, true)
+                : throw AgentProtocolException.Conflict(
+                    $"Thread '{thread.Id}' is busy with run {ProtocolRunMapper.ToRunId(busy.Id)}. "
+                        + $"Wait for that run to end, or cancel it by passing \"multitask_strategy\":\"interrupt\"."
+                );
         }
 
         // Validate the new run before the active run is canceled for it.
-        var submission = run.ToTask(thread.Id, state);
+        var submission = run.ToTask(
+            thread.Id,
+            state,
+            strategy == "interrupt" ? active.Aggregate(state with { Messages = [] }, (kept, r) => kept.WithInput(r)).Messages : []
+        );
         foreach (var replaced in active)
         {
             await tasks.CancelIfRunningAsync(replaced.Id, cancellationToken);
@@ -111,7 +143,7 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         }
 
         LabelThread(thread.Id, run.AgentId);
-        return await tasks.RunAsync(submission, CancellationToken.None);
+        return (await tasks.RunAsync(submission, CancellationToken.None), false);
     }
 
     private void LabelThread(string threadId, string agentId) => store.Update(threadId, (changed, _) =>
@@ -140,7 +172,8 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         }
 
         // A parent graph repeats its input when it is resumed. That input is not an answer, so the run stays interrupted.
-        if ((run.Resume ?? run.ToAnswer(state)) is not { } resume)
+        var uploads = new Uploads();
+        if ((run.Resume ?? run.ToAnswer(state, uploads)) is not { } resume)
         {
             return task;
         }
@@ -153,13 +186,16 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         var answerText = answer is JsonValue ? answer.ToString() : json;
         var messages = run.GetNewMessages(state) is { Count: > 0 } typed ? typed : [new ChatMessage($"{interrupt.Id}-answer", "user", answerText, labels)];
 
+        await files.StoreAsync(uploads);
+        messages = [.. messages.Select(message => message.Fields?.Length > MaxStoredFieldsLength ? message with { Fields = null } : message)];
+
         // Store the answer first, so that it precedes the reply in every view of the thread.
         var stored = new ThreadAnswer(task.Id.Value, [new(interrupt.Id, "assistant", interrupt.Question.Text), .. messages]);
         store.Update(threadId, (thread, _) => thread with { Answers = [.. thread.Answers ?? [], stored] });
         try
         {
             var command = new TaskCommands.Answer(task.Id, interrupt.Question.StepId, json);
-            return await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: CancellationToken.None);
+            return await files.LoadContextAsync(await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: CancellationToken.None));
         }
         catch
         {

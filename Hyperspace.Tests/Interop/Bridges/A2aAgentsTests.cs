@@ -270,7 +270,7 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
         var agent = JsonNode.Parse(await client.GetStringAsync($"agents/{Uri.EscapeDataString(id)}"))!;
         Assert.Equal(id, agent["agent_id"]!.GetValue<string>());
         var thread = Guid.NewGuid();
-        Assert.Equal(("interrupted", "Which city?"), await SayAsync("ask"));
+        Assert.Equal(("success", "Which city?"), await SayAsync("ask"));
         Assert.Equal(("success", "Paris it is."), await SayAsync("Paris"));
 
         async Task<(string, string)> SayAsync(string text)

@@ -2,9 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Persistence;
-using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -37,13 +35,11 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     }
 
     [Theory]
-    [InlineData("""{"parts":[{"text":"a"},{"text":"b"}]}""", "\"a\\nb\"")]
+    [InlineData("""{"parts":[{"text":"a"}],"metadata":{"budget":1}}""", "\"a\"")]
     [InlineData("""{"parts":[{"data":{"n":1}}]}""", """{"n":1}""")]
-    [InlineData("""{"parts":[{"text":"sum"},{"data":[1]},{"data":[2]}]}""", """{"text":"sum","data":[[1],[2]]}""")]
-    [InlineData(
-        """{"parts":[{"url":"https://a/b","filename":"b"},{"raw":"-_8","mediaType":"image/png"}]}""",
-        """{"text":"","files":[{"name":"b","uri":"https://a/b"},{"mimeType":"image/png","data":"+/8="}]}"""
-    )]
+    [InlineData("""{"parts":[{"data":1,"metadata":{"a":1}}],"metadata":{"b":2}}""", """{"$parts":[{"content":1,"metadata":{"a":1}}],"metadata":{"b":2}}""")]
+    [InlineData("""{"parts":[{"text":"a"},{"url":"https://a/b","filename":"b"}]}""", """["a",{"$link":"https://a/b","name":"b"}]""")]
+    [InlineData("""{"parts":[{"raw":"YQ"}]}""", """{"$file":"ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb","size":1}""")]
     public void Message_parts_become_the_task_input(string message, string input) => Assert.Equal(input, Read(message).Request.Input);
 
     [Theory]
@@ -73,10 +69,10 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
 
     [Theory]
     [InlineData("""{"tenant":"t"}""", "UNSUPPORTED_OPERATION")]
-    [InlineData("""{"message":{"reference_task_ids":["t"]}}""", "UNSUPPORTED_OPERATION")]
-    [InlineData("""{"message":{"extensions":["https://a/b"]}}""", "UNSUPPORTED_OPERATION")]
+    [InlineData("""{"message":{"reference_task_ids":["t"]}}""", null)]
+    [InlineData("""{"message":{"extensions":["https://a/b"]}}""", null)]
     [InlineData("""{"message":{"role":"ROLE_AGENT"}}""", "INVALID_PARAMS")]
-    [InlineData("""{"message":{"contextId":"chat"}}""", "INVALID_PARAMS")]
+    [InlineData("""{"message":{"contextId":"chat"}}""", null)]
     [InlineData("""{"configuration":{"blocking":false}}""", "UNSUPPORTED_OPERATION")]
     [InlineData("""{"configuration":{"returnImmediately":1}}""", "INVALID_PARAMS")]
     [InlineData("""{"configuration":{"historyLength":-1}}""", "INVALID_PARAMS")]
@@ -84,7 +80,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("""{"tenant":"","message":{"extensions":[]},"configuration":{"accepted_output_modes":["text"]},"later":1}""", null)]
     public void Unsupported_parameter_is_rejected(string parameters, string? reason)
     {
-        var error = Record.Exception(() => A2aParameters.ValidateSend(A2aParameters.Normalize(Parse(parameters)), new ToolId("p/agent")));
+        var error = Record.Exception(() => A2aParameters.ValidateSend(A2aParameters.Normalize(Parse(parameters))));
         Assert.Equal(reason, ((A2aException?)error)?.Error.Reason);
     }
 
@@ -104,11 +100,12 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
         Assert.Equal("""[{"text":"Which city?"},{"data":["Oslo"]}]""", status["message"]!["parts"]!.ToJsonString());
 
         var answer = Parse("""{"message":{"parts":[{"text":"Oslo"}]}}""");
-        Assert.Equal(new TaskCommands.Answer(asking.Id, "book", "\"Oslo\""), A2aTaskSubmission.ParseAnswer(answer, asking));
+        Assert.Equal(new TaskCommands.Answer(asking.Id, "book", "\"Oslo\""), A2aTaskSubmission.ParseAnswer(answer, asking, new()));
         Assert.Equal(A2aError.UnsupportedOperation, Refuse(answer, View(WorkStatus.Working, null)));
         Assert.Equal(A2aError.InvalidParams, Refuse(Parse("""{"message":{"contextId":"other","parts":[{"text":"Oslo"}]}}"""), asking));
 
-        static A2aError Refuse(JsonElement message, TaskView task) => Assert.Throws<A2aException>(() => A2aTaskSubmission.ParseAnswer(message, task)).Error;
+        static A2aError Refuse(JsonElement message, TaskView task) =>
+            Assert.Throws<A2aException>(() => A2aTaskSubmission.ParseAnswer(message, task, new())).Error;
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using System.Net.Http.Json;
 using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Endpoints.AgentProtocol;
 using ThreadState = Hyperspace.Host.Endpoints.AgentProtocol.ThreadState;
 
@@ -49,10 +50,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     [Theory]
     [InlineData("POST runs/wait", """{"input":"a","imput":"b"}""", "imput")]
     [InlineData("POST runs/wait?namespace=a", """{"input":"a"}""", "namespace")]
-    [InlineData("POST runs", """{"input":"a","context":{"user":"ada"}}""", "context")]
-    [InlineData("POST runs", """{"input":"a","config":{"configurable":{"model":"x"}}}""", "config.configurable.model")]
-    [InlineData("POST runs", """{"input":"a","multitask_strategy":"enqueue"}""", "multitask_strategy")]
-    [InlineData("POST runs", """{"input":"a","feedback_keys":["a"]}""", "feedback_keys")]
+    [InlineData("POST runs", """{"input":"a","config":{"configurable":{"checkpoint_id":"x"}}}""", "config.configurable.checkpoint_id")]
     [InlineData("POST runs", """{"input":"a","after_seconds":5}""", "after_seconds")]
     [InlineData("POST runs", """{"input":"a","metadata":"a"}""", "metadata")]
     [InlineData("POST runs", """{"input":"a","checkpoint":{"checkpoint_id":"a"}}""", "checkpoint.checkpoint_id")]
@@ -109,8 +107,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     {
         var state = ThreadState.Empty.Merge([new("1", "user", "a"), new("task_1", "assistant", "A")], null);
         var body = """{"agent_id":"p/a","messages":[{"id":"1","content":"a"},{"id":"task_1","type":"ai","content":"A"},{"id":"2","content":"b"}]}""";
-        var input = JsonNode.Parse(RunRequest.Parse(JsonElement.Parse(body)).ToTask("c", state).Request.Input)!;
-        Assert.Equal("b", input["message"]!.GetValue<string>());
+        Assert.Equal("\"b\"", TaskMessage.WithoutHistory(RunRequest.Parse(JsonElement.Parse(body)).ToTask("c", state).Request.Input));
     }
 
     [Fact]
@@ -168,6 +165,6 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     public void Run_input_becomes_the_task_input(string body, string input, string? taskType)
     {
         var task = RunRequest.Parse(JsonSerializer.Deserialize<JsonElement>(body)).ToTask("c", ThreadState.Empty).Request;
-        Assert.Equal((input, taskType), (task.Input, task.TaskType));
+        Assert.Equal((input, taskType), (TaskMessage.Unwrap(task.Input), task.TaskType));
     }
 }

@@ -183,10 +183,29 @@ public sealed class A2aRunnerTests : IDisposable
     }
 
     [Fact]
-    public async Task Short_caller_supplied_context_id_is_rejected()
+    public async Task Callers_context_id_reaches_the_agent_as_a_derived_UUID()
     {
-        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => "{}"));
-        Assert.StartsWith(ErrorCodes.InvalidParams, (await CallAsync(site, """{"message":"go","contextId":"chat"}""")).Error, StringComparison.Ordinal);
+        await using var site = await LoopbackSite.StartAsync(app =>
+            app.MapPost("/", (JsonElement call) =>
+                $$"""{"parts":[{"text":"{{call.GetProperty("params").GetProperty("message").GetProperty("contextId")}}"}]}"""
+            )
+        );
+        Assert.True(Guid.TryParse((await CallAsync(site, """{"message":"go","contextId":"chat"}""")).Content, out _));
+    }
+
+    [Fact]
+    public async Task Streamed_failure_ends_the_call_although_the_stored_task_is_still_working()
+    {
+        const string Working = """{"id":"7","status":{"state":"working"}}""";
+        const string Failed = """{"taskId":"7","status":{"state":"failed","message":{"parts":[{"text":"No model."}]}}}""";
+        await using var site = await LoopbackSite.StartAsync(app =>
+            app.MapPost("/", (JsonElement call) =>
+                call.GetStringOrNull("method") == "GetTask"
+                    ? Results.Text(Working)
+                    : Results.Text($"data: {Working}\n\ndata: {Failed}\n\n", "text/event-stream")
+            )
+        );
+        Assert.Equal("TOOL_FAILED: No model.", (await CallAsync(site, """{"message":"go"}""")).Error);
     }
 
     [Theory]

@@ -31,7 +31,7 @@ seen.copy = [(await client.threads.getState(copy.thread_id)).values.messages.len
 
 // Start a run that never finishes, check that its thread accepts no other run, then cancel it.
 const waiting = await client.runs.create(thread_id, agent, say('wait'))
-seen.busy = [(await client.threads.get(thread_id)).status, await statusOf(client.runs.wait(thread_id, agent, say('too early')))]
+seen.busy = [(await client.threads.get(thread_id)).status, await statusOf(client.runs.wait(thread_id, agent, { ...say('too early'), multitaskStrategy: 'reject' }))]
 seen.joined = []
 for await (const { event, data } of client.runs.joinStream(thread_id, waiting.run_id, { streamMode: 'custom' })) {
   seen.joined.push(data.progress ?? data.error ?? event)

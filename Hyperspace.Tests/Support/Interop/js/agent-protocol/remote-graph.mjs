@@ -29,6 +29,12 @@ const history = [...say('rain?').messages, call, new ToolMessage({ content: 'Dry
 const { messages } = await parent.compile().invoke({ messages: history })
 seen.toolCalls = [messages[1].tool_calls[0].name, messages[2].tool_call_id, messages[4].content]
 
+// Parallel nodes share a thread, so the second run waits for the first.
+const parallel = new StateGraph(MessagesAnnotation).addNode('a', remote).addNode('b', remote).addEdge(START, 'a').addEdge(START, 'b').compile()
+const [sharedId, { configurable }] = newThread()
+await parallel.invoke(say('both'), { configurable: { ...configurable, user: 'ada' } })
+seen.parallel = (await client.runs.list(sharedId)).map(({ status }) => status)
+
 // A question interrupts the run, and the answer resumes the same run.
 const [tripId, inTrip] = newThread()
 const asked = await interruptOf(booking.invoke(say('book', 'first'), inTrip))
