@@ -160,7 +160,13 @@ internal static class A2aResultConverter
         // A client recognizes a function call by its part's metadata.
         var message = new TaskMessage(data);
         var hasMetadata = data.Exists(part => part.Metadata is not null);
-        var structured = data.Count switch { 0 => null, _ when hasMetadata => message.ToValue(), 1 => data[0].Content, _ => $"[{string.Join(',', data.Select(part => part.Content))}]" };
+        var structured = data.Count switch
+        {
+            0 => null,
+            _ when hasMetadata => message.ToValue(),
+            1 => data[0].Content,
+            _ => $"[{string.Join(',', data.Select(part => part.Content))}]",
+        };
         var text = hasMetadata && blocks.Count == 0 ? message.Summary : ContentBlocks.ToText(blocks);
         var run = ToolRunResult.Success(text, structured, blocks.All(ContentBlocks.IsPlainText) ? [] : blocks);
         return unreadableParts == 0

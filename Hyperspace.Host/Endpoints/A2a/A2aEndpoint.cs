@@ -1,4 +1,3 @@
-using Hyperspace.Libp2p;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
@@ -12,6 +11,7 @@ using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;

@@ -49,7 +49,7 @@ internal static class A2aParts
         var parts = task.Output is null or "null" ? [] : all.Select((part, index) => FromPart(part, task.Blocks.ElementAtOrDefault(index))).ToList();
         var needsCopy = output.Text.Length == 0 && parts.Exists(part => part.ContainsKey("data"));
         var text = task.Text ?? (needsCopy ? output.Data : null);
-return text is null ? parts : [new() { ["text"] = text }, .. parts];
+        return text is null ? parts : [new() { ["text"] = text }, .. parts];
     }
 
     /// <summary>Converts a part. A file is embedded if its preview block has its bytes, and is otherwise a download URL.</summary>

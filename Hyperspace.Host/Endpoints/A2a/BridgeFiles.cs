@@ -1,10 +1,10 @@
-using Microsoft.AspNetCore.Http;
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
+using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
