@@ -23,7 +23,8 @@ const spanOf = (startedAt: string, endedAt: string | null): Span => ({ start: Da
 const lengthOf = (span: Span): string => duration(span.end - span.start)
 
 export function Tasks({ rest: [selected] }: { rest: string[] }) {
-  const tasks = useTasks()
+  const [onlyFailed, setOnlyFailed] = useState(false)
+  const tasks = useTasks(onlyFailed ? 'failed' : undefined)
   const loads = useLoads()
   const [shown, setShown] = useState(pageSize)
   return (
@@ -34,11 +35,14 @@ export function Tasks({ rest: [selected] }: { rest: string[] }) {
           <ul class="rows">{loads.slice(0, pageSize).map(tool => <Slots key={tool.id} name={tool.name} load={tool.load} />)}</ul>
         </Card>
       )}
-      <Card title={selected ? 'All tasks' : 'Tasks'}>
+      <Card
+        title={onlyFailed ? 'Failed tasks' : selected ? 'All tasks' : 'Tasks'}
+        note={<button onClick={() => setOnlyFailed(!onlyFailed)}>{onlyFailed ? 'Show all' : 'Show failed'}</button>}
+      >
         <QueryResult of={tasks}>
           {list =>
             list.length === 0 ? (
-              <Empty title="No tasks yet">
+              <Empty title={onlyFailed ? 'No failed tasks' : 'No tasks yet'}>
                 Delegate a task to agents on other peers: <code>hyperspace task run "…"</code>
               </Empty>
             ) : (
@@ -126,6 +130,8 @@ function Task({ id }: { id: string }) {
             <pre tabIndex={0}>{pretty(t.input ?? null)}</pre>
             <Files of={t.input} />
             {t.error && <p class="error outcome">{t.error}</p>}
+            {t.status === 'failed' && <Resume taskId={id} />}
+            {t.resumedFrom && <p><a href={`#/tasks/${t.resumedFrom}`}>Earlier attempt</a></p>}
             {t.questions.map(question => (
               <Question key={question.stepId} taskId={id} question={question} onDone={task.refresh} />
             ))}
@@ -166,6 +172,22 @@ function Output({ task }: { task: TaskResult }) {
       {texts.map(text => <pre key={text} tabIndex={0}>{text}</pre>)}
       <Files of={task.output} />
     </>
+  )
+}
+
+function Resume({ taskId }: { taskId: string }) {
+  const [isOpen, setOpen] = useState(false)
+  const close = () => setOpen(false)
+  const resume = async () => (location.hash = `#/tasks/${(await peer.recursive.resume({ taskId, wait: false })).taskId}`)
+  return (
+    <div class="actions">
+      <button class="primary" onClick={() => setOpen(true)}>Resume</button>
+      {isOpen && (
+        <Confirm title="Resume this task?" action="Resume" submit={resume} onClose={close} onDone={close}>
+          The failed steps run again, within the unspent budget. Completed steps are not paid again.
+        </Confirm>
+      )}
+    </div>
   )
 }
 

@@ -13,12 +13,12 @@ const pollInterval = 2000
 export const sessionOf = (taskId: string): string => `ses_${taskId}`
 
 /** The latest tasks that are no subtasks, with the running ones first. */
-export function useTasks(): Query<ListedTask[]> {
+export function useTasks(status?: 'failed'): Query<ListedTask[]> {
   async function load() {
-    const tasks = (await peer.recursive.list({ limit: 1000 })).filter(task => !task.sessionId?.startsWith(sessionOf('task_')))
+    const tasks = (await peer.recursive.list({ limit: 1000, status: status ?? null })).filter(task => !task.sessionId?.startsWith(sessionOf('task_')))
     return [...tasks.filter(task => !task.endedAt), ...tasks.filter(task => task.endedAt)]
   }
-  return useQuery(load, 0, 3000)
+  return useQuery(load, status ?? '', 3000)
 }
 
 export const useProgress = (taskId: string) =>
