@@ -71,7 +71,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
         if (step.IsPinned && (route.Excluded.Contains(pinned) || (step.Question is null && step.Failures > 0)))
         {
-            var cause = step.Error?.ToErrorText() ?? "The tool is unreachable.";
+            var cause = (step.Error is { Code: ErrorCodes.ToolFailed } ? step.Error.Message : step.Error?.ToErrorText()) ?? "The tool is unreachable.";
             return new Refusal(ErrorCodes.ToolFailed, step.Question is null ? cause : $"The worker declined the answer. {cause}");
         }
 
@@ -432,7 +432,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     private InvokeWithProgress Observe(ToolCommands.Invoke invoke, TaskId task, string stepId) => new(invoke, progress =>
         {
-            var text = progress.Message ?? FormattableString.Invariant($"{progress.Progress}/{progress.Total}").TrimEnd('/');
+            var text = progress.Message ?? (progress.Total is null ? "" : FormattableString.Invariant($"{progress.Progress} of {progress.Total}"));
             services
                 .Registry.Get<ActorKeys.Tasks>()
                 .Tell(new TaskMessages.Progressed(task, stepId, invoke.ToolId.Value.Split('/')[0], text), ActorRefs.NoSender);

@@ -24,6 +24,6 @@ internal static class TaskMessages
     /// <param name="TaskId">The id of the task.</param>
     /// <param name="StepId">The id of the step.</param>
     /// <param name="Peer">The id of the worker's peer.</param>
-    /// <param name="Progress">A short description of the progress.</param>
+    /// <param name="Progress">A short description of the progress, or empty for a mere sign of life.</param>
     public sealed record Progressed(TaskId TaskId, string StepId, string Peer, string Progress) : ITaskMessage;
 }

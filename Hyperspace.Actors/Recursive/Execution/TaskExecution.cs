@@ -403,7 +403,7 @@ internal sealed record TaskExecution(TaskId Id)
             return this;
         }
 
-        var next = WithActive(stepId, active with { Progress = progress }).Emit(new TaskEffects.NotifyWatchers());
+        var next = WithActive(stepId, active with { Progress = progress.Length > 0 ? progress : active.Progress }).Emit(new TaskEffects.NotifyWatchers());
         return step.Step.Timeout is null ? next.StartTimeout(step) : next;
     }
 

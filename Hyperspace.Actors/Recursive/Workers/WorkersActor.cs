@@ -400,8 +400,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         var origin = WorkerInput.ParseOrigin(work.Request.Origin);
         var subject = origin is { Task: { } task } ? UntrustedText.ToLine($"{task}, step {origin.Step}", MaxIdLength) : "a call";
 
-        // The indentation keeps a caller's text in the message from forging a log entry.
-        var details = Redactor.Apply($"{thrown}\n{complete.Stack}".TrimEnd(), Audience.Private).ReplaceLineEndings("\n    ");
+        var details = Redactor.Apply($"{thrown}\n{complete.Stack}".TrimEnd(), Audience.Private);
         _log.Warning("The handler of '{0}' failed in {1} ({2}): {3}", WorkerQueues.GetToolName(work.Request.TaskType), subject, work.Id, details);
         return _services.Directory.IsTrusted(work.Request.Peer)
             ? $"{error} {Redactor.Apply(thrown, Audience.Public)} (For the stack, run 'hyperspace logs' at the provider.)"

@@ -42,6 +42,10 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
             marks.GetStringOrNull($"{prefix}type") is "function_call" or "function_response" && !marks.GetBooleanOrFalse($"{prefix}is_long_running");
     }
 
+    /// <summary>Returns whether a part is a call that the client must answer.</summary>
+    public static bool IsQuestion(JsonElement part) =>
+        MetadataPrefixes.Any(prefix => part.GetPropertyOrDefault("metadata").GetBooleanOrFalse($"{prefix}is_long_running"));
+
     /// <summary>Creates an error response.</summary>
     public static A2aAgentResponse Failed(int code, string message) => new(default, new A2aAgentError(code, message));
 

@@ -43,6 +43,9 @@ internal static class A2aResultConverter
 
         var status = response.LacksReply ? JoinMessages(response.EarlierMessages) : GetParts(response.StatusMessage);
         var artifacts = response.Body.GetArrayOrEmpty("artifacts").SelectMany(a => JoinChunks(GetParts(a))).ToList();
+
+        // The artifacts retain the calls that the client has already answered. An open one is also in the status.
+        artifacts.RemoveAll(part => isAnswer && part.IsQuestion && (response.State == "completed" || status.Exists(open => open.IsQuestion)));
         var remarks = status.Where(s => !artifacts.Exists(s.HasSameContent)).ToList();
 
         // Beside the text of an artifact, the text of the final status is only a remark such as "Done".
@@ -234,6 +237,8 @@ internal static class A2aResultConverter
         /// <summary>The metadata of a data part as a JSON object, or null.</summary>
         public string? Metadata { get; private init; }
 
+        public bool IsQuestion { get; private init; }
+
         public static Part Parse(JsonElement part)
         {
             // A2A 0.3 nests file fields in a "file" object.
@@ -262,6 +267,7 @@ internal static class A2aResultConverter
                 return empty with
                 {
                     Data = data.GetRawText(),
+                    IsQuestion = A2aAgentResponse.IsQuestion(part),
                     Metadata = metadata.ValueKind == JsonValueKind.Object && metadata.GetPropertyCount() > 0 ? metadata.GetRawText() : null,
                 };
             }

@@ -51,7 +51,7 @@ internal sealed class A2aTaskTracker(Action<string>? onProgress)
         }
 
         var parts = response.StatusMessage.GetArrayOrEmpty("parts").Where(part => !A2aAgentResponse.IsThought(part));
-        onProgress?.Invoke(string.Concat(parts.Select(part => part.GetStringOrNull("text"))) is { Length: > 0 } text ? text : "working");
+        onProgress?.Invoke(string.Concat(parts.Select(part => part.GetStringOrNull("text"))));
     }
 
     /// <summary>Records a task or an update that the agent sent.</summary>

@@ -126,15 +126,15 @@ internal sealed class ProgramFailedException(ProgramResult run) : Exception($"Th
 {
     private const int MaxLineLength = 1_000;
 
+    private static readonly string[] ErrorMarks = ["Error: ", "Error [", "Exception: "];
+
     /// <summary>The end of stderr, or null if it is empty. The message is the last line that names an error, or else the last line.</summary>
     public HandlerFault? Fault
     {
         get
         {
             var lines = run.Errors.Split('\n');
-            var line = lines.LastOrDefault(line =>
-                line.Contains("Error: ", StringComparison.Ordinal) || line.Contains("Exception: ", StringComparison.Ordinal)
-            );
+            var line = lines.LastOrDefault(line => ErrorMarks.Any(mark => line.Contains(mark, StringComparison.Ordinal)));
             return run.Errors.Length == 0 ? null : new("stderr", Truncation.ToLength((line ?? lines[^1]).Trim(), MaxLineLength), run.Errors);
         }
     }

@@ -370,8 +370,11 @@ public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, ICl
 
         var answer = new JsonObject { ["taskId"] = asking["taskId"]!.DeepClone(), ["input"] = "Oslo" };
         var done = (await _payer.CallAsync("recursive.answer", answer))!;
-        Assert.Equal(("Oslo it is.", 2), (done["steps"]![0]!["output"]!.GetValue<string>(), done["output"]!["pages"]!.GetValue<int>()));
-        Assert.Equal(["text", "resource", "image"], done["blocks"]!.AsArray().Select(b => b!["type"]!.GetValue<string>()));
+        Assert.Equal(
+            ("Oslo it is.", 2),
+            (done["steps"]![0]!["output"]!.GetValue<string>(), done["output"]!["$parts"]![3]!["content"]!["pages"]!.GetValue<int>())
+        );
+        Assert.Equal(["report.md", "zeppelin.png"], done["files"]!.AsArray().Select(b => b!["name"]!.GetValue<string>()));
     }
 
     private async Task<string> AnnounceAsync(JsonNode card, decimal price = 0.002m)

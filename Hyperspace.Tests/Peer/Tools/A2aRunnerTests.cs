@@ -193,6 +193,20 @@ public sealed class A2aRunnerTests : IDisposable
         Assert.True(Guid.TryParse((await CallAsync(site, """{"message":"go","contextId":"chat"}""")).Content, out _));
     }
 
+    [Theory]
+    [InlineData("input-required", true)]
+    [InlineData("completed", false)]
+    public async Task Long_running_call_keeps_its_metadata_until_it_is_answered(string state, bool isReturned)
+    {
+        const string Call = """{"data":{"name":"ask"},"metadata":{"adk_type":"function_call","adk_is_long_running":true}}""";
+        var calls = 0;
+        await using var site = await LoopbackSite.StartAsync(app =>
+            app.MapPost("/", () => $$"""{"id":"1","status":{"state":"{{state}}","timestamp":"{{++calls}}"},"artifacts":[{"parts":[{{Call}},{"text":"a"}]}]}""")
+        );
+        var run = await CallAsync(site, """{"message":"Oslo","taskId":"0123456789abcdef"}""");
+        Assert.Equal((true, isReturned), (run.Ok, $"{run.Structured}".Contains("adk_type", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task Streamed_failure_ends_the_call_although_the_stored_task_is_still_working()
     {

@@ -45,7 +45,8 @@ seen.hooks = (await client.listTaskPushNotificationConfig({ taskId: waiting.id }
 seen.canceled = TaskState[(await client.cancelTask({ id: waiting.id })).status.state]
 for await (const event of news) seen.last = event.payload?.$case ?? event.kind ?? Object.keys(event)[0]
 while (hooks.length < 2) await new Promise((next) => setTimeout(next, 20))
-seen.told = hooks
+// The agent's progress can arrive between the two.
+seen.told = [hooks[0], hooks.at(-1)]
 receiver.close()
 
 seen.errors = []

@@ -44,7 +44,8 @@ seen.hooks = [hooks.length, first.pushNotificationConfig.authentication.schemes,
 seen.canceled = [waiting.status.state, (await client.cancelTask({ id: waiting.id })).status.state]
 for await (const event of news) seen.last = [event.kind, event.status.state]
 while (!told.some(([token, , , state]) => token && state === 'canceled')) await new Promise((next) => setTimeout(next, 20))
-seen.told = told.filter(([token]) => token)
+// The agent's progress can repeat the state 'working'.
+seen.told = told.filter(([token]) => token).filter((event, index, all) => `${event}` !== `${all[index - 1]}`)
 receiver.close()
 
 seen.errors = []
