@@ -22,7 +22,9 @@ const excerpt = (item, length) => prose.slice((item * 7919) % (prose.length - le
 const textOf = item => `Summarize document ${item}.\n${excerpt(item, 2000 + ((item * 6151) % 18_000))}`
 
 const memoryMiB = ({ child }) => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))[1]) / 1024
-const diskKB = folder => sum(readdirSync(folder, { recursive: true }).map(name => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)) / 1000
+// SQLite reuses its write-ahead logs, so they do not grow with the number of tasks.
+const storedFiles = folder => readdirSync(folder, { recursive: true }).filter(name => !name.endsWith('-wal'))
+const diskKB = folder => sum(storedFiles(folder).map(name => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)) / 1000
 
 async function runAll(first, count, runItem) {
   let next = first
@@ -121,7 +123,7 @@ export function costScenarios({ batch, planOf, runTask, setUp }) {
 
   const cost = (options, maxCpu, maxSpace = Infinity) => async bed => {
     if (!bed.options.baseline) return measurePair(bed, options)
-    const older = new Testbed({ ...bed.options, program: bed.options.baseline })
+    const older = new Testbed({ ...bed.options, program: bed.options.baseline, sdk: bed.options.baselineSdk })
     bed.defer(() => older.stop())
     const before = await measurePair(older, options).finally(() => older.stop())
     const after = await measurePair(bed, options)

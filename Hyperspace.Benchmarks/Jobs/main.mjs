@@ -13,7 +13,7 @@ Usage: bench jobs --build FOLDER [options]
   --build FOLDER     Run the peers from this packed build or bin folder.
   --baseline FOLDER  Compare the cost scenarios with this older build, and upgrade from it.
   --tasks COUNT      Run this many tasks in the cost scenarios (default: 5000, and 20000 before a restart).
-  --sdk FOLDER       Use this TypeScript SDK, for an older build (default: sdk/typescript).
+  --sdk FOLDER       Use this TypeScript SDK for the baseline, or else for the build (default: sdk/typescript).
   --only NAME...     Run these scenarios (default: all).
   --cutoff SECONDS   Stop each scenario this long after its first job starts (default: 90).
   --keep             Keep the data folders and logs.
@@ -50,15 +50,19 @@ if (baseline && !existsSync(baseline)) exit(`${baseline} does not exist.`)
 const tasks = values.tasks && Number(values.tasks)
 if (values.tasks && !(Number.isInteger(tasks) && tasks > 0)) exit(`--tasks must be a positive integer, but is ${values.tasks}.`)
 
-const sdkFolder = resolve(values.sdk ?? fileURLToPath(new URL('../../sdk/typescript', import.meta.url)))
-execSync('node build.mjs', { cwd: sdkFolder, stdio: ['ignore', 2, 2] })
-const sdk = pathToFileURL(join(sdkFolder, 'dist/esm/index.js')).href
+function buildSdk(folder = fileURLToPath(new URL('../../sdk/typescript', import.meta.url))) {
+  execSync('node build.mjs', { cwd: folder, stdio: ['ignore', 2, 2] })
+  return pathToFileURL(join(resolve(folder), 'dist/esm/index.js')).href
+}
+
+const baselineSdk = buildSdk(values.sdk)
+const sdk = baseline && values.sdk ? buildSdk() : baselineSdk
 
 let testbed
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => testbed.stop().finally(() => process.exit(130)))
 
 async function measure(name) {
-  testbed = new Testbed({ program, baseline, tasks, sdk, cutoff, keep: values.keep })
+  testbed = new Testbed({ program, baseline, baselineSdk, tasks, sdk, cutoff, keep: values.keep })
   try {
     const result = await scenarios[name](testbed)
     const { seconds, ideal, down = 0, done, count } = result
