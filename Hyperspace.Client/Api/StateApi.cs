@@ -35,8 +35,9 @@ public sealed record BudgetTerms(decimal Max, [CurrencyCode] string? Currency = 
 /// <summary>Returns a session, including its trace.</summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
+/// <param name="TaskText">Whether to read the long inputs and outputs of the newest 100 tasks. Otherwise a notice refers to the task.</param>
 [Method("state.get", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record StateGet([MaxLength(128)] string SessionId, int From = 0) : IRequest<Session>;
+public sealed record StateGet([MaxLength(128)] string SessionId, int From = 0, bool TaskText = true) : IRequest<Session>;
 
 /// <summary>Lists sessions, newest first.</summary>
 /// <param name="Limit">The maximum number of sessions to return.</param>

@@ -22,16 +22,18 @@ internal static class StateMethods
             ApiMethod.Create(async (Dto.StateBegin request, CancellationToken ct) => ApiResults.From(await BeginAsync(actors, system, request, ct))),
             ApiMethod.Create(
                 async (Dto.StateGet request, CancellationToken ct) =>
-                    await ToApiAsync(actors, await actors.GetStepsAsync(request.SessionId, request.From, ct), ct)
+                    await ToApiAsync(actors, await actors.GetStepsAsync(request.SessionId, request.From, ct), request.TaskText, ct)
             ),
             ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(actors, directory, options, request.Limit, ct)),
-            ApiMethod.Create(async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(actors, await EndAsync(actors, request, ct), ct)),
+            ApiMethod.Create(
+                async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(actors, await EndAsync(actors, request, ct), readsTasks: true, ct)
+            ),
             ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(actors, request, ct)),
         ];
 
-    private static async Task<Dto.Session> ToApiAsync(PeerActors actors, SessionView session, CancellationToken ct) =>
+    private static async Task<Dto.Session> ToApiAsync(PeerActors actors, SessionView session, bool readsTasks, CancellationToken ct) =>
         ApiResults.From(
-            session.Trace.Any(step => step.Kind == StepKinds.Task)
+            readsTasks && session.Trace.Any(step => step.Kind == StepKinds.Task)
                 ? await TaskText.ResolveAsync(session, await actors.GetAsync<ActorKeys.Tasks>(ct), ct)
                 : session
         );

@@ -1908,6 +1908,8 @@ export interface StateGetParams {
   sessionId: string
   /** The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default: 0. */
   from?: number | null | undefined
+  /** Whether to read the long inputs and outputs of the newest 100 tasks. Otherwise a notice refers to the task. Default: true. */
+  taskText?: boolean | null | undefined
 }
 
 /** The parameters of state.list. */

@@ -139,12 +139,12 @@ class Tracker {
     return low
   }
 
-  /** Fetches the missing steps. All calls that end during one fetch share the next. */
+  /** Fetches the missing steps, without the tasks' long text, which the caller has. All calls that end during one fetch share the next. */
   #refresh(): Promise<void> {
     const fetch = async () => {
       this.#nextFetch = undefined
       try {
-        this.take((await this.#connection.call('state.get', { sessionId: this.session.id, from: this.#firstMissing })) as Session)
+        this.take((await this.#connection.call('state.get', { sessionId: this.session.id, from: this.#firstMissing, taskText: false })) as Session)
       } catch (error) {
         // A failed refresh must not hide the call's own result or error. The next call updates the session.
         if (!(error instanceof HyperspaceError)) throw error

@@ -200,7 +200,7 @@ class Caller:
                 return
             version = next(self._versions)
             try:
-                session.take(read(await self._send("state.get", {"sessionId": session.id, "from": session._local.first_missing}), LiveSession), version)
+                session.take(read(await self._send("state.get", {"sessionId": session.id, "from": session._local.first_missing, "taskText": False}), LiveSession), version)
             except HAPError as error:
                 # A failed refresh must not hide the result of the original call.
                 _log.warning("Failed to refresh the trace of session %s: %s", session.id, error)

@@ -2192,14 +2192,16 @@ class StateMethods(Methods):
         params = {"sessionId": session_id, "result": result, "from": from_}
         return self._caller.call("state.end", params, LiveSession)
 
-    def get(self, session_id: str, *, from_: Optional[int] = None) -> LiveSession:
+    def get(self, session_id: str, *, from_: Optional[int] = None, task_text: Optional[bool] = None) -> LiveSession:
         """Returns a session, including its trace.
 
         session_id: The session ID.
         from_: The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default:
             0.
+        task_text: Whether to read the long inputs and outputs of the newest 100 tasks. Otherwise a notice refers to the task. Default:
+            True.
         """
-        params = {"sessionId": session_id, "from": from_}
+        params = {"sessionId": session_id, "from": from_, "taskText": task_text}
         return self._caller.call("state.get", params, LiveSession)
 
     def list(self, *, limit: Optional[int] = None) -> List[api.ListedSession]:
