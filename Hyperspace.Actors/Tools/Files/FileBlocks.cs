@@ -128,12 +128,12 @@ public static class FileBlocks
             return ContentBlocks.FromBytes(bytes, file.MimeType ?? DefaultType);
         }
 
-        var resource = new JsonObject
+        var resource = new JsonObject { ["uri"] = $"file:///{Uri.EscapeDataString(file.Name)}", ["blob"] = "" };
+        if (file.MimeType is not null)
         {
-            ["uri"] = $"file:///{Uri.EscapeDataString(file.Name)}",
-            ["mimeType"] = file.MimeType ?? DefaultType,
-            ["blob"] = "",
-        };
+            resource["mimeType"] = file.MimeType;
+        }
+
         return new() { Json = new JsonObject { ["type"] = "resource", ["resource"] = resource }.ToJsonString(), Data = UnsafeByteOperations.UnsafeWrap(bytes) };
     }
 }

@@ -26,14 +26,14 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
 
     public static readonly Tool Definition = Define(
         "delegate",
-        "Hand a task to another agent. Returns the result, or after 45 s a task_id for status.",
+        "Hand a task to another agent. If slow, poll status.",
         """
         {"type":"object","properties":{
         "task":{"type":"string"},
         "data":{"type":"object"},
         "conversation":{"type":"string"},
         "max_cost":{"type":"number","description":"USDC. Default: 0.25"},
-        "agent":{"type":"string","description":"Task type or full tool ID. Default: best match."},
+        "agent":{"type":"string","description":"Optional task type or full tool ID."},
         "task_id":{"type":"string","description":"Only to answer."}
         },"required":["task"]}
         """,
