@@ -32,8 +32,16 @@ internal sealed partial class WorkersActor
         if (worker is null)
         {
             Sender.Tell(new WorkerDrained(0));
+            return;
         }
-        else if (_draining.TryGetValue(worker, out var waiters))
+
+        // The earliest deadline counts, so that a closing client need not wait for a handler that it has replaced.
+        if (!Timers.IsTimerActive(drain))
+        {
+            Timers.StartSingleTimer(drain, new DrainEnded(worker), drain.Timeout);
+        }
+
+        if (_draining.TryGetValue(worker, out var waiters))
         {
             waiters.Add(Sender);
         }
@@ -41,7 +49,6 @@ internal sealed partial class WorkersActor
         {
             _draining.Add(worker, [Sender]);
             _state = _state with { Workers = _state.Workers.Remove(worker) };
-            Timers.StartSingleTimer(new DrainEnded(worker), new DrainEnded(worker), drain.Timeout);
             StartNext();
         }
     }
@@ -67,7 +74,7 @@ internal sealed partial class WorkersActor
             return;
         }
 
-        Timers.Cancel(ended);
+        Timers.ActiveTimers.OfType<WorkerCommands.Drain>().Where(drain => drain.ConnectionId == ended.Worker.ConnectionId).ToList().ForEach(Timers.Cancel);
         var unfinished = GetWork(ended.Worker).ToList();
         unfinished.ForEach(work => ended.Worker.Agent.Tell(new TaskCanceled(work.Id)));
 

@@ -75,7 +75,7 @@ export class Server implements Offer {
     this.closed = registered.then(() => this.#ended)
   }
 
-  close = ({ timeoutMs = defaultDrainMs } = {}): Promise<void> => (this.#closing ??= this.#drain(Math.min(Math.max(Math.ceil(timeoutMs), 0), maxDrainMs)));
+  close = ({ timeoutMs = defaultDrainMs } = {}): Promise<void> => (this.#closing = this.#drain(Math.min(Math.max(Math.ceil(timeoutMs), 0), maxDrainMs)));
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
