@@ -65,6 +65,9 @@ public sealed record TaskMessage(IReadOnlyList<MessagePart> Parts, string? Metad
     /// <summary>If the message answers a worker's question, the task ID that came with that question. Otherwise null.</summary>
     public string? ReplyTo { get; init; }
 
+    /// <summary>Whether the parts came as an array, so that a list of one file keeps its shape.</summary>
+    public bool IsArray { get; init; }
+
     /// <summary>The text parts, one per line.</summary>
     public string Text => string.Join('\n', Parts.Select(part => part.Text).OfType<string>());
 
@@ -104,7 +107,7 @@ public sealed record TaskMessage(IReadOnlyList<MessagePart> Parts, string? Metad
         }
 
         MessagePart[] items = root.ValueKind == JsonValueKind.Array ? [.. root.EnumerateArray().Select(item => new MessagePart(item.GetRawText()))] : [];
-        return new(IsList(items) ? items : [new(json)]);
+        return IsList(items) ? new(items) { IsArray = true } : new([new(json)]);
     }
 
     /// <summary>Reads the message in the parameters of a worker's tool: <c>message</c>, <c>data</c>, <c>contextId</c> and <c>taskId</c>.</summary>
@@ -171,7 +174,7 @@ public sealed record TaskMessage(IReadOnlyList<MessagePart> Parts, string? Metad
             return Join(Parts);
         }
 
-        var parts = Parts.Select(part => $"{{\"content\":{part.Content}{Format(part.Metadata)}}}");
+        var parts = (IsArray && Parts.Count == 1 ? [new(Join(Parts))] : Parts).Select(part => $"{{\"content\":{part.Content}{Format(part.Metadata)}}}");
         return $"{{\"{Key}\":[{string.Join(',', parts)}]{Format(Metadata)}}}";
 
         static string Format(string? metadata) => metadata is null ? "" : $",\"metadata\":{metadata}";
@@ -179,10 +182,10 @@ public sealed record TaskMessage(IReadOnlyList<MessagePart> Parts, string? Metad
 
     private static bool IsText(MessagePart part) => part.Content.StartsWith('"');
 
-    // An array of one file stays data, so that a list keeps its shape at every length.
-    private static bool IsList(IReadOnlyList<MessagePart> parts) => parts.Count > 1 && !parts.All(IsText) && !parts.Any(part => part.IsData);
+    private static bool IsList(IReadOnlyList<MessagePart> parts) => !parts.All(IsText) && !parts.Any(part => part.IsData);
 
-    private static string Join(IReadOnlyList<MessagePart> parts) => parts is [var only] ? only.Content : $"[{string.Join(',', parts.Select(p => p.Content))}]";
+    private string Join(IReadOnlyList<MessagePart> parts) =>
+        parts is [var only] && !(IsArray && Parts.Count == 1) ? only.Content : $"[{string.Join(',', parts.Select(p => p.Content))}]";
 
     private static bool HasContent(JsonElement part) => FileRef.Find(part, "content").ValueKind != JsonValueKind.Undefined;
 

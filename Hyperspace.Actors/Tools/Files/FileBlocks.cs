@@ -1,5 +1,8 @@
 using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Unicode;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
@@ -15,6 +18,8 @@ namespace Hyperspace.Actors.Tools.Files;
 public static class FileBlocks
 {
     private const string DefaultType = "application/octet-stream";
+
+    private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns a value as blocks for a model, or no blocks if it has no file or link. Files beyond the inline limit are only described.</summary>
     public static async ValueTask<IReadOnlyList<ContentBlock>> PreviewAsync(FileStore store, string? json)
@@ -123,17 +128,22 @@ public static class FileBlocks
 
     private static ContentBlock ToBlock(FileRef file, byte[] bytes)
     {
-        if (file.Name is null)
+        // A model reads a file only as text. JSON would need six bytes for a control character.
+        var mayBeText = file.MimeType is null or "application/json" || file.MimeType.StartsWith("text/", StringComparison.Ordinal);
+        var isText = mayBeText && Utf8.IsValid(bytes) && !bytes.AsSpan().ContainsAnyInRange<byte>(0, 8);
+        if (file.Name is null && !isText)
         {
             return ContentBlocks.FromBytes(bytes, file.MimeType ?? DefaultType);
         }
 
-        var resource = new JsonObject { ["uri"] = $"file:///{Uri.EscapeDataString(file.Name)}", ["blob"] = "" };
+        var resource = new JsonObject { ["uri"] = $"file:///{Uri.EscapeDataString(file.Name ?? "result")}" };
+        resource[isText ? "text" : "blob"] = isText ? Encoding.UTF8.GetString(bytes) : "";
         if (file.MimeType is not null)
         {
             resource["mimeType"] = file.MimeType;
         }
 
-        return new() { Json = new JsonObject { ["type"] = "resource", ["resource"] = resource }.ToJsonString(), Data = UnsafeByteOperations.UnsafeWrap(bytes) };
+        var json = new JsonObject { ["type"] = "resource", ["resource"] = resource }.ToJsonString(Unescaped);
+        return new() { Json = json, Data = isText ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(bytes) };
     }
 }

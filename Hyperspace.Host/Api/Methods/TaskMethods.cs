@@ -129,7 +129,11 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             throw JsonRpcException.BadParams("Invalid 'files': expected uploaded files or links. A string is not read as a path.");
         }
 
-        return new([.. message.Parts, .. files], request.Metadata?.GetRawText() ?? message.Metadata);
+        return message with
+        {
+            Parts = [.. message.Parts, .. files],
+            Metadata = request.Metadata?.GetRawText() ?? message.Metadata,
+        };
     }
 
     private static Dto.TaskPlan? GetPlan(Dto.RecursiveRun request) =>

@@ -167,9 +167,9 @@ internal static class TaskCommand
         PrintOutput(task, isLargePlan: rows.Exists(row => row.IsSummary));
         saveFiles();
 
-        // Links and embedded text are not saved as files. The output of many workers already includes them.
+        // Only the result of an older version has links and embedded text beside its output.
         var references = task.Blocks.Select(block => block.FindMember("resource")?.FindString("text") ?? block.FindString("uri"));
-        PrintValues(references.Where(text => !$"{task.Text}{task.Output}".Contains(text ?? "", StringComparison.Ordinal)));
+        PrintValues(references.Where(text => task.Files.Count == 0 && !$"{task.Text}{task.Output}".Contains(text ?? "", StringComparison.Ordinal)));
         foreach (var question in task.Questions)
         {
             PrintValues(question.Data, question.Text);

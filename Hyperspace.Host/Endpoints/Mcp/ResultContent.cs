@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -16,6 +17,14 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
     /// <summary>Returns the result as MCP content blocks, without repetition. The list is empty if the result is empty.</summary>
     public IReadOnlyList<JsonElement> ToBlocks()
     {
+        // The blocks already show a value with files or links. The model needs only the references, to pass the files on.
+        var parts =
+            Blocks.Count > 0 && Data is { } value && (Text.Length == 0 || Represents(Text, value)) ? TaskMessage.FromValue(value.GetRawText()).Parts : [];
+        if (parts.Any(part => part.File is not null || part.Link is not null))
+        {
+            return [.. Blocks, .. parts.Where(part => part.File is not null).Select(part => CreateText($"File reference: {part.Content}"))];
+        }
+
         List<JsonElement> blocks = [.. Blocks];
         var repeated = ContentBlocks.ToText(Blocks);
         var isExtendedByText = Blocks.Count > 0 && Text.StartsWith(repeated, StringComparison.Ordinal);

@@ -46,6 +46,8 @@ public sealed class FileTests : VirtualTimeTest
         var task = await _buyer.CallAsync(new RecursiveRun(ToJson(new { page = await UploadAsync(_buyer.Api, bytes) }), Plan: new(steps), Budget: 1m));
 
         Assert.Equal(bytes, await DownloadAsync(_buyer.Api, task.Output!.Value));
+        var list = ToJson(task.Files);
+        Assert.Equal(list.GetRawText(), (await RunAsync("echo", list)).Output?.GetRawText());
         Assert.Equal((1, 0), (CountFetches(_seller), CountFetches(_buyer)));
     }
 

@@ -32,6 +32,16 @@ const fromBlock = ({ type, text, uri, resource }) =>
   : type === 'resource_link' ? { link: uri }
   : { file: { mimeType: resource.mimeType, base64: resource.blob ?? toBase64(resource.text) } }
 
+/** Reads a value that consists of parts, and downloads its files. Returns undefined for plain text or data. */
+async function fromValue(value) {
+  const parts = value?.$parts?.map((part) => part.content) ?? [value].flat()
+  const read = async (part) =>
+    part.$file ? { file: { mimeType: part.mimeType, base64: toBase64(await part.bytes()) } }
+    : part.$link ? { link: part.$link }
+    : { [typeof part === 'string' ? 'text' : 'data']: part }
+  return parts.some((part) => part?.$file || part?.$link) ? Promise.all(parts.map(read)) : undefined
+}
+
 async function connectMcp({ url, token }) {
   const { Client, StreamableHTTPClientTransport } = load('agent-clients', '@modelcontextprotocol/client')
   const client = new Client({ name: 'matrix', version: '1' })
@@ -50,7 +60,7 @@ async function connectMcp({ url, token }) {
         const [, taskId, part] = /^Part \d+ of \d+\. .*?(?:"task_id": "(\w+)" and )?"part": (\d+)/.exec(block.text) ?? []
         const last = blocks.at(-1)
         if (part) next = taskId ? { name: 'status', arguments: { task_id: taskId, part: +part } } : { name, arguments: { ...args, part: +part } }
-        else if (/^(Cost: |File name: |The task (went to|is waiting))/.test(block.text)) notes.push(block.text)
+        else if (/^(Cost: |File (name|reference): |The task (went to|is waiting))/.test(block.text)) notes.push(block.text)
         else if (block.resource?.text && last?.resource?.uri === block.resource.uri) last.resource.text += block.resource.text
         else blocks.push(block)
       }
@@ -76,7 +86,7 @@ export const interfaces = {
       converse(async (params) => {
         const { ok, error, content, structured, blocks, leftOut } = await sdk.tool.invoke({ toolId, params, sessionId: session.id })
         if (!ok || leftOut) throw new Error(error ?? leftOut)
-        return merge([...(blocks.length > 0 ? blocks.map(fromBlock) : [{ text: content }]), { data: structured }])
+        return merge((await fromValue(structured)) ?? [...(blocks.length > 0 ? blocks.map(fromBlock) : [{ text: content }]), { data: structured }])
       }, message)
   },
 
@@ -85,10 +95,10 @@ export const interfaces = {
       const first = await sdk.recursive.run({ task: message, plan: { steps: [{ id: 'only', tool }] }, budget })
       const asked = first.status === 'input-required' ? { asked: first.questions[0].text } : {}
       if (asked.asked) await sdk.recursive.answer({ taskId: first.taskId, input: answer })
-      const { status, error, output, text, blocks } = await sdk.recursive.get({ taskId: first.taskId, wait: true })
+      const { status, error, output, text } = await sdk.recursive.get({ taskId: first.taskId, wait: true })
       if (status !== 'completed') throw new Error(`${status}: ${error}`)
       const isText = typeof output === 'string'
-      return { ...asked, ...merge([...(blocks.length > 0 ? blocks.map(fromBlock) : [{ text: isText ? output : text }]), isText ? {} : { data: output }]) }
+      return { ...asked, ...merge((await fromValue(output)) ?? (isText ? [{ text: output }] : [{ text }, { data: output }])) }
     }
   },
 
