@@ -76,6 +76,7 @@ internal static class StepRetryPolicy
     public static (TurnOutcome Outcome, string? Error) GetTurnOutcome(Reply<InvocationResult> reply, StepState step) =>
         reply switch
         {
+            { Refusal.Code: ErrorCodes.InvalidParams or ErrorCodes.TooLarge } => (TurnOutcome.Rejected, null),
             { Refusal: { } refusal } => (
                 ClassifyError(refusal.Code) == StepOutcome.Failed ? TurnOutcome.Failed : TurnOutcomes.OfRefusal(refusal.Code),
                 refusal.ToErrorText()
