@@ -114,7 +114,7 @@ internal sealed record PeerEvidence
         var unrated = Math.Max(0, Answers - outcomes.For - wrong);
         var right = Calls.Count - against - unrated;
         var offset = Math.Clamp(against - wrong, 0, unrated);
-return this with { Calls = new Tally(right > RoundingError ? right : 0, against - offset), Rejections = Math.Max(0, Rejections - unrated + offset) };
+        return this with { Calls = new Tally(right > RoundingError ? right : 0, against - offset), Rejections = Math.Max(0, Rejections - unrated + offset) };
     }
 
     /// <summary>Returns <see cref="Calls"/> without the calls whose judgement an audience must not learn of.</summary>
