@@ -9,6 +9,7 @@ using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -214,8 +215,12 @@ internal sealed partial class ChannelRpc(
         return after.IsRefused ? after.Refusal : ToStanding(after.Value);
     }
 
+    // A result's files may have been deleted, so such a result is refunded like one that is gone.
     private async ValueTask<bool> CanSendResultAsync(PayeeChannelView view, string requestId) =>
-        view.OnChain && !isCapped(view.PayerPeerId) && await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false) is not null;
+        view.OnChain
+        && !isCapped(view.PayerPeerId)
+        && await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false) is { } result
+        && !FileRef.MayContain(result.ContentIsStructured ? result.Content : result.Structured);
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be reported.
     private async Task<IMessage> PayAsync(VoucherPayment payment, PayerId caller, CancellationToken cancellationToken)

@@ -270,6 +270,24 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         }
     }
 
+    /// <summary>Returns a refusal while the outputs for strangers exceed their quota. They are counted only after their upload.</summary>
+    internal Refusal? ValidateStrangersQuota()
+    {
+        lock (_gate)
+        {
+            return _strangers.Bytes > MaxDisk / 2 ? MakeRoom(0, FileSource.StrangersResult) : null;
+        }
+    }
+
+    /// <summary>Keeps a file for a period, even if its space is needed.</summary>
+    internal void Keep(FileRef file, TimeSpan period)
+    {
+        lock (_gate)
+        {
+            _index.Write(index => index.Execute("UPDATE files SET used_ms = $1 WHERE hash = $0", file.Hash, Now + (long)period.TotalMilliseconds));
+        }
+    }
+
     internal Refusal? ValidateSize(long bytes) =>
         bytes <= MaxBytes ? null : new(ErrorCodes.TooLarge, $"The files exceed the receiving peer's limit of {MaxBytes} bytes. Send smaller files, or a link.");
 
@@ -358,7 +376,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
             return;
         }
 
-        index.Execute("UPDATE files SET used_ms = $1 WHERE hash = $0", hash, Now);
+        index.Execute("UPDATE files SET used_ms = max(used_ms, $1) WHERE hash = $0", hash, Now);
         index.Execute("INSERT OR REPLACE INTO holders SELECT hash, $1, $2 FROM files WHERE hash = $0", hash, holder.Value, Now);
         const string Oldest = $"SELECT holder FROM holders WHERE hash = $0 AND holder GLOB '{FileHolder.PeerPrefix}*' ORDER BY used_ms DESC LIMIT -1 OFFSET $1";
         index.Execute($"DELETE FROM holders WHERE hash = $0 AND holder IN ({Oldest})", hash, FileLimits.MaxPeersPerFile);

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Common;
@@ -111,8 +112,11 @@ public static class ContentBlocks
             return null;
         }
 
+        // Only the references in a structured result are checked, and an SDK would pass on one from a block with its own rights.
         using var document = StrictJson.Parse(json);
-        return document.RootElement.GetStringOrNull("type") is not null ? new ContentBlock { Json = json, Data = block.Data } : null;
+        return document.RootElement.GetStringOrNull("type") is not null && FileRef.FindAll(json).Count == 0
+            ? new ContentBlock { Json = json, Data = block.Data }
+            : null;
     }
 
     /// <summary>Returns whether the block contains only text. Such a block is redundant, because the tool result already includes the same text.</summary>

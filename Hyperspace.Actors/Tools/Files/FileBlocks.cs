@@ -61,12 +61,12 @@ public static class FileBlocks
             : result;
 
     /// <summary>Stores the files that a result embeds, and returns the whole result as one value in <see cref="InvocationResult.Structured"/>.</summary>
-    internal static async ValueTask<Reply<InvocationResult>> StoreAsync(FileStore store, InvocationResult result, FileHolder holder)
+    internal static async ValueTask<Reply<InvocationResult>> StoreAsync(FileStore store, InvocationResult result, FileHolder holder, FileSource source)
     {
         var parts = new List<MessagePart>();
         foreach (var block in result.Blocks)
         {
-            var part = await ToPartAsync(store, block, holder).ConfigureAwait(false);
+            var part = await ToPartAsync(store, block, holder, source).ConfigureAwait(false);
             if (part.IsRefused)
             {
                 return part.Refusal;
@@ -85,7 +85,7 @@ public static class FileBlocks
         return result with { Content = result.TruncationNote is null ? value : result.Content, Structured = value, Blocks = [] };
     }
 
-    private static async Task<Reply<MessagePart>> ToPartAsync(FileStore store, ContentBlock block, FileHolder holder)
+    private static async Task<Reply<MessagePart>> ToPartAsync(FileStore store, ContentBlock block, FileHolder holder, FileSource source)
     {
         using var document = StrictJson.Parse(block.Json);
         var root = document.RootElement;
@@ -102,7 +102,7 @@ public static class FileBlocks
         }
 
         using var content = new MemoryStream(inner.GetStringOrNull("text") is { } text ? Encoding.UTF8.GetBytes(text) : block.Data.ToByteArray());
-        var stored = await store.AddAsync(content, root.GetStringOrNull("name") ?? GetName(uri), mimeType, holder).ConfigureAwait(false);
+        var stored = await store.AddAsync(content, root.GetStringOrNull("name") ?? GetName(uri), mimeType, holder, source).ConfigureAwait(false);
         return stored.IsRefused ? stored.Refusal : MessagePart.FromFile(stored.Value);
     }
 

@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
@@ -60,6 +62,14 @@ internal sealed class LostCallRpc(Seller seller, PaidOutcomes outcomes)
         yield return frame;
     }
 
+    // The buyer fetches the files only when it recovers the result. A result whose files are gone is gone too.
+    private bool TryKeepFiles(ToolOutcome outcome, string caller)
+    {
+        var files = FileCalls.FindAll(outcome).ToList();
+        files.ForEach(file => seller.Files?.Keep(file, OutcomeLimits.Retention));
+        return files.TrueForAll(file => seller.Files?.Holds(FileHolder.Peer(caller), file) == true);
+    }
+
     private async Task<ChannelStanding> FindResultAsync(string caller, ChannelId channel, string requestId)
     {
         var reply = await seller.Channels.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channel, requestId)).ConfigureAwait(false);
@@ -75,7 +85,7 @@ internal sealed class LostCallRpc(Seller seller, PaidOutcomes outcomes)
 
         var outcome = view.RequestRefund is null ? await outcomes.FindResultAsync(view, requestId).ConfigureAwait(false) : null;
         var standing = ChannelRpc.ToStanding(view);
-        standing.RequestOutcome = outcome?.ToByteString() ?? ByteString.Empty;
+        standing.RequestOutcome = outcome is not null && TryKeepFiles(outcome, caller) ? outcome.ToByteString() : ByteString.Empty;
         standing.RequestClaimable = view.RequestClaimable && seller.Peer.Options.RefundsFailedCalls;
         return standing;
     }

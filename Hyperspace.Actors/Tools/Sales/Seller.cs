@@ -159,6 +159,11 @@ internal sealed class Seller(
             await Backends.RecordFailureAsync(tool, caller, refusal.Message).ConfigureAwait(false);
         }
 
+        if (runner.UsesFileStore && (order.Caller is null || IsStranger(order.Caller.ToString())))
+        {
+            refusal ??= Files?.ValidateStrangersQuota();
+        }
+
         return refusal ?? await Backends.AdmitAsync(tool, caller ?? order.Caller?.ToString()).ConfigureAwait(false);
     }
 

@@ -39,6 +39,7 @@ internal static class SoldFiles
             return run;
         }
 
+        using var pin = store.Pin(files);
         var (bytes, max) = (FileStore.Measure(files), order.MaxFileBytes ?? FileLimits.MaxInlineBytes);
         var refusal = order.Caller is null || seller.IsStranger(order.Caller.ToString()) ? store.ChargeStrangers(files) : null;
         if (bytes > max)

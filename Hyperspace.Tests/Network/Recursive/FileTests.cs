@@ -3,6 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -264,6 +266,31 @@ public sealed class FileTests : VirtualTimeTest
         Assert.True((await second.CallAsync(call)).Ok);
 
         async Task<TaskResult> SendAsync() => await RunAsync("echo", await UploadAsync(_buyer.Api, RandomNumberGenerator.GetBytes(600_000)));
+    }
+
+    [Fact]
+    public async Task Refunded_outputs_of_a_stranger_stop_at_the_quota_and_spare_a_kept_file()
+    {
+        await StartAsync(buyerDisk: Megabyte, sellerDisk: 4 * Megabyte);
+        var kept = Contracts.Tasks.FileRef.FindAll($"{(await RunAsync("make", ToJson(1000))).Output}")[0];
+        _seller.Get<FileStore>().Keep(kept, TimeSpan.FromDays(1));
+        for (var size = 800_000; size < 800_008; size++)
+        {
+            Assert.NotNull((await RunAsync("make", ToJson(size))).Error);
+        }
+
+        Assert.Equal(4, ListFiles(_seller).Length);
+        await Network.PassAsync(TimeSpan.FromMinutes(16));
+        Assert.Null((await RunAsync("make", ToJson(2000))).Error);
+        Assert.Contains(ListFiles(_seller), file => file.Name == kept.Hash);
+    }
+
+    [Fact]
+    public void Content_block_cannot_carry_a_file_reference()
+    {
+        var json = $$"""{"type":"text","text":"x","$file":"{{new string('a', 64)}}","size":1}""";
+        Assert.Null(ContentBlocks.Sanitize(new() { Json = json }));
+        Assert.Null(ContentBlocks.Read(Json(json)));
     }
 
     [Fact]
