@@ -278,6 +278,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             .AskAsync<ActorKeys.Tools, InvocationResult>(Observe(invoke, state.Begun.Id, step.Step.Id), timeout + GracePeriod)
             .ConfigureAwait(false);
         var (outcome, error) = StepRetryPolicy.GetTurnOutcome(reply, step);
+        if (
+            turn?.Provider is WorkerCandidate { Tool.IsTrusted: false }
+            && outcome == TurnOutcome.Served
+            && WorkerQuestion.Parse(reply.Value!.Structured) is not null
+        )
+        {
+            // A question is paid and instant, so a stranger that only asks would otherwise take most of a job.
+            outcome = TurnOutcome.Rejected;
+        }
+
         onEnded?.Invoke(outcome == TurnOutcome.Served);
         held?.End(outcome, error);
         return await messages.ReceiveAsync(state, step, worker, reply).ConfigureAwait(false);

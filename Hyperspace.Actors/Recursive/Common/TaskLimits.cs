@@ -21,6 +21,9 @@ internal static class TaskLimits
     /// <summary>The multiple of the usual price above which a worker gets a step only if the step's own budget covers it.</summary>
     public const int MaxPriceRatio = 4;
 
+    /// <summary>The multiple of the usual price above which an unrated stranger gets only <see cref="UnprovenShare"/>.</summary>
+    public const int MaxUnratedPriceRatio = 2;
+
     /// <summary>The multiple of its slowest siblings' duration after which a stranger's step gets a backup. It is higher while few have ended.</summary>
     public const int SlowStepRatio = 3;
 

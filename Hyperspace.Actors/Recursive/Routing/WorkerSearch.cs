@@ -259,6 +259,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     private List<QueueCandidate> Rank(List<DiscoveredTool> workers, List<DiscoveredTool> favorites)
     {
         var contenders = FindContenders(Prefer(workers, IsResponsive));
+        var maxUnratedPrice = Math.Max((decimal)(WorkerRanking.GetUsualPrice(contenders) ?? 0) * TaskLimits.MaxUnratedPriceRatio, _approvedPriceMicro!.Value);
+        contenders = Prefer(contenders, tool => GetPrice(tool) <= maxUnratedPrice || IsTrusted(tool) || GetRatings(tool).Count > 0);
         var untried = Prefer(contenders, IsUntried);
         var first = WorkerRanking.Choose(Prefer(untried, favorites.Contains), tool => Weigh(tool, countsErrors: true), random);
         var promising = workers.FindAll(tool => !contenders.Contains(tool) && IsPromising(tool));

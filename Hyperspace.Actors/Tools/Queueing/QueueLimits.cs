@@ -51,8 +51,8 @@ internal static class QueueLimits
     /// <summary>The time after which waiting work fails if all its providers keep failing.</summary>
     public static readonly TimeSpan OutageTimeout = TimeSpan.FromMinutes(3);
 
-    /// <summary>The time after a model's failure during which its requests go to other providers.</summary>
-    public static readonly TimeSpan ModelCooldown = TimeSpan.FromSeconds(30);
+    /// <summary>The time for which other providers go first after a model has failed, or a worker has kept rejecting its steps.</summary>
+    public static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(30);
 
     /// <summary>The time for which a worker that hangs, or keeps losing to a backup, gets work only if no healthy worker is present.</summary>
     public static readonly TimeSpan SlowWorkerCooldown = TimeSpan.FromMinutes(5);

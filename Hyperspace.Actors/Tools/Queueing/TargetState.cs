@@ -130,7 +130,7 @@ internal sealed class TargetState(SlotTarget target)
         Breaker.OnFailed(startedAt, now);
         Error = error;
         var cooldown = TimeSpan.FromTicks(Math.Min(CooldownToRunRatio * (now - startedAt).Ticks, QueueLimits.SlowWorkerCooldown.Ticks));
-        YieldsUntil = target.IsModel ? now + QueueLimits.ModelCooldown : Breaker.ProbeAt + cooldown;
+        YieldsUntil = error is null ? now + QueueLimits.Cooldown : Breaker.ProbeAt + cooldown;
     }
 
     /// <summary>Counts a step that timed out or lost to its backup. It counts twice, because it cost more time than an error.</summary>

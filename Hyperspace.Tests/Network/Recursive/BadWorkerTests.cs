@@ -143,6 +143,26 @@ public sealed class BadWorkerTests : VirtualTimeTest
         Assert.Equal(12, honest.Tasks.Count);
     }
 
+    [Theory]
+    [InlineData(false, 3)]
+    [InlineData(true, 8)]
+    public async Task Instant_stranger_that_is_expensive_or_only_asks_gets_little_of_a_job(bool asks, int maxSteps)
+    {
+        await StartAsync(2);
+        await ServeAsync(1);
+        var greedy = await ServeAsync(2, (_, task) => Task.FromResult<JsonNode?>(asks ? Ask(task) : "done"), asks ? Price : 3.9m * Price);
+        await RunAllAsync(30);
+        Assert.InRange(greedy.Tasks.Count, 1, maxSteps);
+
+        static JsonObject Ask(JsonNode task) =>
+            new()
+            {
+                ["state"] = "input-required",
+                ["taskId"] = (string?)task["taskId"],
+                ["question"] = "Why?",
+            };
+    }
+
     [Fact]
     public async Task Own_budget_approves_an_unusual_price()
     {
