@@ -13,7 +13,15 @@ namespace Hyperspace.Tests.CommandLine;
 public class TypedCliTests
 {
     // These read other formats than the API's: other programs' files and protocols, practice tasks and chains.json.
-    private static readonly string[] OtherFormats = ["Mcp.", "Practice.PracticeTask", "Practice.CaseFile", "Practice.AnswerKinds", "Commands.ChainSetup"];
+    private static readonly string[] OtherFormats =
+    [
+        "Mcp.",
+        "Practice.PracticeTask",
+        "Practice.CaseFile",
+        "Practice.AnswerKinds",
+        "Commands.ChainSetup",
+        "Common.TaskFolder",
+    ];
 
     private static readonly Type[] Requests = [.. typeof(NodeInfo).Assembly.GetTypes().Where(type => type.IsDefined(typeof(MethodAttribute)))];
 
@@ -60,6 +68,7 @@ public class TypedCliTests
             { GenericTypeArguments: [_, var record] } => Sample(record),
             _ when ApiRecord.IsRecordType(type) => new JsonObject(ApiRecord.For(type).Members.Select(m => KeyValuePair.Create(m.Name, Sample(m.Type)))),
             _ when type == typeof(string) || type == typeof(DateTimeOffset) => "2026-12-31T23:59:59.123Z",
+            _ when type == typeof(byte[]) => "AQID",
             _ when type == typeof(bool) => true,
             _ when type == typeof(double) || type == typeof(decimal) => 0.000001,
             _ => 7,
