@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Client.Api;
@@ -32,6 +33,11 @@ public sealed record StoredFile(
 public static class FileExtensions
 {
     private const int PieceBytes = 360 * 1024;
+    private const int MaxUploads = 16;
+    private const int MaxUploadAttempts = 3;
+
+    // The peer keeps only a few uploads open.
+    private static readonly ConditionalWeakTable<IHyperspaceApi, SemaphoreSlim> Uploads = [];
 
     /// <summary>Uploads the file at a path. The peer derives a missing media type from its name.</summary>
     public static async Task<StoredFile> UploadAsync(
@@ -54,7 +60,7 @@ public static class FileExtensions
         CancellationToken cancellationToken = default
     ) => api.UploadAsync(new MemoryStream(content), name, mimeType, cancellationToken);
 
-    /// <summary>Uploads the rest of a stream, and leaves the stream open.</summary>
+    /// <summary>Uploads the rest of a stream, and leaves the stream open. If the peer restarts, the upload of a seekable stream starts again.</summary>
     public static async Task<StoredFile> UploadAsync(
         this IHyperspaceApi api,
         Stream content,
@@ -63,12 +69,41 @@ public static class FileExtensions
         CancellationToken cancellationToken = default
     )
     {
+        var start = content.CanSeek ? content.Position : 0;
+        var slots = Uploads.GetValue(api, _ => new(MaxUploads));
+        for (var attempt = 1; ; attempt++)
+        {
+            await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                return await SendPiecesAsync(api, content, name, mimeType, cancellationToken).ConfigureAwait(false);
+            }
+            catch (HyperspaceException e) when (e.Code == "CONFLICT" && content.CanSeek && attempt < MaxUploadAttempts)
+            {
+                content.Position = start;
+            }
+            finally
+            {
+                slots.Release();
+            }
+        }
+    }
+
+    private static async Task<StoredFile> SendPiecesAsync(
+        IHyperspaceApi api,
+        Stream content,
+        string? name,
+        string? mimeType,
+        CancellationToken cancellationToken
+    )
+    {
         var id = Guid.NewGuid().ToString("N");
-        var buffer = new byte[PieceBytes];
+        using var rented = System.Buffers.MemoryPool<byte>.Shared.Rent(PieceBytes);
+        var buffer = rented.Memory[..PieceBytes];
         for (var offset = 0; ; offset += PieceBytes)
         {
             var length = await content.ReadAtLeastAsync(buffer, PieceBytes, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
-            var piece = new FilesWrite(buffer[..length], id, offset, Last: length < PieceBytes, name, mimeType);
+            var piece = new FilesWrite(buffer[..length].ToArray(), id, offset, Last: length < PieceBytes, name, mimeType);
             if ((await api.CallAsync(piece, cancellationToken).ConfigureAwait(false)).File is { } file)
             {
                 return StoredFile.From(file);

@@ -17,7 +17,7 @@ internal sealed class CallKeys
     {
         lock (_gate)
         {
-            Add(_unclaimed, new(PreparedCall.NewCallKey(), Count++, execution));
+            Add(_unclaimed, new(Transport.PreparedCall.NewCallKey(), Count++, execution));
             return _unclaimed[^1].Key;
         }
     }

@@ -38,7 +38,9 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         using var timeout = new CancellationTokenSource(RequestTimeout, options.Time);
         try
         {
-            return await api.CallAsync(request, timeout.Token).ConfigureAwait(false);
+            // The outbox bridges an outage.
+            var call = api is HyperspaceClient client ? client.CallBrieflyAsync(request, timeout.Token) : api.CallAsync(request, timeout.Token);
+            return await call.ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {
@@ -147,7 +149,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
         {
             await Task.Run(work).ConfigureAwait(false);
         }
-        catch (HyperspaceException e) when (e.Code is null or "TIMEOUT" or "NO_PEER")
+        catch (HyperspaceException e) when (e.Code is null or "TIMEOUT" or HyperspaceException.NoPeer or HyperspaceException.ConnectionLost)
         {
             // One outage gives one warning, whichever request meets it first.
             ReportDelay(e.Message);

@@ -30,7 +30,7 @@ namespace Hyperspace.Client.Api;
 /// again.
 /// </param>
 /// <param name="Owner">The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token.</param>
-[Method("memory.store", Allow.Agent, ResultText.Trusted)]
+[Method("memory.store", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MemoryStore(
     [MaxLength(1024 * 1024)] JsonElement Content,
     [MaxLength(128)] string? SessionId = null,

@@ -197,7 +197,7 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 /// arrives as a new task whose replyTo is that ID.
 /// </param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
-[Method("recursive.complete", Allow.Provider, ResultText.Trusted)]
+[Method("recursive.complete", Allow.Provider, ResultText.Trusted), Repeatable]
 public sealed record RecursiveComplete(
     [MaxLength(64)] string TaskId,
     [MaxLength(4_194_304)] JsonElement Output,
@@ -209,7 +209,7 @@ public sealed record RecursiveComplete(
 /// <param name="Error">The reason for the failure. The task's caller receives this text.</param>
 /// <param name="Rejected">Whether the task's input is at fault. The caller then does not try the step again.</param>
 /// <param name="Exception">The unexpected exception that ended the handler, if any.</param>
-[Method("recursive.fail", Allow.Provider, ResultText.Trusted)]
+[Method("recursive.fail", Allow.Provider, ResultText.Trusted), Repeatable]
 public sealed record RecursiveFail([MaxLength(64)] string TaskId, [MaxLength(2_048)] string Error, bool Rejected = false, HandlerFault? Exception = null)
     : IRequest<NotedTask>;
 

@@ -22,7 +22,7 @@ public sealed record StateBegin(
 /// <summary>A spending limit. Every method accepts a plain amount in its place, so "budget": 5 is the same as "budget": {"max": 5}.</summary>
 /// <param name="Max">The maximum total amount to spend.</param>
 /// <param name="Currency">The currency of the amount. Defaults to the currency of the request's session or channel, or else to USDC.</param>
-[TakesBack(typeof(Budget))]
+[TakesBack(typeof(Budget)), System.ComponentModel.TypeConverter(typeof(BudgetTextConverter))]
 public sealed record BudgetTerms(decimal Max, [CurrencyCode] string? Currency = null)
 {
     /// <summary>Converts an amount to a budget in the default currency.</summary>

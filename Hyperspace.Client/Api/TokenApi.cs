@@ -16,6 +16,7 @@ namespace Hyperspace.Client.Api;
 /// A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all.
 /// provider:ID grants a file or another object at the model provider.
 /// </param>
+/// <param name="Remote">Whether the token also works from another machine. The scopes "remote" and "review" always do.</param>
 [Method("token.create", Allow.Owner, ResultText.Trusted)]
 public sealed record TokenCreate(
     [MaxLength(64)] string Name,
@@ -24,7 +25,8 @@ public sealed record TokenCreate(
     [MaxLength(64)] string? Audience = null,
     decimal? Limit = null,
     [MaxLength(32), MaxItemLength(64)] IReadOnlyList<string>? TaskTypes = null,
-    [MaxLength(512), MaxItemLength(256)] IReadOnlyList<string>? Tools = null
+    [MaxLength(512), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
+    bool Remote = false
 ) : IRequest<CreatedToken>;
 
 /// <summary>Lists the valid tokens and dashboard sessions, without their secrets.</summary>
@@ -61,6 +63,7 @@ public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenIn
 /// <param name="Tools">The tools that were named for the token, or null.</param>
 /// <param name="Warnings">After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null.</param>
 /// <param name="Lessons">After revoking a review link, the IDs of the remaining lessons that it wrote or taught. Otherwise null.</param>
+/// <param name="Remote">Whether the token works from another machine.</param>
 public sealed record TokenInfo(
     string Name,
     string Scope,
@@ -72,7 +75,8 @@ public sealed record TokenInfo(
     IReadOnlyList<string>? TaskTypes = null,
     IReadOnlyList<string>? Tools = null,
     IReadOnlyList<string>? Warnings = null,
-    IReadOnlyList<string>? Lessons = null
+    IReadOnlyList<string>? Lessons = null,
+    bool Remote = false
 );
 
 /// <summary>A new token.</summary>

@@ -61,8 +61,8 @@ public sealed record ToolProvider(
 
 /// <summary>
 /// Offers a tool that the caller serves while this connection is open. Each call arrives as a tool.request notification. Answer it with tool.respond.
-/// Connections that serve the same name share its calls. If a connection drops, its calls fail and are refunded. The offer ends a minute after its last
-/// connection.
+/// Connections that serve the same name share its calls. If a connection drops and is not resumed within five seconds, its calls fail and are refunded.
+/// The offer ends a minute after its last connection.
 /// </summary>
 /// <param name="Name">The tool name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens. The prefix "task." is reserved for workers.</param>
 /// <param name="Description">A description of the tool, written for agents.</param>
@@ -75,6 +75,8 @@ public sealed record ToolProvider(
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 /// <param name="Capabilities">Lowercase tags for discovery.</param>
+/// <param name="Resumes">The connectionId of your lost connection, whose calls move to this one. The SDKs set it.</param>
+/// <param name="Running">The IDs of the unanswered calls that you received. The lost connection's other calls are delivered again.</param>
 [Method("tool.serve", Allow.Provider, ResultText.HasOrigin), Repeatable]
 public sealed record ToolServe(
     [MaxLength(128)] string Name,
@@ -84,7 +86,9 @@ public sealed record ToolServe(
     [CurrencyCode] string Currency = "USDC",
     [Range(1, 100)] int AtOnce = 100,
     [MaxLength(64)] string? Audience = null,
-    [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null
+    [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Capabilities = null,
+    [MaxLength(64)] string? Resumes = null,
+    [MaxLength(1024), MaxItemLength(64)] IReadOnlyList<string>? Running = null
 ) : IRequest<ToolOffer>;
 
 /// <summary>
@@ -114,7 +118,7 @@ public sealed record DrainedConnection(int Unfinished);
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
 /// <param name="Rejected">Whether the error is the fault of the request, such as an unknown order number, and no failure of the tool.</param>
 /// <param name="Exception">The unexpected exception that ended the function, if any.</param>
-[Method("tool.respond", Allow.Provider, ResultText.Trusted)]
+[Method("tool.respond", Allow.Provider, ResultText.Trusted), Repeatable]
 public sealed record ToolRespond(
     [MaxLength(64)] string CallId,
     [MaxLength(4_194_304)] JsonElement? Output = null,

@@ -40,6 +40,9 @@ internal enum FrameKind : byte
 
     /// <summary>From the peer: the JSON-RPC response of a call that stays open for the notifications of its subscription.</summary>
     Subscribed = 12,
+
+    /// <summary>From the peer: the call was not started, because its key has too many calls in flight.</summary>
+    Busy = 13,
 }
 
 /// <summary>

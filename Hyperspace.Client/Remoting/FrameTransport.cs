@@ -18,7 +18,7 @@ internal static class FrameTransport
     public const string ActorName = "peer";
 
     /// <summary>The maximum size of a frame's body, in bytes.</summary>
-    public const int MaxBodyBytes = 4 * 1024 * 1024;
+    public const int MaxBodyBytes = Transport.PreparedCall.MaxBytes;
 
     /// <summary>The maximum number of one client's calls in flight.</summary>
     public const int MaxCalls = 4096;

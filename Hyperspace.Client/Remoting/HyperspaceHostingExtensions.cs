@@ -1,15 +1,46 @@
-using System.Security.Cryptography.X509Certificates;
 using Akka;
 using Akka.Actor;
-using Akka.Event;
+using Akka.DependencyInjection;
 using Akka.Hosting;
 
 namespace Hyperspace.Client.Remoting;
 
-/// <summary>Adds a Hyperspace peer to an Akka.Hosting application.</summary>
+/// <summary>Connects a client over Akka.Remote, and adds a peer to an Akka.Hosting application.</summary>
 public static class HyperspaceHostingExtensions
 {
-    private static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromMinutes(1);
+    private const string DrainPhase = "hyperspace-drain";
+
+    // Akka allows its own phases five seconds. Each offer enforces its DrainTimeout, which is at most ten minutes.
+    private const string Phases = $$"""
+        akka.coordinated-shutdown.phases {
+          {{DrainPhase}} { depends-on = [service-unbind], timeout = 11m }
+          service-stop.depends-on = [service-requests-done, {{DrainPhase}}]
+        }
+        """;
+
+    /// <summary>Makes a client use Akka.Remote instead of HTTP. It follows the leader of a cluster, and needs no actor system of yours.</summary>
+    /// <param name="options">The client's options.</param>
+    /// <param name="addresses">The address of each of the peer's processes: HOST:PORT or the Akka address, as <c>hyperspace status</c> shows it.</param>
+    /// <param name="key">The content of the file that <c>hyperspace akka allow</c> creates. Defaults to the Token option.</param>
+    /// <exception cref="ArgumentException">An address or the key is invalid, or there is no address.</exception>
+    public static HyperspaceClientOptions UseAkkaRemote(this HyperspaceClientOptions options, IEnumerable<string> addresses, string? key = null)
+    {
+        var settings = new ConnectionSettings([.. addresses.Select(ParseAddress)], ClientKey.Parse(key ?? options.Token ?? ""));
+        if (settings.Addresses.Count == 0)
+        {
+            throw new ArgumentException("No address was given. Pass the 'akka' address that 'hyperspace status' shows.", nameof(addresses));
+        }
+
+        options.CreateTransport = log => new AkkaTransport(settings, log);
+        return options;
+    }
+
+    /// <summary>Registers the <see cref="HyperspacePeer"/> actor for the client of <c>AddHyperspace</c>, whichever transport that has.</summary>
+    public static AkkaConfigurationBuilder WithHyperspace(this AkkaConfigurationBuilder builder) =>
+        Register(builder, system =>
+            DependencyResolver.For(system).Resolver.GetService<HyperspaceClient>()
+            ?? throw new InvalidOperationException("No client is registered. Call services.AddHyperspace(), or pass the peer's addresses and a key.")
+        );
 
     /// <summary>
     /// Registers the <see cref="HyperspacePeer"/> actor, which connects on first use and follows the peer's leader. The connection has its own actor system, so
@@ -27,50 +58,37 @@ public static class HyperspaceHostingExtensions
         TimeSpan? connectTimeout = null
     )
     {
-        var settings = new ConnectionSettings([.. addresses.Select(ParseAddress)], ClientKey.Parse(key), connectTimeout ?? DefaultConnectTimeout);
-        if (settings.Addresses.Count == 0)
+        var options = new HyperspaceClientOptions { ConnectTimeout = connectTimeout }.UseAkkaRemote(addresses, key);
+        return Register(builder, system =>
         {
-            throw new ArgumentException("No address was given. Pass the 'akka' address that 'hyperspace status' shows.", nameof(addresses));
-        }
-
-        return builder.WithActors((system, registry) => registry.Register<HyperspacePeer>(Start(system, settings)));
+            var client = new HyperspaceClient(options, DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
+            OnShutdown(system, CoordinatedShutdown.PhaseBeforeActorSystemTerminate, () => client.DisposeAsync().AsTask());
+            return client;
+        });
     }
 
-    private static IActorRef Start(ActorSystem application, ConnectionSettings settings)
-    {
-        var log = Logging.GetLogger(application, typeof(HyperspacePeer));
+    private static AkkaConfigurationBuilder Register(AkkaConfigurationBuilder builder, Func<ActorSystem, HyperspaceClient> getClient) =>
+        builder
+            .AddHocon(Phases, HoconAddMode.Prepend)
+            .WithActors(
+                (system, registry) =>
+                {
+                    var client = getClient(system);
+                    OnShutdown(system, DrainPhase, client.DrainAsync);
+                    var peer = system.ActorOf(Props.Create(() => new HyperspacePeer(client)), "hyperspace");
+                    HyperspacePeer.Bind(peer, new(system, client));
+                    registry.Register<HyperspacePeer>(peer);
+                }
+            );
 
-        // Responses use the outgoing connection, so the listener stays on loopback. The random name keeps other clients from claiming this address.
-        var certificate = settings.Key.CreateCertificate();
-        var transport = FrameTransport.Start($"client-{Guid.NewGuid():N}", "127.0.0.1", 0, certificate, IsPeer);
+    private static void OnShutdown(ActorSystem system, string phase, Func<Task> run) =>
         CoordinatedShutdown
-            .Get(application)
-            .AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "hyperspace-disconnect", async () =>
+            .Get(system)
+            .AddTask(phase, "hyperspace", async () =>
             {
-                await transport.Terminate().ConfigureAwait(false);
-                certificate.Dispose();
+                await run().ConfigureAwait(false);
                 return Done.Instance;
             });
-        var connection = transport.ActorOf(Props.Create(() => new ConnectionActor(settings, log)), FrameTransport.ActorName);
-        var peer = application.ActorOf(Props.Create(() => new HyperspacePeer(connection)), "hyperspace");
-        var shutdown = CoordinatedShutdown.Get(application);
-        var drain = new OfferActor.Drain(shutdown.Timeout(CoordinatedShutdown.PhaseServiceRequestsDone));
-#pragma warning disable RS0030 // Without a timeout, Ask reads no clock.
-        shutdown.AddTask(CoordinatedShutdown.PhaseServiceRequestsDone, "hyperspace-drain", () => peer.Ask<Done>(drain, Timeout.InfiniteTimeSpan));
-#pragma warning restore RS0030
-        return peer;
-
-        bool IsPeer(X509Certificate2 presented)
-        {
-            var isPeer = settings.Key.IsPeer(presented);
-            if (!isPeer)
-            {
-                log.Error("The peer's certificate does not match the key. Check the address, restore the peer's akka.pfx, or create a new key.");
-            }
-
-            return isPeer;
-        }
-    }
 
     private static Address ParseAddress(string address)
     {

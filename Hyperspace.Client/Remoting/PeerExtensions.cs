@@ -3,16 +3,16 @@ using Akka.Actor;
 using Akka.Streams.Dsl;
 using Akka.Util;
 using Hyperspace.Client.Api;
+using Hyperspace.Client.Serving;
 
 namespace Hyperspace.Client.Remoting;
 
 /// <summary>Typed requests, offers and Akka.Streams sources for this node's <see cref="HyperspacePeer"/> actor.</summary>
 public static class PeerExtensions
 {
-    private const int LessonWaitMs = 30_000;
-
-    /// <summary>Returns the <see cref="HyperspacePeer"/> actor as an API client, for example for <see cref="FileExtensions"/>.</summary>
-    public static IHyperspaceApi AsApi(this IActorRef peer) => new ActorApi(peer);
+    /// <summary>Returns the client behind this node's <see cref="HyperspacePeer"/> actor, for files, typed tasks and the middleware.</summary>
+    /// <exception cref="ArgumentException">The actor is another one.</exception>
+    public static HyperspaceClient AsClient(this IActorRef peer) => GetBinding(peer).Client;
 
     /// <summary>Sends a request and returns its result. It waits for as long as the leader is responsive.</summary>
     /// <typeparam name="TResult">The result type of the request.</typeparam>
@@ -20,21 +20,13 @@ public static class PeerExtensions
     /// <param name="request">A request record of the API.</param>
     /// <param name="cancellationToken">Stops and refunds a tool call. Any other request may still take effect.</param>
     /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable, or the outcome is unknown.</exception>
-    public static async Task<TResult> CallAsync<TResult>(this IActorRef peer, IRequest<TResult> request, CancellationToken cancellationToken = default)
+    public static Task<TResult> CallAsync<TResult>(this IActorRef peer, IRequest<TResult> request, CancellationToken cancellationToken = default)
     {
-        // A cancellation names its call by the key.
-        var sent = request is ToolInvoke { IdempotencyKey: null } unkeyed ? unkeyed with { IdempotencyKey = PreparedCall.NewCallKey() } : (object)request;
-        try
-        {
+        // A test probe has no client.
 #pragma warning disable RS0030 // Without a timeout, Ask reads no clock.
-            return await peer.Ask<TResult>(sent, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+        return HyperspacePeer.FindBinding(peer)?.Client.CallAsync(request, cancellationToken)
+            ?? peer.Ask<TResult>(request, Timeout.InfiniteTimeSpan, cancellationToken);
 #pragma warning restore RS0030
-        }
-        catch (OperationCanceledException) when (sent is ToolInvoke call && cancellationToken.IsCancellationRequested)
-        {
-            peer.Tell(new ToolCancel(call.SessionId, call.IdempotencyKey!), ActorRefs.Nobody);
-            throw;
-        }
     }
 
     /// <summary>
@@ -52,111 +44,141 @@ public static class PeerExtensions
     /// <param name="description">A description of the tool, written for agents.</param>
     /// <param name="price">The price per call in USDC, or null for a free tool.</param>
     /// <param name="audience">The peers that can call the tool: "public", "private" or a circle's name (default: your circle, or private).</param>
+    /// <param name="atOnce">The maximum number of concurrent calls, from 1 to 100. Further calls wait.</param>
     /// <exception cref="ArgumentException">The message type is not written as a JSON object.</exception>
     /// <exception cref="HyperspaceException">The peer rejected the offer or is unreachable.</exception>
-    public static Task<ActorOffer> OfferAsync<TMessage>(
+    public static Task<OfferHandle> OfferAsync<TMessage>(
         this IActorRef peer,
         IActorRef actor,
         string name,
         string description,
         decimal? price = null,
-        string? audience = null
-    ) =>
-        StartAsync(
-            peer,
-            new(actor, new ToolServe(name, description, FunctionJson.CreateSchema(typeof(TMessage)), price, Audience: audience), typeof(TMessage))
-        );
+        string? audience = null,
+        int atOnce = 100
+    )
+    {
+        var terms = new ToolServe(name, description, FunctionJson.CreateSchema(typeof(TMessage)), price, AtOnce: atOnce, Audience: audience);
+        return StartAsync(peer, actor, name, terms, work => FunctionJson.ReadInput(work.Call!.Params, typeof(TMessage)));
+    }
 
     /// <summary>Makes an actor a worker for a task type. The offer lasts as long as that of <see cref="OfferAsync"/>.</summary>
     /// <remarks>
     /// Each task is one <see cref="AssignedTask"/>. Reply as to a tool call. Before that, you can send the sender any number of
-    /// <see cref="RecursiveProgress"/> messages. After a lost connection, the sender terminates, and an unfinished task may arrive again with the same ID.
+    /// <see cref="RecursiveProgress"/> messages. A running task continues while the peer restarts.
     /// </remarks>
     /// <param name="peer">This node's <see cref="HyperspacePeer"/> actor.</param>
     /// <param name="actor">The actor, router or shard region that serves the tasks.</param>
     /// <param name="terms">The task type, with its price, concurrency and audience.</param>
     /// <exception cref="HyperspaceException">The peer rejected the offer or is unreachable.</exception>
-    public static Task<ActorOffer> ServeAsync(this IActorRef peer, IActorRef actor, RecursiveServe terms) =>
-        StartAsync(peer, new(actor, terms, typeof(AssignedTask)));
+    public static Task<OfferHandle> ServeAsync(this IActorRef peer, IActorRef actor, RecursiveServe terms) =>
+        StartAsync(peer, actor, terms.TaskType, terms, work => work.Task!.Assignment);
 
     /// <summary>
     /// Streams the messages of a gossip topic. Delivery is best effort: the peer queues 1,024 messages for a slow consumer, and drops later ones. The source
     /// continues after a failover, without the messages that were published during it.
     /// </summary>
     public static Source<GossipMessage, NotUsed> WatchTopic(this IActorRef peer, string topic) =>
-        Open(peer, new GossipSubscribe(topic)).Where(item => !item.IsResult).Select(item => item.Read<GossipMessage>());
+        ToSource(stop => peer.AsClient().WatchTopicAsync(topic, stop));
 
     /// <summary>
     /// Streams a tool's tokens. Each materialization is one paid call. Backpressure pauses the tool and its payments, and cancellation ends them. The source
     /// fails if the tool fails, the leader is lost, or the peer's buffer stays full for 30 seconds.
     /// </summary>
-    public static Source<ToolTokens, NotUsed> StreamTokens(this IActorRef peer, ToolStream request) => Open(peer, request).SelectMany(item => ReadTokens(item));
+    public static Source<ToolTokens, NotUsed> StreamTokens(this IActorRef peer, ToolStream request) =>
+        ToSource(stop => peer.AsClient().StreamTokensAsync(request, stop));
 
     /// <summary>
     /// Streams snapshots of a task until it ends or needs input. A slow consumer skips snapshots, but never the last one. The source continues after a
     /// failover. Cancellation leaves the task running: to stop the task, send <see cref="RecursiveCancel"/>.
     /// </summary>
-    public static Source<TaskResult, NotUsed> WatchTask(this IActorRef peer, string taskId) =>
-        Open(peer, new RecursiveGet(taskId, Wait: true)).Select(item => item.IsResult ? item.Read<TaskResult>() : item.Read<TaskProgress>().Task);
+    public static Source<TaskResult, NotUsed> WatchTask(this IActorRef peer, string taskId) => ToSource(stop => peer.AsClient().WatchTaskAsync(taskId, stop));
 
     /// <summary>Streams each new lesson once, whether it was written on the peer or arrived by gossip. The source continues after a failover.</summary>
     /// <param name="peer">The <see cref="HyperspacePeer"/> actor.</param>
     /// <param name="since">The earliest creation time, by the author's clock.</param>
     /// <param name="taskType">The task type, or null for all.</param>
     public static Source<Lesson, NotUsed> WatchLessons(this IActorRef peer, DateTimeOffset since, string? taskType = null) =>
-        Source
-            .UnfoldAsync(new LessonCursor(since, []), async cursor =>
-            {
-                var poll = new LessonsPoll(cursor.Since, [.. cursor.Known.Select(known => known.Id)], taskType, LessonWaitMs);
-                var lessons = await peer.CallAsync(poll).ConfigureAwait(false);
-                return Option<(LessonCursor, IReadOnlyList<Lesson>)>.Create((cursor.After(lessons), lessons));
-            })
-            .SelectError(error => error is AggregateException { InnerException: { } cause } ? cause : error)
-            .SelectMany(lessons => lessons);
+        ToSource(stop => peer.AsClient().WatchLessonsAsync(since, taskType, stop));
 
-    private static Source<StreamCall.Item, NotUsed> Open(IActorRef peer, IRequest request) =>
+    private static HyperspacePeer.Binding GetBinding(IActorRef peer) =>
+        HyperspacePeer.FindBinding(peer)
+        ?? throw new ArgumentException($"{peer.Path} is not this node's peer. Use registry.Get<HyperspacePeer>().", nameof(peer));
+
+    private static Source<T, NotUsed> ToSource<T>(Func<CancellationToken, IAsyncEnumerable<T>> open) =>
         Source.UnfoldResourceAsync(
-            () => Task.FromResult(new StreamCall(request, peer)),
-            async call => await call.ReadAsync().ConfigureAwait(false) is { } item ? Option<StreamCall.Item>.Create(item) : Option<StreamCall.Item>.None,
-            call =>
+            () => Task.FromResult(new Reader<T>(open)),
+            reader => reader.ReadAsync(),
+            async reader =>
             {
-                call.Cancel();
-                return Task.FromResult(Done.Instance);
+                await reader.DisposeAsync().ConfigureAwait(false);
+                return Done.Instance;
             }
         );
 
-    private static ToolTokens[] ReadTokens(StreamCall.Item item)
+    private static async Task<OfferHandle> StartAsync(
+        IActorRef peer,
+        IActorRef actor,
+        string name,
+        Api.IRequest terms,
+        Func<AssignedWork, object> createMessage
+    )
     {
-        if (!item.IsResult)
+        var (system, client) = GetBinding(peer);
+        var service = new OfferedService(name, terms, (work, canceled) => AskAsync(system, actor, createMessage(work), work, canceled));
+        var offer = await client.StartOfferAsync(service, CancellationToken.None).ConfigureAwait(false);
+        _ = EndWithActorAsync(offer, actor);
+        return offer;
+    }
+
+    /// <summary>Sends a message to an actor, and returns its reply.</summary>
+    private static async Task<HandlerOutput> AskAsync(
+        ActorSystem system,
+        IActorRef actor,
+        object message,
+        AssignedWork work,
+        CancellationToken cancellationToken
+    )
+    {
+        var reply = new TaskCompletionSource<HandlerOutput>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var sender = system.ActorOf(Props.Create<ReplyActor>(reply, work));
+        try
         {
-            return [item.Read<ToolTokens>()];
+            actor.Tell(message, sender);
+            return await reply.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            system.Stop(sender);
+        }
+    }
+
+    private static async Task EndWithActorAsync(OfferHandle offer, IActorRef actor)
+    {
+        using var ended = new CancellationTokenSource();
+        await Task.WhenAny(offer.Completion, actor.WatchAsync(ended.Token)).ConfigureAwait(false);
+        await ended.CancelAsync().ConfigureAwait(false);
+        await offer.CloseAsync(TimeSpan.Zero).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads a sequence for a source, which can be canceled during a read. An enumerator cannot be disposed then.</summary>
+    private sealed class Reader<T>(Func<CancellationToken, IAsyncEnumerable<T>> open) : IAsyncDisposable
+    {
+        private readonly CancellationTokenSource _stop = new();
+        private IAsyncEnumerator<T>? _items;
+        private Task<bool> _reading = Task.FromResult(false);
+
+        public async Task<Option<T>> ReadAsync()
+        {
+            _items ??= open(_stop.Token).GetAsyncEnumerator();
+            _reading = _items.MoveNextAsync().AsTask();
+            return await _reading.ConfigureAwait(false) ? Option<T>.Create(_items.Current) : Option<T>.None;
         }
 
-        var result = item.Read<StreamResult>();
-        return result.Ok ? [] : throw new HyperspaceException($"{result.Error} The stream cost {result.Cost}.", "TOOL_FAILED");
-    }
-
-    private static Task<ActorOffer> StartAsync(IActorRef peer, OfferActor.Start start)
-    {
-        peer.Tell(start, ActorRefs.NoSender);
-        return start.Started.Task;
-    }
-
-    /// <summary>Gossip delivers lessons out of order, so the cursor lists the newest IDs, and advances its time only to bound that list.</summary>
-    private sealed record LessonCursor(DateTimeOffset Since, List<(string Id, DateTimeOffset CreatedAt)> Known)
-    {
-        public LessonCursor After(IEnumerable<Lesson> lessons)
+        public async ValueTask DisposeAsync()
         {
-            var known = Known.Concat(lessons.Select(lesson => (lesson.Id, lesson.CreatedAt))).OrderByDescending(lesson => lesson.CreatedAt).ToList();
-            return known.Count <= LessonsPoll.MaxKnown
-                ? new(Since, known)
-                : new(known[LessonsPoll.MaxKnown].CreatedAt.AddMilliseconds(1), known[..LessonsPoll.MaxKnown]);
+            await _stop.CancelAsync().ConfigureAwait(false);
+            await ((Task)_reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await (_items?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
         }
-    }
-
-    private sealed class ActorApi(IActorRef peer) : IHyperspaceApi
-    {
-        public Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default) =>
-            peer.CallAsync(request, cancellationToken);
     }
 }

@@ -15,13 +15,6 @@ public sealed record PeerResponse<TResult>(object CorrelationId, TResult Result)
 
 /// <summary>The failure of a <see cref="PeerRequest"/>.</summary>
 /// <param name="CorrelationId">The request's correlation ID.</param>
-/// <param name="Code">A stable error code from docs/api.md, or <see cref="OutcomeUnknown"/>.</param>
+/// <param name="Code">A stable error code from docs/api.md, or a constant of <see cref="HyperspaceException"/>.</param>
 /// <param name="Message">The cause and its remedy.</param>
-public sealed record PeerFailure(object CorrelationId, string Code, string Message)
-{
-    /// <summary>The code of a request that may have taken effect, but whose response was lost.</summary>
-    public const string OutcomeUnknown = "OUTCOME_UNKNOWN";
-
-    /// <summary>The code of a request that was not sent, because no leader accepted a connection. The peer also uses it for an unreachable seller.</summary>
-    public const string Unreachable = "PEER_UNREACHABLE";
-}
+public sealed record PeerFailure(object CorrelationId, string Code, string Message);

@@ -35,6 +35,12 @@ public static class WorkerCommands
 
         /// <summary>The ID by which <see cref="Drain"/> names this registration.</summary>
         public string ConnectionId { get; init; } = Guid.NewGuid().ToString("N");
+
+        /// <summary>The <see cref="ConnectionId"/> of the program's lost registration, whose calls move to this one, or null.</summary>
+        public string? Resumes { get; init; }
+
+        /// <summary>The IDs of the unanswered calls that the program has received.</summary>
+        public IReadOnlyList<string> Running { get; init; } = [];
     }
 
     /// <summary>

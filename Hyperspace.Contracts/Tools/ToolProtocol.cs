@@ -352,6 +352,9 @@ public static class ToolCommands
         /// <summary>The conditions in which the call waits, unpaid, instead of failing.</summary>
         public CallWaiting Waiting { get; init; }
 
+        /// <summary>Whether the caller cannot read stored files, so that a seller must refund a result whose files are too large to embed.</summary>
+        public bool NeedsInlineFiles { get; init; }
+
         /// <summary>The folder that local tools may read during this call, or null to use the folders that are configured for the peer.</summary>
         public string? Folder { get; init; }
 

@@ -11,6 +11,14 @@ internal sealed class GracefulStop(IServiceProvider services, IHostApplicationLi
     /// <summary>The time for which a stopping peer lets model requests finish.</summary>
     private static readonly TimeSpan ModelGracePeriod = TimeSpan.FromMinutes(1);
 
+    private static readonly TimeSpan CallGracePeriod = TimeSpan.FromSeconds(10);
+
+    /// <summary>Whether the stop has begun.</summary>
+    public bool HasBegun { get; private set; }
+
+    /// <summary>The tool calls of the peer's clients. A seller stops a call whose buyer disconnects.</summary>
+    public InFlightCalls ToolCalls { get; } = new();
+
     /// <summary>The requests to the model API, which end last, because a tool or a worker may still need a model.</summary>
     public InFlightCalls ModelRequests { get; } = new();
 
@@ -19,10 +27,11 @@ internal sealed class GracefulStop(IServiceProvider services, IHostApplicationLi
 
     private async Task RunAsync()
     {
+        HasBegun = true;
         try
         {
             await ToolDraining.DrainAsync(services);
-            await ModelRequests.StopAsync(ModelGracePeriod, time);
+            await Task.WhenAll(ToolCalls.StopAsync(CallGracePeriod, time), ModelRequests.StopAsync(ModelGracePeriod, time));
         }
         finally
         {

@@ -99,7 +99,7 @@ internal static class ApiServer
         Results.Json(status, ApiJson.Options, "application/json", statusCode: (int)(isHealthy ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable));
 
     /// <summary>Serves a JSON-RPC request of the current caller.</summary>
-    public static Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping) =>
+    private static Task ServePostAsync(HttpContext context, JsonRpcDispatcher dispatcher, CancellationToken stopping) =>
         ReadCallAsync(context, call => DispatchAsync(context, dispatcher, call, stopping));
 
     /// <summary>Reads a JSON-RPC request and passes it on, or responds with an error.</summary>

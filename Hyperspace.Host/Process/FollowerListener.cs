@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
-using System.Text.Json;
 using Akka.Hosting;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Followers;
@@ -87,27 +86,6 @@ internal sealed class FollowerListener : IDisposable
         return ApiServer.WriteErrorAsync(context, HttpStatusCode.ServiceUnavailable, "The peer's leader did not respond. Retry in a few seconds.");
     }
 
-    private static string? FindString(ReadOnlySpan<byte> call, ReadOnlySpan<byte> name, int depth)
-    {
-        var reader = new Utf8JsonReader(call);
-        try
-        {
-            while (reader.Read())
-            {
-                if (reader.TokenType == JsonTokenType.PropertyName && reader.CurrentDepth == depth && reader.ValueTextEquals(name) && reader.Read())
-                {
-                    return reader.GetString();
-                }
-            }
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            // The leader describes the error.
-        }
-
-        return null;
-    }
-
     private async Task AdmitAsync(HttpContext context, RemoteLimiter limiter, Func<AgentPass, Task> serve)
     {
         if (RemoteListener.GetSecret(context.Request) is not { Length: > 0 } secret || RemoteListener.IsUnencrypted(context.Request))
@@ -128,13 +106,13 @@ internal sealed class FollowerListener : IDisposable
 
     private async Task ServeCallAsync(HttpContext context, AgentPass pass, ReadOnlyMemory<byte> call)
     {
-        var name = FindString(call.Span, "method"u8, depth: 1);
+        var name = CallScanner.FindMethod(call.Span);
 
         // Only the leader knows the run of a model provider's response. An ID in a run's format reaches it if the store has no such run.
-        var namesResponse = name == "learning.feedback" && !RunMethods.RunIdFormat.IsValid(FindString(call.Span, "runId"u8, depth: 2));
+        var namesResponse = name == "learning.feedback" && !RunMethods.RunIdFormat.IsValid(CallScanner.FindString(call.Span, "runId"u8, depth: 2));
         if (namesResponse || pass.Scope is null || !_dispatcher.Methods.Any(method => method.Name == name))
         {
-            await ForwardAsync(context);
+            await (pass.Scope is null ? RemoteListener.LimitServiceAsync(context, call, () => ForwardAsync(context)) : ForwardAsync(context));
             return;
         }
 

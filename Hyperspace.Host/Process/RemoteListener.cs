@@ -88,6 +88,8 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     /// <summary>Serves a valid token's request, unless that exceeds the token's limits.</summary>
     public static async Task LimitAsync(HttpContext context, RemoteLimiter limiter, string tokenId, Func<Task> serve)
     {
+        // A follower admits a large request before its body, and again after it.
+        context.Features.Get<RemoteLimiter.Admission>()?.Dispose();
         using var lease = await limiter.AdmitAsync(tokenId, context.Features.GetRequiredFeature<RemoteLimiter.TrackedConnection>(), IsForModels(context));
         if (!lease.IsAcquired)
         {
@@ -95,6 +97,21 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
             var maxInFlight = IsForModels(context) ? RemoteLimits.MaxModelRequests : RemoteLimits.MaxConcurrentRequests;
             var limits = $"{RemoteLimits.RequestsPerSecond} requests per second on a busy peer, or {maxInFlight} in flight";
             await RejectAsync(context, HttpStatusCode.TooManyRequests, $"The token exceeds {limits}. Retry in one second, or use more tokens.");
+            return;
+        }
+
+        context.Features.Set(lease);
+        await serve();
+    }
+
+    /// <summary>Serves an admitted call of a token that can delegate or serve work. Its long-running calls have a limit of their own.</summary>
+    public static async Task LimitServiceAsync(HttpContext context, ReadOnlyMemory<byte> call, Func<Task> serve)
+    {
+        if (CallScanner.IsLongRunning(call.Span) && !await context.Features.GetRequiredFeature<RemoteLimiter.Admission>().TryProlongAsync(call.Length))
+        {
+            context.Response.Headers.RetryAfter = "1";
+            var limit = $"{RemoteLimits.MaxLongRequests} calls, tasks and offers in flight";
+            await RejectAsync(context, HttpStatusCode.TooManyRequests, $"The token exceeds {limit}. Retry when one has ended, or use more tokens.");
             return;
         }
 
@@ -183,27 +200,33 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     private async Task ServeCallAsync(HttpContext context)
     {
         var tokens = services.GetRequiredService<ScopedTokens>();
-        if (await tokens.AuthenticateAsync(GetSecret(context.Request)) is not { Scope: TokenScope.Remote or TokenScope.Review } token)
+        if (await tokens.AuthenticateAsync(GetSecret(context.Request)) is not { IsRemote: true } token)
         {
             await RejectTokenAsync(context);
             return;
         }
 
-        RequestScope.Begin(ApiCaller.For(token).Identify(context.Request));
+        RequestScope.Begin(ApiCaller.ForRemote(token));
         if (!RequestScope.Caller.MayOpen(context.Request.Path))
         {
-            await RejectAsync(context, HttpStatusCode.Forbidden, "The token's scope does not allow this endpoint. Use a token with the scope 'remote'.");
+            await RejectAsync(context, HttpStatusCode.Forbidden, "The token's scope does not allow this endpoint. Create a token with another --scope.");
             return;
         }
 
-        var dispatcher = services.GetRequiredService<JsonRpcDispatcher>();
         await LimitAsync(context, _limiter.Value, token.Id, () =>
             ApiAuthentication.ServeUntilRevokedAsync(context, tokens, token, _ =>
                 IsForModels(context)
                     ? services.GetRequiredService<ModelApiEndpoint>().ServeAsync(context)
-                    : ApiServer.ServePostAsync(context, dispatcher, _app!.Lifetime.ApplicationStopping)
+                    : ApiServer.ReadCallAsync(context, call => DispatchAsync(context, call))
             )
         );
+    }
+
+    private Task DispatchAsync(HttpContext context, ReadOnlyMemory<byte> call)
+    {
+        return RequestScope.Caller.MayCall(Client.Api.Allow.Agent) ? LimitServiceAsync(context, call, RespondAsync) : RespondAsync();
+
+        Task RespondAsync() => ApiServer.DispatchAsync(context, services.GetRequiredService<JsonRpcDispatcher>(), call, _app!.Lifetime.ApplicationStopping);
     }
 
     private Task RejectTokenAsync(HttpContext context)
@@ -221,7 +244,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         return RejectAsync(
             context,
             _isLimitingFailures ? HttpStatusCode.TooManyRequests : HttpStatusCode.Unauthorized,
-            "The token is missing, expired, revoked or not a remote token. Create one with 'hyperspace token create NAME --scope remote --task-type TYPE'."
+            "The token is missing, expired, revoked or not a remote token. Create one with 'hyperspace token create NAME --remote'."
         );
     }
 

@@ -93,6 +93,7 @@ public partial class ArchitectureTests
         "Actors/Tools/Mcp/",
         "Actors/Tools/Runners/",
         "Host/Api/Health/",
+        "Host/Api/JsonRpc/NdjsonResponse.cs",
         "Host/Cli/",
         "Host/Common/",
         "Host/Endpoints/",

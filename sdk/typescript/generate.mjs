@@ -111,6 +111,8 @@ const text = `// Generated from ../../openrpc.json by generate.mjs. Do not edit:
 export interface CallOptions {
   /** Cancels the call. The peer may still finish work that has already started. */
   signal?: AbortSignal
+  /** The time for which this call waits for an unreachable peer, in milliseconds. Default: the client's. */
+  connectTimeoutMs?: number
 }
 
 /** A file in an input or output. The SDK returns it as a StoredFile, which documents these members. */

@@ -37,6 +37,19 @@ public enum TokenScope
     Review = 8,
 }
 
+/// <summary>The listeners that accept a token. The numbers are stored in the journal.</summary>
+public enum TokenReach
+{
+    /// <summary>The local API and Akka.Remote. Only the tokens of an earlier version have this reach.</summary>
+    Legacy = 0,
+
+    /// <summary>The local API.</summary>
+    Local = 1,
+
+    /// <summary>Every listener.</summary>
+    Remote = 2,
+}
+
 /// <summary>The data and tools that a token was given. Tokens with the same task types are one tenant.</summary>
 /// <param name="TaskTypes">The task types whose lessons, runs and sessions it may use. The first is its default.</param>
 /// <param name="Tools">The tools that it may call: IDs, names, or prefixes of names that end in <c>*</c>. A local token that names none may call all.</param>
@@ -60,6 +73,15 @@ public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset Creat
 {
     /// <summary>The token's purpose.</summary>
     public TokenScope Scope { get; init; }
+
+    /// <summary>The listeners that the token's creator chose.</summary>
+    public TokenReach Reach { get; init; }
+
+    /// <summary>Whether the token works from another machine, by its creator's choice or by its scope.</summary>
+    public bool IsRemote => Reach == TokenReach.Remote || Scope is TokenScope.Remote or TokenScope.Review;
+
+    /// <summary>Whether the Akka.Remote listener accepts the token.</summary>
+    public bool IsAkkaKey => Reach != TokenReach.Local && Scope is TokenScope.Agent or TokenScope.Provider or TokenScope.Search;
 
     /// <summary>The only audience that the token may use, or null if the token is not bound.</summary>
     public Audience? Audience { get; init; }

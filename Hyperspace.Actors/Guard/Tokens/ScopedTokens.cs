@@ -104,7 +104,8 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         TimeSpan lifetime,
         Amount? limit = null,
         Audience? audience = null,
-        TokenGrant? grant = null
+        TokenGrant? grant = null,
+        bool isRemote = false
     )
     {
         var secret = Prefix + RandomNumberGenerator.GetHexString(SecretHexDigits, lowercase: true);
@@ -113,6 +114,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         {
             SecretHash = ByteString.CopyFrom(Hash(secret)),
             Scope = scope,
+            Reach = isRemote ? TokenReach.Remote : TokenReach.Local,
             Audience = audience,
             Grant = grant,
             ExpiresAt = now + lifetime,

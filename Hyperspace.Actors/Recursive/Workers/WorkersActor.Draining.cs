@@ -6,6 +6,9 @@ namespace Hyperspace.Actors.Recursive.Workers;
 /// <content>Graceful stops. A draining worker is no longer in <see cref="WorkersState.Workers"/>, so it has no slots, but its work keeps running.</content>
 internal sealed partial class WorkersActor
 {
+    private static readonly TimeSpan ResumeTimeout = TimeSpan.FromSeconds(5);
+
+    // The senders of each worker's drain requests. A worker without any has lost its connection.
     private readonly Dictionary<Worker, List<IActorRef>> _draining = [];
 
     // A program can close its handle while the peer stops, as when a machine shuts down.
@@ -32,25 +35,61 @@ internal sealed partial class WorkersActor
         if (worker is null)
         {
             Sender.Tell(new WorkerDrained(0));
-            return;
-        }
-
-        // The earliest deadline counts, so that a closing client need not wait for a handler that it has replaced.
-        if (!Timers.IsTimerActive(drain))
-        {
-            Timers.StartSingleTimer(drain, new DrainEnded(worker), drain.Timeout);
-        }
-
-        if (_draining.TryGetValue(worker, out var waiters))
-        {
-            waiters.Add(Sender);
         }
         else
         {
-            _draining.Add(worker, [Sender]);
-            _state = _state with { Workers = _state.Workers.Remove(worker) };
-            StartNext();
+            BeginDrain(worker, drain.Timeout);
+            _draining[worker].Add(Sender);
         }
+    }
+
+    private void BeginDrain(Worker worker, TimeSpan timeout)
+    {
+        _draining.TryAdd(worker, []);
+        _state = _state with { Workers = _state.Workers.Remove(worker) };
+
+        // The earliest deadline counts, so that a closing client need not wait for a handler that it has replaced.
+        if (!Timers.IsTimerActive((worker, timeout)))
+        {
+            Timers.StartSingleTimer((worker, timeout), new DrainEnded(worker), timeout);
+        }
+
+        StartNext();
+    }
+
+    // A proxy or a follower can restart between a healthy program and the leader, so calls wait briefly for their program.
+    private void OnConnectionLost(IActorRef agent)
+    {
+        var worker = _state.Workers.Concat(_draining.Keys).FirstOrDefault(w => w.Agent.Equals(agent));
+        if (worker is not null && WorkerQueues.HoldsCalls(worker.TaskType) && GetWork(worker).Any())
+        {
+            BeginDrain(worker, ResumeTimeout);
+        }
+        else
+        {
+            OnAgentDisconnected(agent);
+        }
+    }
+
+    /// <summary>Moves the running calls of a lost connection to its successor. The calls that the program never received wait for any agent.</summary>
+    private void Resume(IActorRef agent, WorkerCommands.Serve serve)
+    {
+        var lost = _state
+            .Workers.Concat(_draining.Keys)
+            .FirstOrDefault(w => (w.ConnectionId, w.TokenId, w.TaskType) == (serve.Resumes, serve.TokenId, serve.TaskType));
+        foreach (var id in serve.Running)
+        {
+            if (_state.Find(id, serve.TokenId) is { Agent: not null } call && call.Request.TaskType == serve.TaskType)
+            {
+                _state = _state.WithWork(call with { Agent = agent });
+            }
+            else
+            {
+                agent.Tell(new TaskCanceled(id));
+            }
+        }
+
+        _state = lost is null ? _state : _state.RemoveAgent(lost.Agent);
     }
 
     private void CheckDrains()
@@ -74,13 +113,17 @@ internal sealed partial class WorkersActor
             return;
         }
 
-        Timers.ActiveTimers.OfType<WorkerCommands.Drain>().Where(drain => drain.ConnectionId == ended.Worker.ConnectionId).ToList().ForEach(Timers.Cancel);
         var unfinished = GetWork(ended.Worker).ToList();
         unfinished.ForEach(work => ended.Worker.Agent.Tell(new TaskCanceled(work.Id)));
 
         // From here on, the worker leaves like a serving one.
         _state = _state.AddWorker(ended.Worker);
-        OnAgentDisconnected(ended.Worker.Agent).ForEach(WithdrawTaskType);
+        var taskTypes = OnAgentDisconnected(ended.Worker.Agent);
+        if (waiters.Count > 0)
+        {
+            taskTypes.ForEach(WithdrawTaskType);
+        }
+
         waiters.ForEach(waiter => waiter.Tell(new WorkerDrained(unfinished.Count)));
     }
 

@@ -73,7 +73,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         Receive<WorkerCommands.Complete>(Complete);
         ReceiveDrains();
         Receive<SessionBegun>(OnSessionBegun);
-        Receive<Terminated>(terminated => _ = OnAgentDisconnected(terminated.ActorRef));
+        Receive<Terminated>(terminated => OnConnectionLost(terminated.ActorRef));
         Receive<WorkerCommands.Leave>(_ => OnAgentDisconnected(Sender).ForEach(WithdrawTaskType));
         Receive<ReconnectTimedOut>(timedOut => Forget(timedOut.TaskType));
         Receive<FindOrphanedTools>(_ =>
@@ -178,6 +178,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         UpdateSubscriptions([serve.TaskType]);
         UpdateSlots();
         registered.Agent.Tell(tool);
+        Resume(registered.Agent, serve);
         StartNext();
     }
 

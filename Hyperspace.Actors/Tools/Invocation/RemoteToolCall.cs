@@ -491,7 +491,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
             ResultTag = ResultTag,
-            MaxFileBytes = Services.Files.Store.MaxBytes,
+            MaxFileBytes = Math.Min(Services.Files.Store.MaxBytes, Command.NeedsInlineFiles ? Runtime.Files.FileLimits.MaxInlineBytes : long.MaxValue),
             WantsProgress = OnProgress is not null,
         };
 

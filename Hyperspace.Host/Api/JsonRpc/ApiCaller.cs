@@ -85,10 +85,18 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
 
     public bool IsOwner => Scope is null;
 
-    public bool IsRemote => Scope is TokenScope.Remote or TokenScope.Review;
+    /// <summary>Whether the token's scope allows only the tools and task types that it names.</summary>
+    public bool IsGrantOnly => Scope is TokenScope.Remote or TokenScope.Review;
+
+    /// <summary>Whether the request may come from another machine, whose folders and headers mean nothing here. It does not change the permissions.</summary>
+    public bool IsRemote
+    {
+        get => field || IsGrantOnly;
+        private init;
+    }
 
     /// <summary>The only tools that the client may call, or null if it may call all.</summary>
-    public IReadOnlyList<string>? Tools => IsRemote || Grant?.Tools.Count > 0 ? Grant?.Tools : null;
+    public IReadOnlyList<string>? Tools => IsGrantOnly || Grant?.Tools.Count > 0 ? Grant?.Tools : null;
 
     public bool IsDashboard => Scope == TokenScope.Dashboard;
 
@@ -98,6 +106,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     /// <summary>Returns the holder of a scoped token.</summary>
     public static ApiCaller For(ScopedToken token) =>
         new(token.Scope, token.Audience, token.Id) { Grant = token.GetGrant(), ReviewLink = token.Scope == TokenScope.Review ? token.Name : null };
+
+    /// <summary>Returns the holder of a scoped token on another machine.</summary>
+    public static ApiCaller ForRemote(ScopedToken token) => For(token) with { IsRemote = true, Reader = LocalReader.ForToken(token.Id, isCodingAgent: false) };
 
     /// <summary>Returns this token's holder with the kind, place and identity that an HTTP request states.</summary>
     public ApiCaller Identify(HttpRequest http)

@@ -38,6 +38,9 @@ internal static class ApiLimits
     /// <summary>The maximum number of calls and streams in flight for one key of a remote actor system.</summary>
     public const int MaxRemoteCalls = FrameTransport.MaxCalls;
 
+    /// <summary>The number of a key's calls in flight from which its tool calls and tasks wait, so that results can still arrive.</summary>
+    public const int MaxLongRemoteCalls = 3072;
+
     /// <summary>The maximum number of notifications that await a remote stream's demand. Then tokens wait, and progress reports are dropped.</summary>
     public const int MaxRemoteNotifications = 4;
 }

@@ -71,7 +71,7 @@ internal static class RequestScope
     /// <summary>Begins the scope of an API call. The <c>folder</c> of <c>tool.invoke</c> selects files, so it does not replace a known project.</summary>
     public static void Begin(ApiMethod method, JsonElement parameters)
     {
-        var folder = method.Name == "tool.invoke" && Caller.Folder is not null ? null : parameters.FindString("folder");
+        var folder = Caller.IsRemote || (method.Name == "tool.invoke" && Caller.Folder is not null) ? null : parameters.FindString("folder");
         Begin(Caller with { Folder = folder ?? Caller.Folder });
     }
 
@@ -185,7 +185,7 @@ internal static class RequestScope
             TaskTypes = caller.Grant?.TaskTypes,
             KeySpace = caller.Grant?.KeySpace,
             Tools = caller.Tools,
-            ReadsGeneralLessons = !caller.IsRemote,
+            ReadsGeneralLessons = !caller.IsGrantOnly,
         };
     }
 

@@ -25,7 +25,7 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
     /// <summary>Returns the pass with which a follower serves a token. The token becomes the caller until the calling async method returns.</summary>
     public AgentPass IssuePass(ScopedToken token)
     {
-        RequestScope.Begin(ApiCaller.For(token) with { Reader = LocalReader.ForToken(token.Id, isCodingAgent: false) });
+        RequestScope.Begin(ApiCaller.ForRemote(token));
         return token.Scope == TokenScope.Remote ? new(token.Id, directory.GetRequestScope(), GetWarnings()) : new(token.Id, Scope: null, []);
     }
 

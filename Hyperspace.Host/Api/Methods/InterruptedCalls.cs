@@ -7,6 +7,7 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -16,7 +17,13 @@ namespace Hyperspace.Host.Api.Methods;
 /// Executes tool calls for API clients, and tracks the calls whose result did not reach the client. A retry of such a call returns that result without
 /// paying again. A call that is not retried within <see cref="ToolCommands.RetryWindow"/> is canceled. This type is thread-safe.
 /// </summary>
-internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHostApplicationLifetime lifetime, ILogger<InterruptedCalls> log)
+internal sealed class InterruptedCalls(
+    PeerActors actors,
+    TimeProvider time,
+    IHostApplicationLifetime lifetime,
+    GracefulStop stop,
+    ILogger<InterruptedCalls> log
+)
 {
     private static readonly TimeSpan OvertakingWindow = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
@@ -50,6 +57,23 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     /// <param name="cancellationToken">A token that is canceled when the client disconnects or cancels the call.</param>
     /// <exception cref="JsonRpcException">The call was refused or timed out.</exception>
     public async Task<InvocationResult> InvokeAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
+    {
+        using var running = stop.ToolCalls.TryBegin() ?? throw CreateStoppingError("This peer is stopping. Send the same request again when it has started.");
+        try
+        {
+            return await InvokeOrResumeAsync(invoke, onProgress, cancellationToken);
+        }
+        catch (JsonRpcException e) when (stop.HasBegun && e.StableCode == ErrorCodes.PeerUnreachable)
+        {
+            throw CreateStoppingError(e.Message);
+        }
+    }
+
+    // The flag makes the SDKs repeat the call, as they do after a lost connection.
+    private static JsonRpcException CreateStoppingError(string message) =>
+        JsonRpcException.FromRefusal(new(ErrorCodes.PeerUnreachable, message) { Data = """{"stopping":true}""" });
+
+    private async Task<InvocationResult> InvokeOrResumeAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
     {
         var earlier = Take(invoke);
         if (invoke.IdempotencyKey is not null)

@@ -40,6 +40,19 @@ internal sealed class TokenMethods(
             ApiMethod.Create((Dto.DashboardLink _, CancellationToken _) => CreateLinkAsync()),
         ];
 
+    private static TokenScope ReadScope(Dto.TokenCreate request)
+    {
+        var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
+        if (request.Limit is not null && scope is TokenScope.Metrics or TokenScope.Search or TokenScope.Review)
+        {
+            throw JsonRpcException.BadParams("A limit requires the scope 'agent', 'provider', 'remote' or 'models'. Other tokens cannot spend.");
+        }
+
+        return request.Remote && scope == TokenScope.Metrics
+            ? throw JsonRpcException.BadParams("Metrics are served only on this machine. Omit --remote, or export them with OTLP.")
+            : scope;
+    }
+
     private static TokenGrant? ReadGrant(TokenScope scope, Dto.TokenCreate request)
     {
         var grant = new TokenGrant([.. (request.TaskTypes ?? []).Distinct()], [.. (request.Tools ?? []).Distinct()]);
@@ -67,13 +80,13 @@ internal sealed class TokenMethods(
     }
 
     // The repository check applies neither to a circle's token nor to a program, which an agent could become with any token of these scopes.
-    private static void RequireApproval(TokenScope scope, Audience? audience, TokenGrant? grant)
+    private static void RequireApproval(TokenScope scope, Audience? audience, TokenGrant? grant, bool isRemote)
     {
         var teaches = scope is TokenScope.Agent or TokenScope.Provider || grant is not null;
         var mayShare = teaches && (RequestScope.Caller.IsCodingAgent || audience is { IsPrivate: false });
 
         // A review link acts as a person.
-        if (mayShare || scope == TokenScope.Review)
+        if (mayShare || scope == TokenScope.Review || (isRemote && RequestScope.Caller.IsCodingAgent))
         {
             RequestScope.Caller.RequirePerson();
         }
@@ -94,7 +107,7 @@ internal sealed class TokenMethods(
 
         if ((await tokens.ListAsync()).FirstOrDefault(token => token.Name == request.Name) is { } known)
         {
-            RequireApproval(known.Scope, circle ?? known.Audience, known.Grant);
+            RequireApproval(known.Scope, circle ?? known.Audience, known.Grant, known.IsRemote);
         }
 
         var lifetime = request.ExpiresInSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null;
@@ -119,12 +132,7 @@ internal sealed class TokenMethods(
 
     private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request, CancellationToken cancellationToken)
     {
-        var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
-        if (request.Limit is not null && scope is TokenScope.Metrics or TokenScope.Search or TokenScope.Review)
-        {
-            throw JsonRpcException.BadParams("A limit requires the scope 'agent', 'provider', 'remote' or 'models'. Other tokens cannot spend.");
-        }
-
+        var scope = ReadScope(request);
         var grant = ReadGrant(scope, request);
         var project = directory.GetRequestScope();
 
@@ -137,7 +145,7 @@ internal sealed class TokenMethods(
             throw JsonRpcException.BadParams("A token cannot be bound to the public. Pass a circle's name, or 'private'.");
         }
 
-        RequireApproval(scope, audience, grant);
+        RequireApproval(scope, audience, grant, request.Remote);
 
         // Private text of a circle's project belongs to that circle, which a private token must not read.
         if (audience is { IsPrivate: true } && !project.IsPrivateProject)
@@ -156,7 +164,8 @@ internal sealed class TokenMethods(
         }
 
         var limit = (request.Limit ?? DefaultLimitUsdc).ToAmount(Currency.Usdc);
-        var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience, grant);
+        var lifetime = TimeSpan.FromSeconds(request.ExpiresInSeconds);
+        var (token, secret) = await tokens.CreateAsync(request.Name, scope, lifetime, limit, audience, grant, request.Remote);
         var created = await WarnAsync(ToApi(token));
         var warning = tokens.FindSuccessionWarning(token.Value!);
         return new(warning is null ? created : created with { Warnings = [.. created.Warnings!, warning] }, secret);
@@ -200,6 +209,11 @@ internal sealed class TokenMethods(
             warnings.Add("The link opens only on the remote listener, which is off. Start the peer with --remote-listen.");
         }
 
+        if (token is { Remote: true, Scope: not ("review" or "remote") } && options is { RemoteListener: null, Remote: null })
+        {
+            warnings.Add("No other machine can reach the peer yet. Start it with --remote-listen.");
+        }
+
         if (await FindSharingAsync(token.Name, token.TaskTypes ?? []) is { Count: > 0 } sharing)
         {
             warnings.Add($"The token shares a task type, with its runs and lessons, with: {string.Join(", ", sharing)}.");
@@ -237,7 +251,8 @@ internal sealed class TokenMethods(
             token.Reserved.ToDecimal(),
             token.ExpiresAt,
             (token.Scope == TokenScope.Models ? token.Grant : token.GetGrant())?.TaskTypes,
-            token.Grant?.Tools
+            token.Grant?.Tools,
+            Remote: token.IsRemote
         );
     }
 }

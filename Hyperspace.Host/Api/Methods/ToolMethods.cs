@@ -170,6 +170,7 @@ internal static class ToolMethods
             Scope = actors.Scope,
             IdempotencyKey = request.IdempotencyKey,
             Traceparent = TraceContext.Current,
+            NeedsInlineFiles = RequestScope.Caller.IsGrantOnly,
             // Naming a folder grants access to its files, which only the owner may do.
             Folder = RequestScope.Caller.IsOwner ? ValidateFolder(request.Folder) : null,
         };

@@ -91,7 +91,13 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             request.InputSchema.GetRawText(),
             (request.Price ?? 0).ToAmount(request.Currency)
         );
-        var serve = new WorkerCommands.Serve(queue, tool.Description, tool.Price, request.AtOnce) { IsPriceOmitted = request.Price is null, Tool = tool };
+        var serve = new WorkerCommands.Serve(queue, tool.Description, tool.Price, request.AtOnce)
+        {
+            IsPriceOmitted = request.Price is null,
+            Tool = tool,
+            Resumes = request.Resumes,
+            Running = request.Running ?? [],
+        };
         return ServeAsync(serve, request.Audience, client, cancellationToken);
     }
 

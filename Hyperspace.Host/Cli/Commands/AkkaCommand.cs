@@ -20,7 +20,7 @@ internal static class AkkaCommand
             .With(r => r.TaskTypes, r => r.Tools)
             .Option(r => r.Limit, "--limit", "The maximum amount that the key can spend in total, in USDC (default: 0).")
             .Option(r => r.ExpiresInSeconds, "--expires", "The key's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
-            .Runs((cli, request) => AllowAsync(cli, request with { Scope = cli.Parsed.GetRequiredValue(scope) }, cli.Get(file)));
+            .Runs((cli, request) => AllowAsync(cli, request with { Scope = cli.Parsed.GetRequiredValue(scope), Remote = true }, cli.Get(file)));
         allow.Add(file);
         return new("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.") { allow };
     }

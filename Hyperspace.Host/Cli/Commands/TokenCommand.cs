@@ -17,13 +17,14 @@ internal static class TokenCommand
         new("token", "Give programs and reviewers limited access to the peer.")
         {
             new ApiCommand<TokenCreate>("create", "Create a token, and print its secret once. In a bound project, it can use only that circle.") { Url }
-                .With(r => r.Scope, r => r.Limit, r => r.TaskTypes, r => r.Tools)
+                .With(r => r.Scope, r => r.Limit, r => r.TaskTypes, r => r.Tools, r => r.Remote)
                 .Option(r => r.ExpiresInSeconds, "--expires", "The token's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
                 .Runs((cli, r) => r.Scope == "review" || cli.Get(Url) is not null ? CreateLinkAsync(cli, r) : CreateAsync(cli, r)),
             new ApiCommand<TokenList>("list", "List the tokens and dashboard sessions, and their spending in USDC.").ShowsTable(
                 new Table<TokenInfo>("There are no tokens. To create one, run 'hyperspace token create NAME'.")
                     .Label("NAME", token => token.Name)
                     .Label("SCOPE", token => token.Scope)
+                    .Label("REMOTE", token => token.Remote ? "yes" : null)
                     .Label("CIRCLE", token => token.Audience)
                     .Label("TASK TYPES", token => token.TaskTypes is { } types ? string.Join(',', types) : null)
                     .Number("SPENT", token => token.Spent)

@@ -38,6 +38,10 @@ internal sealed class RemoteLimiter : IAsyncDisposable
         )
     );
 
+    private readonly PartitionedRateLimiter<string> _long = PartitionedRateLimiter.Create<string, string>(token =>
+        RateLimitPartition.GetConcurrencyLimiter(token, _ => new() { PermitLimit = RemoteLimits.MaxLongRequests })
+    );
+
     /// <summary>Counts a request without a valid token, and returns whether it is within the limit.</summary>
     public bool AdmitFailure() => _failures.AttemptAcquire().IsAcquired;
 
@@ -48,24 +52,24 @@ internal sealed class RemoteLimiter : IAsyncDisposable
         var own = _inFlight.AttemptAcquire((tokenId, isForModels));
         if (!own.IsAcquired || _rates.AttemptAcquire(tokenId).IsAcquired)
         {
-            return new(own, Spare: null);
+            return new(this, tokenId, own, spare: null);
         }
 
         // A stream would occupy the spare capacity for minutes.
         if (isForModels)
         {
-            return new(own, await _rates.AcquireAsync(tokenId));
+            return new(this, tokenId, own, await _rates.AcquireAsync(tokenId));
         }
 
         // However many tokens flood, a request within its rate competes with only this many of their requests.
         using var timeout = new CancellationTokenSource(MaxSpareWait, RealTime.Clock);
         try
         {
-            return new(own, await _spare.AcquireAsync(1, timeout.Token));
+            return new(this, tokenId, own, await _spare.AcquireAsync(1, timeout.Token));
         }
         catch (OperationCanceledException)
         {
-            return new(own, _spare.AttemptAcquire());
+            return new(this, tokenId, own, _spare.AttemptAcquire());
         }
     }
 
@@ -93,6 +97,7 @@ internal sealed class RemoteLimiter : IAsyncDisposable
         await _failures.DisposeAsync();
         await _rates.DisposeAsync();
         await _spare.DisposeAsync();
+        await _long.DisposeAsync();
         await _inFlight.DisposeAsync();
     }
 
@@ -132,14 +137,29 @@ internal sealed class RemoteLimiter : IAsyncDisposable
     }
 
     /// <summary>A request's place among its token's requests, and in the spare capacity if it needs one.</summary>
-    public sealed record Admission(RateLimitLease Own, RateLimitLease? Spare) : IDisposable
+    public sealed class Admission(RemoteLimiter limiter, string tokenId, RateLimitLease own, RateLimitLease? spare) : IDisposable
     {
+        private RateLimitLease? _long;
+
+        public RateLimitLease Own => own;
+
+        public RateLimitLease? Spare => spare;
+
         public bool IsAcquired => Own.IsAcquired && Spare is not { IsAcquired: false };
+
+        /// <summary>Exchanges the place for one among the token's long-running requests. Returns false if none is free.</summary>
+        public async ValueTask<bool> TryProlongAsync(int bytes)
+        {
+            Dispose();
+            _long = limiter._long.AttemptAcquire(tokenId, 1 + (bytes / RemoteLimits.LongRequestUnitBytes));
+            return _long.IsAcquired && (spare is null || (await limiter._rates.AcquireAsync(tokenId)).IsAcquired);
+        }
 
         public void Dispose()
         {
-            Spare?.Dispose();
-            Own.Dispose();
+            spare?.Dispose();
+            own.Dispose();
+            _long?.Dispose();
         }
     }
 

@@ -12,8 +12,14 @@ internal static class RemoteLimits
     /// <summary>The maximum number of requests in flight beyond their tokens' rates, for all tokens together. As many again can wait for a second.</summary>
     public const int MaxSpareRequests = 64;
 
-    /// <summary>The maximum number of requests in flight for one token, including tool calls.</summary>
+    /// <summary>The maximum number of requests in flight for one token, apart from those that the next limit counts.</summary>
     public const int MaxConcurrentRequests = 128;
+
+    /// <summary>The maximum number of calls, tasks and offers in flight for one agent or provider token. Beyond the token's rate, they wait.</summary>
+    public const int MaxLongRequests = 2048;
+
+    /// <summary>The size, in bytes, for which such a request counts once more.</summary>
+    public const int LongRequestUnitBytes = 256 * 1024;
 
     /// <summary>The maximum number of model requests in flight for one token. Their memory has its own limit. Beyond the token's rate, they wait.</summary>
     public const int MaxModelRequests = 2048;

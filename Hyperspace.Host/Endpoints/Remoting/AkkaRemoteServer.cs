@@ -112,10 +112,7 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
 
     private bool IsAllowed(X509Certificate2 client, ScopedTokens tokens)
     {
-        if (
-            tokens.Find(ClientKey.GetTokenId(client)) is { Scope: TokenScope.Agent or TokenScope.Provider or TokenScope.Search } token
-            && ClientKey.Verify(client, token.SecretHash.Span)
-        )
+        if (tokens.Find(ClientKey.GetTokenId(client)) is { IsAkkaKey: true } token && ClientKey.Verify(client, token.SecretHash.Span))
         {
             return true;
         }
@@ -135,7 +132,7 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
     [LoggerMessage(
         EventId = 4013,
         Level = LogLevel.Warning,
-        Message = "Rejected a remote actor system: its key is unknown, expired or revoked. Create a key with 'hyperspace akka allow'"
+        Message = "Rejected a remote actor system: its key is unknown, local, expired or revoked. Create a key with 'hyperspace akka allow'"
     )]
     private partial void LogRejected();
 }

@@ -3,7 +3,6 @@ using Akka.Remote;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Client.Remoting;
-using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Host.Endpoints.Remoting;
@@ -11,11 +10,6 @@ namespace Hyperspace.Host.Endpoints.Remoting;
 /// <summary>Passes the frames of other actor systems to the API's dispatcher. It knows no method, so a new method needs no code here.</summary>
 internal sealed class RemoteApiActor : HandlerActor
 {
-    private static readonly Refusal Busy = new(
-        ErrorCodes.RateLimited,
-        $"The key has the maximum of {ApiLimits.MaxRemoteCalls} requests in flight. Nothing was done. Retry later."
-    );
-
     private readonly Lazy<JsonRpcDispatcher> _api;
     private readonly ScopedTokens _tokens;
     private readonly Func<bool> _isServing;
@@ -73,13 +67,13 @@ internal sealed class RemoteApiActor : HandlerActor
         {
             Respond(new(FrameKind.Unavailable, request.CallId));
         }
-        else if (_tokens.Authenticate(request.Secret) is not { Scope: TokenScope.Agent or TokenScope.Provider or TokenScope.Search } token)
+        else if (_tokens.Authenticate(request.Secret) is not { IsAkkaKey: true } token)
         {
             Respond(RemoteCall.Refuse(request.CallId, RemoteCall.InvalidKey));
         }
-        else if (_calls.Count >= ApiLimits.MaxRemoteCalls && _calls.Values.Count(call => call.Token.Name == token.Name) >= ApiLimits.MaxRemoteCalls)
+        else if (IsBusy(token, request))
         {
-            Respond(RemoteCall.Refuse(request.CallId, Busy));
+            Respond(new(FrameKind.Busy, request.CallId));
         }
         else
         {
@@ -87,6 +81,13 @@ internal sealed class RemoteApiActor : HandlerActor
             _calls.Add(request.CallId, call);
             Pull(request.CallId, call);
         }
+    }
+
+    private bool IsBusy(ScopedToken token, Frame request)
+    {
+        var count = _calls.Count < ApiLimits.MaxLongRemoteCalls ? 0 : _calls.Values.Count(call => call.Token.Name == token.Name);
+        return count >= ApiLimits.MaxRemoteCalls
+            || (count >= ApiLimits.MaxLongRemoteCalls && request.Kind == FrameKind.Call && CallScanner.IsLongRunning(request.Body.Span));
     }
 
     private void Pull(Guid id, RemoteCall call)

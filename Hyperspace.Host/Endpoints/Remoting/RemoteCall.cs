@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Akka.Actor;
 using Hyperspace.Actors.Guard.Tokens;
-using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client;
 using Hyperspace.Client.Remoting;
 using Hyperspace.Contracts;
@@ -135,7 +134,7 @@ internal sealed class RemoteCall : INotificationSink, IDisposable
 
     private async Task<Frame> RunAsync(Frame request, ScopedTokens tokens, JsonRpcDispatcher api, CancellationToken closed)
     {
-        RequestScope.Begin(ApiCaller.For(Token) with { Reader = LocalReader.ForToken(Token.Id, isCodingAgent: false) });
+        RequestScope.Begin(ApiCaller.ForRemote(Token));
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(closed);
         Closed = ended.Token;
         var watching = tokens.WatchAsync(Token, OnRevoked, Closed);

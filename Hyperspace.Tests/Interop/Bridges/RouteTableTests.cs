@@ -63,7 +63,7 @@ public sealed class RouteTableTests : RealTimeTest
         ITaskEntry[] entries =
         [
             new ApiEntry(client),
-            new ApiEntry(application.Peer.AsApi()),
+            new ApiEntry(application.Peer.AsClient()),
             new CommandEntry(_caller.DataDirectory, _folder.FullName),
             new McpEntry(_http, client),
             new A2aEntry(_http),
@@ -211,7 +211,7 @@ public sealed class RouteTableTests : RealTimeTest
 
         async Task<object> WorkAsync(AssignedTask task, IActorRef sender)
         {
-            if (await HandleAsync(application.Peer.AsApi(), task, Volatile.Read(ref canceled)) is { } result)
+            if (await HandleAsync(application.Peer.AsClient(), task, Volatile.Read(ref canceled)) is { } result)
             {
                 return result;
             }

@@ -85,7 +85,8 @@ public sealed class LocalConnectionTests(TypeScriptSdk sdk) : IClassFixture<Type
 
     private static async Task<string> RunPythonAsync(string data)
     {
-        const string Script = "import asyncio, hap_sdk; hap_sdk.SyncHAPClient(retries=0).node.info(); print(asyncio.run(hap_sdk.HAPClient().node.info()))";
+        const string Script =
+            "import asyncio, hap_sdk; hap_sdk.SyncHAPClient(connect_timeout=0).node.info(); print(asyncio.run(hap_sdk.HAPClient().node.info()))";
         return $"{await TypeScriptSdk.RunAsync(Path.Combine(TypeScriptSdk.Source, "..", "python"), data, "python3", "-B", "-c", Script)}";
     }
 

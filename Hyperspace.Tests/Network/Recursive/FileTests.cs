@@ -246,6 +246,22 @@ public sealed class FileTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Token_that_cannot_read_files_pays_only_for_an_embedded_result()
+    {
+        await StartAsync();
+        var token = await _buyer.CallAsPersonAsync(new TokenCreate("shop", "remote", TaskTypes: ["shop"], Tools: [Worker("make")]));
+        using var api = new ApiClient(_buyer.CreateHttpClient(), _buyer.Api.Address.Url, token.Secret);
+        var session = await Network.RunAsync(api.CallAsync(new StateBegin(1m)));
+
+        var (small, large) = (await BuyAsync(Megabyte), await BuyAsync(4 * Megabyte));
+        Assert.Equal((Megabyte, Price), (ResultFile.FromBlocks(small.Blocks)[0].Data!.Length, small.Cost));
+        Assert.Equal((false, Price), (large.Ok, large.Refunded));
+
+        Task<ToolResult> BuyAsync(int data) =>
+            Network.RunAsync(api.CallAsync(new ToolInvoke(Worker("make"), session.Id, ToJson(new { message = $"{data}", data }), Price)));
+    }
+
+    [Fact]
     public async Task Strangers_share_a_quota_that_spares_trusted_peers_and_frees_itself()
     {
         await StartAsync(sellerDisk: 4 * Megabyte);

@@ -203,7 +203,7 @@ public sealed class AkkaProviderTests : RealTimeTest
     private Task<AkkaApplication> ConnectAsync(string name) =>
         AkkaApplication.StartAsync(_seller, new(name, "provider", Audience: TestNetwork.CircleName, TaskTypes: [name, "pack"]));
 
-    private async Task<ActorOffer> OfferAsync()
+    private async Task<OfferHandle> OfferAsync()
     {
         var offer = await _app.Peer.OfferAsync<GetQuote>(_actor, "quote", "Quotes a price.", Price).WaitAsync(HangGuard.Timeout);
         await _buyer.DiscoverAsync(offer.ToolId);

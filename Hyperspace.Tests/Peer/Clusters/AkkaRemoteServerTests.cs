@@ -207,14 +207,15 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
     }
 
     [ThoroughFact]
-    public async Task Connection_needs_a_known_token_and_the_pinned_certificate()
+    public async Task Connection_needs_a_remote_token_and_the_pinned_certificate()
     {
         var peer = await Network.StartAsync("peer", Listen);
         var parts = (await CreateKeyAsync(peer)).Split('.');
-        foreach (var key in new[] { $"{parts[0]}0.{parts[1]}", $"{parts[0]}.{new string('0', 64)}" })
+        var local = await peer.CallAsync(new TokenCreate("local"));
+        foreach (var key in new[] { $"{local.Secret}.{parts[1]}", $"{parts[0]}0.{parts[1]}", $"{parts[0]}.{new string('0', 64)}" })
         {
             await using var app = await AkkaApplication.StartAsync([peer.Process.RemoteAddress!], key, TimeSpan.FromSeconds(3));
-            Assert.Equal(PeerFailure.Unreachable, (await app.FailAsync(new NodeInfo())).Code);
+            Assert.Equal(HyperspaceException.NoPeer, (await app.FailAsync(new NodeInfo())).Code);
         }
     }
 
@@ -389,7 +390,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
 
     private static async Task<string> CreateKeyAsync(TestPeer peer, decimal limit = 0, string? circle = null)
     {
-        var token = await peer.CallAsPersonAsync(new TokenCreate("orders", Audience: circle, Limit: limit, TaskTypes: ["orders"]));
+        var token = await peer.CallAsPersonAsync(new TokenCreate("orders", Audience: circle, Limit: limit, TaskTypes: ["orders"], Remote: true));
         return ClientKey.Format(token.Secret, (await peer.CallAsync(new NodeInfo())).Akka!.Fingerprint);
     }
 

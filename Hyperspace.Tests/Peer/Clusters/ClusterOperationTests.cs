@@ -89,7 +89,7 @@ public class ClusterOperationTests(PostgresServer server)
         string[] shared = ["--database", url, "--cluster", "shop", "--log-format", "json"];
         await using var leader = await ChildPeer.StartAsync(new("first", first, Arguments: [.. shared, "--akka-listen", "127.0.0.1:0"]), default);
         var contact = (await WaitForLogAsync(leader, "/user/peer")).Split(' ', '"').First(word => word.StartsWith("akka.ssl", StringComparison.Ordinal));
-        var token = await leader.Api.CallAsync(new TokenCreate("orders"));
+        var token = await leader.Api.CallAsync(new TokenCreate("orders", Remote: true));
         var key = ClientKey.Format(token.Secret, (await leader.Api.CallAsync(new NodeInfo())).Akka!.Fingerprint);
         var successor = (IPEndPoint)taken.LocalEndPoint!;
         ClusterKeys.Read(first).WriteTo(second);
@@ -138,7 +138,7 @@ public class ClusterOperationTests(PostgresServer server)
             await Assert.ThrowsAsync<Client.HyperspaceException>(() => client.Peer.Ask<object>("text", HangGuard.Timeout));
             taken.Close();
             await PostgresServer.RunAsync("kill", "-KILL", $"{leader.ProcessId}");
-            Assert.Equal(PeerFailure.OutcomeUnknown, (await unrepeatable).Code);
+            Assert.Equal(Client.HyperspaceException.ConnectionLost, (await unrepeatable).Code);
             await AssertReadyAsync("leader");
             Assert.Equal(session.Id, (await repeatable).Id);
             Assert.Equal((await client.CallAsync(new LessonsAdd("Set TZ=UTC for jest."))).Id, (await lesson.WaitAsync(HangGuard.Timeout)).Id);

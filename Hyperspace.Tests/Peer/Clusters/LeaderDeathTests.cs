@@ -215,7 +215,7 @@ public sealed class LeaderDeathTests(PostgresServer server) : IAsyncLifetime
 
     private async Task<AkkaApplication> ConnectAsync(ChildPeer peer, TokenCreate key, string[] addresses)
     {
-        var token = await peer.Api.CallAsync(key);
+        var token = await peer.Api.CallAsync(key with { Remote = true });
         var app = await AkkaApplication.StartAsync(addresses, ClientKey.Format(token.Secret, (await peer.Api.CallAsync(new NodeInfo())).Akka!.Fingerprint));
         _started.Push(app);
         return app;

@@ -199,9 +199,11 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         var data = Directory.CreateTempSubdirectory("hyperspace-client-");
         await File.WriteAllTextAsync(Path.Combine(data.FullName, PeerLocation.UrlFileName), breaking.Urls.First() + "/");
         await File.WriteAllTextAsync(Path.Combine(data.FullName, PeerLocation.TokenFileName), "token");
-        using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = data.FullName });
+        using var hyperspace = new HyperspaceClient(
+            new HyperspaceClientOptions { DataDirectory = data.FullName, ConnectTimeout = TimeSpan.FromMilliseconds(200) }
+        );
         await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallAsync(new ToolInvoke("a/b", "ses_1")));
-        Assert.Equal((3, 1), (arrived.Count, arrived.Distinct().Count()));
+        Assert.Equal((true, 1), (arrived.Count > 1, arrived.Distinct().Count()));
         Assert.StartsWith(Contracts.Tools.ToolCommands.GeneratedKeyPrefix, arrived[0], StringComparison.Ordinal);
         arrived.Clear();
 

@@ -102,6 +102,51 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         Assert.Equal(HttpStatusCode.Forbidden, (await tenant.Http.PostAsync("rpc", null)).StatusCode);
     }
 
+    [Theory]
+    [InlineData("agent")]
+    [InlineData("provider")]
+    [InlineData("search")]
+    public async Task Scope_allows_the_same_methods_on_both_listeners(string scope)
+    {
+        var secret = (await Owner.CallAsync(new TokenCreate($"same-{scope}", scope, Remote: true))).Secret;
+        using HttpClient remote = listener.Connect(secret),
+            local = listener.Connect(secret);
+        local.BaseAddress = listener.Peer.Api;
+        var probe = new { unknown = 1 };
+        foreach (var method in listener.Peer.Methods.Select(method => method.Name))
+        {
+            Assert.Equal(await new Tenant(local).FailAsync(method, probe), await new Tenant(remote).FailAsync(method, probe));
+        }
+
+        Assert.Equal(ErrorCodes.OperationDenied, await new Tenant(remote).FailAsync("token.create", new { name = "more" }));
+        Assert.Contains("cannot send a batch", await (await remote.PostAsJsonAsync("rpc", new[] { probe })).Content.ReadAsStringAsync());
+        Assert.Equal(HttpStatusCode.Forbidden, (await remote.GetAsync("v1/models")).StatusCode);
+        Assert.Equal(HttpStatusCode.NotFound, (await remote.PostAsync("mcp", null)).StatusCode);
+    }
+
+    [Fact]
+    public void Token_without_a_stored_reach_gains_no_listener()
+    {
+        var tokens = Enum.GetValues<TokenScope>().Select(scope => new ScopedToken("old", default, default) { Scope = scope, Reach = 0 }).ToList();
+        Assert.Equal([TokenScope.Remote, TokenScope.Review], tokens.Where(token => token.IsRemote).Select(token => token.Scope));
+        Assert.Equal([TokenScope.Agent, TokenScope.Search, TokenScope.Provider], tokens.Where(token => token.IsAkkaKey).Select(token => token.Scope));
+    }
+
+    [Fact]
+    public async Task Long_requests_are_limited_by_size_and_leave_room_for_results()
+    {
+        await using var limiter = new RemoteLimiter();
+        var connection = new RemoteLimiter.TrackedConnection(new Microsoft.AspNetCore.Connections.DefaultConnectionContext());
+        var admitted = 0;
+        while (admitted < RemoteLimits.MaxBurst && await (await limiter.AdmitAsync("a", connection)).TryProlongAsync(3 * RemoteLimits.LongRequestUnitBytes))
+        {
+            admitted++;
+        }
+
+        Assert.Equal(RemoteLimits.MaxLongRequests / 4, admitted);
+        Assert.True((await limiter.AdmitAsync("a", connection)).IsAcquired);
+    }
+
     [Fact]
     public async Task Tenant_receives_only_the_lessons_of_its_task_type()
     {

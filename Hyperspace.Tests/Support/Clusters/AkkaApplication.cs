@@ -28,7 +28,7 @@ internal sealed class AkkaApplication(IHost host) : IAsyncDisposable
     /// <summary>Starts an application with a new key for a peer that listens.</summary>
     public static async Task<AkkaApplication> StartAsync(TestPeer peer, TokenCreate key)
     {
-        var token = await peer.CallAsPersonAsync(key);
+        var token = await peer.CallAsPersonAsync(key with { Remote = true });
         var listener = (await peer.CallAsync(new NodeInfo())).Akka!;
         return await StartAsync([listener.Address], ClientKey.Format(token.Secret, listener.Fingerprint));
     }

@@ -6,6 +6,7 @@ import hashlib
 import hmac
 import io
 import secrets
+import socket
 import ssl
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -55,6 +56,14 @@ class Address:
 @lru_cache(maxsize=None)
 def _default_tls() -> ssl.SSLContext:
     return ssl.create_default_context()
+
+
+def keep_alive(connection: Any) -> None:
+    """Send TCP probes. Without them, an offer or a task would wait forever for a machine that has vanished."""
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    for name, value in (("TCP_KEEPIDLE", 10), ("TCP_KEEPALIVE", 10), ("TCP_KEEPINTVL", 10), ("TCP_KEEPCNT", 3)):
+        if hasattr(socket, name):
+            connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
 
 class NoResponse(Exception):
@@ -159,4 +168,4 @@ def check(address: Address, response: HTTPResponse, body: bytes) -> None:
     advice = f"{address} returned HTTP {response.status}: {text or response.reason}"
     if response.status == 404:
         raise NoResponse(f"{advice}. This is not a Hyperspace API.", code="REFUSED")
-    raise HAPError("RATE_LIMITED" if response.status == 429 else "REFUSED", advice)
+    raise NoResponse(advice, code="RATE_LIMITED") if response.status == 429 else HAPError("REFUSED", advice)

@@ -2780,6 +2780,8 @@ class TokenInfo(Record):
     """After creating or updating the token, the limits and data that it shares with other tokens. Otherwise null."""
     lessons: Optional[List[str]]
     """After revoking a review link, the IDs of the remaining lessons that it wrote or taught. Otherwise null."""
+    remote: Optional[bool]
+    """Whether the token works from another machine."""
 
 
 class Tool(Record):
@@ -3245,6 +3247,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "memory.recall",
         "memory.restore",
         "memory.status",
+        "memory.store",
         "micropayments.channel.close",
         "micropayments.channel.get",
         "micropayments.channel.list",
@@ -3267,6 +3270,8 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "playbook.show",
         "playbook.status",
         "recursive.cancel",
+        "recursive.complete",
+        "recursive.fail",
         "recursive.get",
         "recursive.list",
         "recursive.progress",
@@ -3298,6 +3303,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "tool.price",
         "tool.recover",
         "tool.register",
+        "tool.respond",
         "tool.serve",
         "tool.unregister",
         "trust.list",

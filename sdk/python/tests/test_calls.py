@@ -109,8 +109,8 @@ class Calls(WithAsyncClient):
 
     def test_task_outlasts_the_timeout_and_the_retries_of_its_client(self) -> None:
         self.peer.responses["recursive.run"] = in_sequence(lost, lost, result({"status": "completed"}))
-        self.client = self.new_client(timeout=1e-9, retries=1)
-        with mock.patch("hap_sdk._async.calls._MIN_IDLE_TIMEOUT", 0), mock.patch("hap_sdk._sync.calls._MIN_IDLE_TIMEOUT", 0):
+        self.client = self.new_client(timeout=1e-9, connect_timeout=0.05)
+        with mock.patch("hap_sdk._async.calls._MIN_STABLE_CONNECTION", 0), mock.patch("hap_sdk._sync.calls._MIN_STABLE_CONNECTION", 0):
             self.assertEqual("completed", self.wait_for(self.client.recursive.run("x")).status)
         self.assertEqual(1, len({params["idempotencyKey"] for params in self.peer.params("recursive.run")}))
 
@@ -156,7 +156,7 @@ class Calls(WithAsyncClient):
 
     def test_killed_peer_is_reported_as_unreachable(self) -> None:
         self.peer.stop()
-        self.client = self.new_client(retries=1)
+        self.client = self.new_client(connect_timeout=0.05)
         self.assertIn("Cannot connect to the peer", self.fails(self.client.node.info).advice)
         self.peer.start()
 

@@ -4,6 +4,8 @@
 export interface CallOptions {
   /** Cancels the call. The peer may still finish work that has already started. */
   signal?: AbortSignal
+  /** The time for which this call waits for an unreachable peer, in milliseconds. Default: the client's. */
+  connectTimeoutMs?: number
 }
 
 /** A file in an input or output. The SDK returns it as a StoredFile, which documents these members. */
@@ -135,7 +137,7 @@ export const methods = {
   "memory.recall": true,
   "memory.restore": true,
   "memory.status": true,
-  "memory.store": false,
+  "memory.store": true,
   "micropayments.channel.close": true,
   "micropayments.channel.get": true,
   "micropayments.channel.list": true,
@@ -164,8 +166,8 @@ export const methods = {
   "playbook.status": true,
   "recursive.answer": false,
   "recursive.cancel": true,
-  "recursive.complete": false,
-  "recursive.fail": false,
+  "recursive.complete": true,
+  "recursive.fail": true,
   "recursive.get": true,
   "recursive.list": true,
   "recursive.plan": false,
@@ -208,7 +210,7 @@ export const methods = {
   "tool.price": true,
   "tool.recover": true,
   "tool.register": true,
-  "tool.respond": false,
+  "tool.respond": true,
   "tool.serve": true,
   "tool.stream": false,
   "tool.unregister": true,
@@ -573,7 +575,7 @@ export interface Api {
     register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolOffer>
     /** Answers a tool.request notification. An error, or a result of more than about 4 MB, fails the call and refunds it. */
     respond(params: ToolRespondParams, options?: CallOptions): Promise<AnsweredCall>
-    /** Offers a tool that the caller serves while this connection is open. Each call arrives as a tool.request notification. Answer it with tool.respond. Connections that serve the same name share its calls. If a connection drops, its calls fail and are refunded. The offer ends a minute after its last connection. */
+    /** Offers a tool that the caller serves while this connection is open. Each call arrives as a tool.request notification. Answer it with tool.respond. Connections that serve the same name share its calls. If a connection drops and is not resumed within five seconds, its calls fail and are refunded. The offer ends a minute after its last connection. */
     serve(params: ToolServeParams, options?: CallOptions): Promise<ToolOffer>
     /** Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws) or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields "streamId", "texts", "total" and "cost". Otherwise, up to 1 MiB of tokens is collected in the "content" field of the result. The stream is aborted if the client reads too slowly. */
     stream(params: ToolStreamParams, options?: CallOptions): Promise<StreamResult>
@@ -1934,6 +1936,8 @@ export interface TokenCreateParams {
   taskTypes?: string[] | null | undefined
   /** A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls all. provider:ID grants a file or another object at the model provider. */
   tools?: string[] | null | undefined
+  /** Whether the token also works from another machine. The scopes "remote" and "review" always do. Default: false. */
+  remote?: boolean | null | undefined
 }
 
 /** The parameters of token.revoke. */
@@ -2106,6 +2110,10 @@ export interface ToolServeParams {
   audience?: string | null | undefined
   /** Lowercase tags for discovery. */
   capabilities?: string[] | null | undefined
+  /** The connectionId of your lost connection, whose calls move to this one. The SDKs set it. */
+  resumes?: string | null | undefined
+  /** The IDs of the unanswered calls that you received. The lost connection's other calls are delivered again. */
+  running?: string[] | null | undefined
 }
 
 /** The parameters of tool.stream. */
@@ -4722,6 +4730,8 @@ export interface TokenInfo {
   warnings?: string[] | null
   /** After revoking a review link, the IDs of the remaining lessons that it wrote or taught. Otherwise null. */
   lessons?: string[] | null
+  /** Whether the token works from another machine. */
+  remote?: boolean
 }
 
 /** A tool offered by this peer or another peer. */

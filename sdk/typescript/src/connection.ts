@@ -4,19 +4,25 @@ import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
 import { parseWithFiles, uploadAll } from './stored-files.js'
-import { HttpsTransport, NoResponseError, type PeerOptions, ProofError, type Reply, type Transport } from './transport.js'
+import { HttpsTransport, NoAddressError, NoResponseError, type PeerOptions, ProofError, type Reply, type Transport } from './transport.js'
 
-// The backoff before each retry, in milliseconds. The total covers a peer restart.
-const retryDelays = [100, 300, 1000, 3000, 3000]
+const defaultConnectTimeoutMs = 60_000
+const staleAddressTimeoutMs = 5000
+const busyTimeoutMs = 600_000
+const initialBackoffMs = 100
+const maxBackoffMs = 1000
+// A restarted peer needs time to reach a seller and to resolve an interrupted payment.
+const recoveryCodes = ['PEER_UNREACHABLE', 'PAYMENT_PENDING', 'RATE_LIMITED', 'JOURNAL_FAILED']
 const firstProgressCheckMs = 2000
 const maxProgressCheckMs = 60_000
 const cancelTimeoutMs = 5000
 // These stay below the peer's limits of concurrent requests.
-const maxCallsPerTool = 512
-const maxRemoteCalls = 96
-const maxRemoteTasks = 64
-// A proxy, or fetch itself, closes a quiet connection after a longer time than this.
-const minIdleTimeoutMs = 20_000
+const maxShortRequests = 32
+const maxLongRequests = 512
+const maxLongHttpsRequests = 96
+const maxUploads = 16
+// A connection that lasted this long had reached the peer, so its loss begins a new outage.
+const minStableConnectionMs = 5000
 
 const sendsFiles = /^(recursive\.(run|answer|complete)|tool\.(invoke|respond))$/
 // Only these methods return references that the peer has checked.
@@ -38,14 +44,19 @@ export interface Message {
 /** A client for a peer's API. Retries after a lost response only if the call cannot be executed or paid twice. */
 export class Connection {
   readonly #transport: Transport
-  readonly #limiter: Limiter
-  readonly #remoteTasks = new Limiter(maxRemoteTasks)
+  readonly #options: PeerOptions
+  readonly #long: Limiter
+  readonly #short = new Limiter(maxShortRequests)
+  /** Limits the uploads, of which the peer keeps only a few open. */
+  readonly uploads = new Limiter(maxUploads)
+  #hasReachedPeer = false
   readonly #watchedWork = new Set<string>()
   readonly #warnings = new Set<string>()
 
   constructor(options: PeerOptions) {
     this.#transport = options.url && /^https:/i.test(options.url) ? new HttpsTransport(options.url, options.token) : new LocalTransport(options)
-    this.#limiter = new Limiter(this.#transport instanceof HttpsTransport ? maxRemoteCalls : maxCallsPerTool)
+    this.#options = options
+    this.#long = new Limiter(this.#transport instanceof HttpsTransport ? maxLongHttpsRequests : maxLongRequests)
   }
 
   /** Calls a method. */
@@ -54,22 +65,17 @@ export class Connection {
     if (uploaded instanceof Promise) params = await uploaded
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
-    if (method === 'recursive.run') return this.#runTask(params, options, () => this.#watchTask(call, params, send))
-    if (method !== 'tool.invoke') return send()
-    // Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
-    return this.#limiter.run(this.#transport instanceof HttpsTransport ? '' : (params as { toolId: string }).toolId, options.signal, send)
-  }
-
-  #runTask({ taskType, sessionId, handlerSessionId, wait }: Partial<RecursiveRunParams>, { signal }: CallOptions, send: () => Promise<unknown>): Promise<unknown> {
-    // A subtask must not wait behind the task whose handler awaits it.
-    if (!(this.#transport instanceof HttpsTransport)) return this.#limiter.run(`${taskType} ${handlerSessionId ?? sessionId} ${wait}`, signal, send)
-    return /^ses_(task|work)_/.test(handlerSessionId ?? sessionId ?? '') ? send() : this.#remoteTasks.run('', signal, send)
+    const { toolId, taskType, sessionId, handlerSessionId, wait } = params as Partial<RecursiveRunParams> & { toolId?: string }
+    // Each method, tool and task type has its own line, so none delays another. A subtask must not wait behind the task whose handler awaits it.
+    if (!(wait ?? /^(recursive\.(run|answer|resume)|tool\.(invoke|drain)|lessons\.poll)$/.test(method))) return this.#short.run(method, options.signal, send)
+    if (method !== 'recursive.run') return this.#long.run(`${method} ${toolId}`, options.signal, send)
+    return this.#long.run(`task ${taskType} ${handlerSessionId ?? sessionId}`, options.signal, () => this.#watchTask(call, params, send))
   }
 
   /** Sends a task, and warns if it has no worker. One task is watched on behalf of all that need the same workers. */
   async #watchTask(call: Call, params: Partial<RecursiveRunParams>, send: () => Promise<unknown>): Promise<unknown> {
     const work = [params.taskType, ...new Set(JSON.stringify(params.plan)?.match(/"(taskType|tool)":"[^"]*"/g))].join()
-    if (params.wait === false || this.#watchedWork.has(work)) return send()
+    if (this.#watchedWork.has(work)) return send()
     const ended = new AbortController()
     this.#watchedWork.add(work)
     // The task's own request reports any failure.
@@ -125,9 +131,9 @@ export class Connection {
   }
 
   /** Calls a method and yields every message: notifications and the response. For a subscription, notifications continue after the response. */
-  async *messages(method: Method, params: object, options: CallOptions = {}, backoffs = retryDelays): AsyncGenerator<Message, void> {
+  async *messages(method: Method, params: object, options: CallOptions = {}): AsyncGenerator<Message, void> {
     const call = new Call(method, params)
-    const response = await this.#withRetries(call, options, () => this.#post(call, 'application/x-ndjson', options), backoffs)
+    const response = await this.#withRetries(call, options, () => this.#post(call, 'application/x-ndjson', options))
     try {
       for await (const line of readLines(response)) {
         const message = this.#parse(call, line)
@@ -148,26 +154,38 @@ export class Connection {
     return (returnsFiles.test(method) ? parseWithFiles(this, json) : JSON.parse(json)) as Message
   }
 
-  async #withRetries<T>(call: Call, { signal }: CallOptions, send: () => Promise<T>, backoffs = retryDelays): Promise<T> {
-    let lastError: NoResponseError | undefined
-    for (let failures = 0; ; failures++) {
+  async #withRetries<T>(call: Call, { signal, connectTimeoutMs }: CallOptions, send: () => Promise<T>): Promise<T> {
+    let outage: { since: number; backoff: number; isBusy: boolean } | undefined
+    let mayHaveRun = false
+    for (;;) {
       const sentAt = Date.now()
       try {
         return await send()
       } catch (error) {
         signal?.throwIfAborted()
-        // A restarting peer temporarily has no address.
-        const isRestarting = lastError !== undefined && error instanceof HyperspaceError && error.code === 'NO_PEER'
-        if (!(error instanceof NoResponseError) && !isRestarting) throw error
-        if (error instanceof NoResponseError) lastError = error
+        const [isLost, isBusy] = [error instanceof NoResponseError && error.sent, error instanceof BusyError]
+        const isRecovering = mayHaveRun && recoveryCodes.includes(Object(error).code)
+        if (!(error instanceof NoResponseError || error instanceof NoAddressError || isBusy || isRecovering)) throw error
         this.#transport.forget?.()
-        // A task can outlast any number of connections.
-        if (call.method.startsWith('recursive.') && lastError!.sent && Date.now() - sentAt >= minIdleTimeoutMs) failures = 0
-        const backoff = backoffs[failures]
-        if (backoff === undefined || (lastError!.sent && !call.isRetryable)) throw call.connectionError(lastError, this.#transport.remedy)
-        await delay(backoff, signal)
+        this.#hasReachedPeer ||= isLost
+        mayHaveRun ||= isLost
+        if (outage?.isBusy !== isBusy || (isLost && Date.now() - sentAt >= minStableConnectionMs)) outage = { since: Date.now(), backoff: initialBackoffMs, isBusy }
+        if ((mayHaveRun && !call.isRetryable) || Date.now() - outage.since >= (connectTimeoutMs ?? this.#timeoutAfter(call, error))) {
+          if (isBusy && !mayHaveRun) throw call.createError('RATE_LIMITED', (error as Error).message)
+          throw error instanceof NoAddressError && !mayHaveRun ? error : call.connectionError(new NoResponseError(mayHaveRun, error), this.#transport.remedy)
+        }
+        await delay(outage.backoff, signal)
+        outage.backoff = Math.min(2 * outage.backoff, maxBackoffMs)
       }
     }
+  }
+
+  // A script whose peer was never started fails at once.
+  #timeoutAfter({ method }: Call, error: unknown): number {
+    if (error instanceof BusyError) return busyTimeoutMs
+    if (this.#options.connectTimeoutMs !== undefined) return this.#options.connectTimeoutMs
+    if (this.#hasReachedPeer || this.#options.url || method.endsWith('.serve')) return defaultConnectTimeoutMs
+    return error instanceof NoAddressError ? 0 : staleAddressTimeoutMs
   }
 
   async #post(call: Call, accept: string, { signal }: CallOptions): Promise<Reply> {
@@ -176,15 +194,19 @@ export class Connection {
       throw call.createError('UNAUTHORIZED', `${error.message} Check the URL, and run 'hyperspace token list'. A remote peer's URL starts with https.`)
     })
     const { status, isUnauthorized } = response
+    this.#hasReachedPeer = true
     if (status === 200) return response
     const text = await readBody(response)
     if (status === 503) throw new NoResponseError(false, 'The peer is starting.')
     if ([500, 502, 504].includes(status)) throw new NoResponseError(true, `the proxy returned HTTP ${status}`)
     const advice = text.startsWith('{"error":"') ? (JSON.parse(text) as { error: string }).error : `The peer returned HTTP ${status}: ${text.slice(0, 500)}`
     if (isUnauthorized) throw call.createError('UNAUTHORIZED', advice)
-    throw call.createError(status === 429 ? 'RATE_LIMITED' : 'REFUSED', advice)
+    throw status === 429 ? new BusyError(advice) : call.createError('REFUSED', advice)
   }
 }
+
+/** The request was not started, because its token has too many in flight. */
+class BusyError extends Error {}
 
 /** One logical call, shared by all of its retries. */
 class Call {
@@ -208,6 +230,7 @@ class Call {
   resultOf({ error, result }: Message): unknown {
     if (!error) return result
     const { code, ...data } = error.data ?? {}
+    if (data.stopping) throw new NoResponseError(true, 'it is stopping')
     throw this.createError(code ?? protocolErrors[error.code] ?? 'INTERNAL', error.message, { data })
   }
 
@@ -251,7 +274,7 @@ async function* readLines(response: Reply): AsyncGenerator<string> {
     rest = lines.pop()!
     yield* lines
   }
-  if (rest) yield rest
+  if (rest.trim()) yield rest
 }
 
 /** Resolves after a time in milliseconds, or rejects when the signal is aborted. */

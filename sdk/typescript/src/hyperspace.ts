@@ -268,8 +268,8 @@ export class Hyperspace implements AsyncDisposable {
     }
   }
 
-  async #callTool(tool: string | { id: string }, params?: Record<string, unknown>, { signal, ...more }: ToolCallOptions = {}): Promise<ToolResult> {
-    const options = signal && { signal }
+  async #callTool(tool: string | { id: string }, params?: Record<string, unknown>, { signal, connectTimeoutMs, ...more }: ToolCallOptions = {}): Promise<ToolResult> {
+    const options = { signal, connectTimeoutMs } as CallOptions
     const given = typeof tool === 'string' ? tool : tool?.id
     if (!given) throw new HyperspaceError('INVALID_PARAMS', 'The tool is undefined. Check that the search returned a result.', { method: 'tool.invoke' })
     const toolId = given.includes('/') ? given : await this.#findTool(given, options)
@@ -303,9 +303,10 @@ export class Hyperspace implements AsyncDisposable {
 
   async #endDefaultSession(sessionId: string): Promise<void> {
     try {
-      await this.call('state.end', { sessionId, from: -1 })
+      await this.call('state.end', { sessionId, from: -1 }, { connectTimeoutMs: 500 })
     } catch (error) {
-      if (!isSessionNotFound(error)) throw error
+      // The peer deletes an idle session by itself.
+      if (!['SESSION_NOT_FOUND', 'NO_PEER', 'CONNECTION_LOST'].includes(Object(error).code)) throw error
     }
   }
 

@@ -9,7 +9,7 @@ import type { Service } from './serving.js'
 export type ToolFunction<Params> = (params: Params, call: { signal: AbortSignal }) => unknown
 
 /** Options for `tool.offer`. `name` defaults to the function's name, and `inputSchema` to any object. Aborting `signal` closes the offer. */
-export type OfferOptions = Pick<ToolServeParams, 'description'> & Partial<ToolServeParams> & CallOptions
+export type OfferOptions = Pick<ToolServeParams, 'description'> & Partial<Omit<ToolServeParams, 'resumes' | 'running'>> & Pick<CallOptions, 'signal'>
 
 /** Returns the service that runs a function for each call. */
 export function toolService<Params>(run: ToolFunction<Params>, options: OfferOptions): Service {

@@ -6,7 +6,7 @@ import { join, relative, sep } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { HyperspaceError } from './errors.js'
-import type { PeerOptions } from './transport.js'
+import { NoAddressError, type PeerOptions } from './transport.js'
 
 /** The URL and token of a peer's API. */
 export interface Endpoint {
@@ -68,12 +68,8 @@ export class LocalPeer {
     const known = await this.#read()
     if (!this.#options.autostart || this.#options.url) {
       if (known) return known
-      throw new HyperspaceError(
-        'NO_PEER',
-        this.#options.url
-          ? `No API token for the peer at ${this.#options.url}. Pass 'token', or set 'data' to the peer's data directory.`
-          : `No peer is running in ${this.#data}. Run 'hyperspace start', or use new Hyperspace({ autostart: true }).`,
-      )
+      if (this.#options.url) throw new HyperspaceError('NO_PEER', `No API token for the peer at ${this.#options.url}. Pass 'token', or set 'data' to the peer's data directory.`)
+      throw new NoAddressError('NO_PEER', `No peer is running in ${this.#data}. Run 'hyperspace start', or use new Hyperspace({ autostart: true }).`)
     }
     return known && (await this.#isAlive(known)) ? known : this.#start(known !== undefined)
   }

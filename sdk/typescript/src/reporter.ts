@@ -155,8 +155,8 @@ export class PeerReporter {
   }
 }
 
-export function withTimeout(): { signal: AbortSignal } {
-  return { signal: AbortSignal.timeout(requestTimeoutMs) }
+export function withTimeout(): { signal: AbortSignal; connectTimeoutMs: number } {
+  return { signal: AbortSignal.timeout(requestTimeoutMs), connectTimeoutMs: requestTimeoutMs / 2 }
 }
 
 // A conversation that is held out stays so, and no other receives its reduced lessons.

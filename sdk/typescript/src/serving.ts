@@ -45,7 +45,8 @@ interface Work {
   readonly id: string
   readonly stop: AbortController
   result?: { output: unknown } | { error: string; rejected?: true; exception?: HandlerFault }
-  sending?: Promise<void>
+  /** Whether the result waits for the peer to deliver its task again. */
+  isParked?: boolean
 }
 
 /** Serves the calls of one tool, or the tasks of one type, over a connection to the peer. */
@@ -63,7 +64,7 @@ export class Server implements Offer {
   readonly #ended: Promise<void>
   #onStarted!: () => void
   #connectionId: string | null | undefined
-  #closing: Promise<void> | undefined
+  #lostConnectionId: string | undefined
 
   constructor(connection: Connection, service: Service, onEnded: () => void) {
     this.#connection = connection
@@ -75,7 +76,7 @@ export class Server implements Offer {
     this.closed = registered.then(() => this.#ended)
   }
 
-  close = ({ timeoutMs = defaultDrainMs } = {}): Promise<void> => (this.#closing = this.#drain(Math.min(Math.max(Math.ceil(timeoutMs), 0), maxDrainMs)));
+  close = ({ timeoutMs = defaultDrainMs } = {}): Promise<void> => this.#drain(Math.min(Math.max(Math.ceil(timeoutMs), 0), maxDrainMs));
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
@@ -83,10 +84,13 @@ export class Server implements Offer {
 
   async #drain(timeoutMs: number): Promise<void> {
     const timer = setTimeout(() => this.#stop.abort(), timeoutMs + drainMarginMs)
-    if (this.#connectionId) {
-      // If this request fails, the end of the connection ends the offer.
-      await Promise.allSettled([this.#connection.call('tool.drain', { connectionId: this.#connectionId, timeoutMs }, { signal: this.#stop.signal })])
-      await Promise.all([...this.#running.values()].map(work => work.sending))
+    const { signal } = this.#stop
+    // The connection can change during a drain, as when a cluster restarts at the same time.
+    while (!signal.aborted && (this.#connectionId || [...this.#running.values()].some(work => !work.isParked))) {
+      const connectionId = this.#connectionId
+      const [drain] = await Promise.allSettled([connectionId && this.#connection.call('tool.drain', { connectionId, timeoutMs }, { signal, connectTimeoutMs: 0 })])
+      if (connectionId && drain.status === 'fulfilled' && connectionId === this.#connectionId) break
+      await Promise.allSettled([delay(reconnectDelayMs, signal)])
     }
     clearTimeout(timer)
     this.#stop.abort()
@@ -96,7 +100,7 @@ export class Server implements Offer {
   async #serve(): Promise<void> {
     const { signal } = this.#stop
     try {
-      for (await this.#listen(); !this.#closing; await this.#listen()) await delay(reconnectDelayMs, signal)
+      for (await this.#listen(); ; await this.#listen()) await delay(reconnectDelayMs, signal)
     } catch (error) {
       if (!signal.aborted || !this.id) throw error
     } finally {
@@ -107,14 +111,15 @@ export class Server implements Offer {
 
   async #listen(): Promise<void> {
     const { method, params } = this.#service
+    const resumed = this.#servesCalls && this.id ? { ...params, resumes: this.#lostConnectionId, running: [...this.#running.keys()] } : params
+    const options = { signal: this.#stop.signal, ...(this.id ? { connectTimeoutMs: 0 } : {}) }
     try {
-      for await (const message of this.#connection.messages(method, params, { signal: this.#stop.signal }, this.id ? [] : undefined)) this.#handle(message)
+      for await (const message of this.#connection.messages(method, resumed, options)) this.#handle(message)
     } catch (error) {
       if (!this.id || !(error instanceof HyperspaceError) || finalCodes.includes(error.code)) throw error
     } finally {
+      this.#lostConnectionId = this.#connectionId ?? this.#lostConnectionId
       this.#connectionId = undefined
-      // The peer refunds the calls of a lost connection, but delivers its tasks again.
-      if (this.#servesCalls) this.#dropAll()
     }
   }
 
@@ -133,7 +138,7 @@ export class Server implements Offer {
 
   #accept(id: string, assigned: unknown): void {
     const known = this.#running.get(id)
-    if (known?.result) known.sending = this.#send(known)
+    if (known?.result) void this.#send(known)
     if (known) return
     const work: Work = { id, stop: new AbortController() }
     this.#running.set(id, work)
@@ -150,25 +155,26 @@ export class Server implements Offer {
       if (error instanceof TaskError) work.result = { ...failureOf(error), rejected: true }
       else work.result = { error: `The ${this.#servesCalls ? 'function' : 'worker'} failed with an unexpected error.`, exception: faultOf(error) }
     }
-    if (!signal.aborted) work.sending = this.#send(work)
+    if (!signal.aborted) await this.#send(work)
   }
 
-  /** Sends a result. If the peer is unavailable, a task's result is sent again when the peer redelivers the task. */
-  async #send(work: Work, isRetry = false): Promise<void> {
+  /** Sends a result. A restarted peer expects a task's result only after it has delivered the task again. */
+  async #send(work: Work): Promise<void> {
     const { id, result } = work
+    const options = { signal: work.stop.signal, connectTimeoutMs: Infinity }
+    work.isParked = false
     const hasFailed = !result || 'error' in result
     try {
-      if (!hasFailed) result.output = await uploadAll(this.#connection, result.output, { signal: work.stop.signal })
+      if (!hasFailed) result.output = await uploadAll(this.#connection, result.output, options)
       if (new Blob([JSON.stringify(result ?? {})]).size > maxResultBytes) throw new RangeError('TOO_LARGE: The result exceeds about 4 MB.')
-      if (this.#servesCalls) await this.#connection.call('tool.respond', { callId: id, ...result }, { signal: work.stop.signal })
-      else await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId: id, ...result }, { signal: work.stop.signal })
+      if (this.#servesCalls) await this.#connection.call('tool.respond', { callId: id, ...result }, options)
+      else await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId: id, ...result }, options)
       this.#running.delete(id)
     } catch (error) {
       if (work.stop.signal.aborted) return
       const code = error instanceof HyperspaceError ? error.code : ''
-      // Retrying is safe: the peer returns NOT_FOUND if it already has the result.
-      if (code === 'CONNECTION_LOST' && !isRetry) return this.#send(work, true)
-      if (!hasFailed && !['NO_PEER', 'CONNECTION_LOST', 'TIMEOUT', 'NOT_FOUND'].includes(code)) {
+      if (code === 'TIMEOUT') return this.#send(work)
+      if (!hasFailed && code !== 'NOT_FOUND') {
         // The output is not valid JSON or is too large.
         work.result = failureOf(code === 'TOO_LARGE' ? `${code}: ${(error as HyperspaceError).advice}` : error)
         // The error of a stream names a local path.
@@ -176,7 +182,8 @@ export class Server implements Offer {
         return this.#send(work)
       }
       if (this.#servesCalls) this.#running.delete(id)
-      const unsent = [...this.#running.values()].filter(other => other.result)
+      work.isParked = true
+      const unsent = [...this.#running.values()].filter(other => other.isParked)
       if (unsent.length > maxUnsentResults) this.#running.delete(unsent[0]!.id)
     }
   }

@@ -3,6 +3,7 @@ import type { CallOptions, FilePiece, WrittenFile } from './api.js'
 import type { Connection } from './connection.js'
 
 const pieceBytes = 360 * 1024
+const maxUploadRetries = 2
 const maxDepth = 64
 const readStreams = new WeakSet<object>()
 const connections = new WeakMap<StoredFile, Connection>()
@@ -81,8 +82,16 @@ export class StoredFile implements FileReference {
   }
 }
 
-/** Uploads one file. */
-export async function upload(connection: Connection, source: FileSource, options: FileOptions = {}): Promise<StoredFile> {
+/** Uploads one file. A restarted peer has lost the earlier pieces, so the upload then starts again, unless it reads a stream. */
+export function upload(connection: Connection, source: FileSource, options: FileOptions = {}): Promise<StoredFile> {
+  const send = (retries: number): Promise<StoredFile> =>
+    sendPieces(connection, source, options).catch(error => (error?.code === 'CONFLICT' && retries && !readStreams.has(source) ? send(retries - 1) : Promise.reject(error)))
+  // A stream that fails before its turn must not end the process.
+  Object(source).on?.('error', () => {})
+  return connection.uploads.run('', options.signal, () => send(maxUploadRetries))
+}
+
+async function sendPieces(connection: Connection, source: FileSource, options: FileOptions): Promise<StoredFile> {
   const { name, path, type } = source as { name?: string; path?: unknown; type?: string }
   const described = { name: options.name ?? name ?? path?.toString().split(/[/\\]/).at(-1), mimeType: options.mimeType ?? (type || undefined) }
   const [uploadId, piece] = [crypto.randomUUID(), new Uint8Array(pieceBytes)]

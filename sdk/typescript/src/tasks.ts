@@ -23,7 +23,7 @@ export interface Task extends AssignedTask {
 export type DoTask = (task: Task) => unknown
 
 /** Options for `recursive.serve`, such as the price. Aborting `signal` closes the worker. */
-export type ServeOptions = Omit<RecursiveServeParams, 'taskType'> & CallOptions
+export type ServeOptions = Omit<RecursiveServeParams, 'taskType'> & Pick<CallOptions, 'signal'>
 
 /** Methods to delegate tasks and to serve tasks for other peers. */
 export interface RecursiveApi extends Omit<Api['recursive'], 'serve'> {
@@ -37,7 +37,7 @@ export function taskService(connection: Connection, taskType: string, work: DoTa
     const { taskId } = assigned
     const progress = async (sentence: string) => {
       try {
-        await connection.call('recursive.progress', { taskId, progress: sentence }, { signal })
+        await connection.call('recursive.progress', { taskId, progress: sentence }, { signal, connectTimeoutMs: 500 })
       } catch (error) {
         if (!(error instanceof HyperspaceError) && !signal.aborted) throw error
       }

@@ -15,6 +15,11 @@ export interface PeerOptions {
   folder?: string
   /** Whether to start a peer if none is running. Pass an array to add options to `hyperspace start`, such as `['--mdns']`. */
   autostart?: boolean | readonly string[]
+  /**
+   * The time for which a request waits for an unreachable peer, in milliseconds. Default: one minute. Without this option, a client that has never
+   * reached the peer of its data directory waits only for an offer.
+   */
+  connectTimeoutMs?: number
   /** The command that starts the peer, with any leading arguments. Default: `hyperspace` on the PATH. */
   command?: string | readonly string[]
 }
@@ -48,6 +53,9 @@ export class NoResponseError extends Error {
   }
 }
 
+/** The data directory names no peer. */
+export class NoAddressError extends HyperspaceError {}
+
 /** The listener responded without a valid proof, so it did not receive the token. */
 export class ProofError extends Error {}
 
@@ -78,7 +86,7 @@ export class HttpsTransport implements Transport {
   async post(body: string, accept: string, signal: AbortSignal | undefined): Promise<Reply> {
     // The error that fetch throws for an invalid header would quote the token.
     if (!this.#token || /[^!-~]/.test(this.#token)) {
-      throw new HyperspaceError('UNAUTHORIZED', "A remote peer needs a token. Set HYPERSPACE_TOKEN to one from 'hyperspace token create NAME --scope remote'.")
+      throw new HyperspaceError('UNAUTHORIZED', "A remote peer needs a token. Set HYPERSPACE_TOKEN to one from 'hyperspace token create NAME --remote'.")
     }
     const headers = { authorization: `Bearer ${this.#token}`, accept, 'content-type': 'application/json' }
     try {
@@ -87,7 +95,10 @@ export class HttpsTransport implements Transport {
     } catch (error) {
       // Only Node.js reports that a request failed before it was sent.
       const cause = ((error as Error).cause ?? error) as { code?: string; syscall?: string }
-      const isUnsent = ['connect', 'getaddrinfo'].includes(cause.syscall ?? '') || /ECONNREFUSED|CONNECT_TIMEOUT|CERT|UNABLE_TO_/.test(cause.code ?? '')
+      if (/CERT|UNABLE_TO_/.test(cause.code ?? '')) {
+        throw new HyperspaceError('NO_PEER', `The peer's certificate is invalid (${String(cause)}). For a private one, set NODE_EXTRA_CA_CERTS.`, { cause })
+      }
+      const isUnsent = ['connect', 'getaddrinfo'].includes(cause.syscall ?? '') || /ECONNREFUSED|CONNECT_TIMEOUT/.test(cause.code ?? '')
       throw new NoResponseError(!isUnsent, cause)
     }
   }

@@ -234,9 +234,10 @@ test('a redelivered task resends its result without running again, and a cancell
       assign('second')
       return reply(response, id, { taskId: params.taskId })
     }
-    // Drop the result twice, then disconnect the worker.
-    response.destroy()
-    if (results.length === 2) lines[0].destroy()
+    // Drop the result, and then act as a restarted peer, which does not know the task yet.
+    if (results.length === 1) return response.destroy()
+    response.end(JSON.stringify({ jsonrpc: '2.0', id, error: { code: -32000, message: 'Unknown task.', data: { code: 'NOT_FOUND' } } }))
+    lines[0].destroy()
   })
   const ended = new AbortController()
   const done = []

@@ -8,7 +8,7 @@ import re
 import threading
 import time
 from contextvars import ContextVar
-from typing import Any, Awaitable, Callable, Dict, Iterator, List, Mapping, Optional, Type, TypeVar, Union, cast
+from typing import Any, Awaitable, Callable, Dict, List, Mapping, Optional, Type, TypeVar, Union, cast
 from weakref import WeakValueDictionary
 
 from .. import _rpc as rpc
@@ -25,16 +25,22 @@ from .transfers import Transfers
 T = TypeVar("T")
 Budget = Union[Amount, BudgetTermsInput, Record]
 
-_START_TIMEOUT = 60.0
+_CONNECT_TIMEOUT = 60.0
+_STALE_ADDRESS_TIMEOUT = 5.0
+_BUSY_TIMEOUT = 600.0
+_INITIAL_BACKOFF = 0.1
+_MAX_BACKOFF = 1.0
+# A restarted peer needs time to reach a seller and to resolve an interrupted payment.
+_RECOVERY_CODES = ("PEER_UNREACHABLE", "PAYMENT_PENDING", "RATE_LIMITED", "JOURNAL_FAILED")
 _CANCEL_TIMEOUT = 5.0
 # These stay below the peer's limits of concurrent requests.
-_MAX_CALLS_PER_TOOL = 512
-_MAX_REMOTE_CALLS = 96
-_MAX_REMOTE_TASKS = 64
+_MAX_SHORT_REQUESTS = 32
+_MAX_LONG_REQUESTS = 512
+_MAX_LONG_HTTPS_REQUESTS = 96
 # The peer ends a task after seven days of work and one day of open questions.
 _TASK_TIMEOUT = 9 * 24 * 3600.0
-# A proxy closes a quiet connection after a longer time than this.
-_MIN_IDLE_TIMEOUT = 20.0
+# A connection that lasted this long had reached the peer, so its loss begins a new outage.
+_MIN_STABLE_CONNECTION = 5.0
 _PROGRESS_DELAYS = (2.0, 4.0, 8.0, 16.0, 32.0, 60.0)
 _WAITS_BY_DEFAULT = {"recursive.run": True, "recursive.answer": True, "recursive.resume": True, "recursive.get": False}
 _lines_lock = threading.Lock()
@@ -49,12 +55,19 @@ class Caller:
     """Calls a peer's API methods, resolving the peer's address for each attempt."""
 
     def __init__(
-        self, find: Callable[[], Address], program: Optional[PeerProcess], retries: int, timeout: float, folder: Callable[[], Optional[str]], budget: Budget
+        self,
+        find: Callable[[], Address],
+        program: Optional[PeerProcess],
+        connect_timeout: Optional[float],
+        timeout: float,
+        folder: Callable[[], Optional[str]],
+        budget: Budget,
     ) -> None:
         self._find, self._program, self._folder = find, program, folder
-        self._backoffs = [0.1 * 3**attempt for attempt in range(retries)]
+        self._connect_timeout = connect_timeout
         self._timeout = timeout
-        self._was_reached = False
+        self.expects_peer = False
+        """Whether the client has a URL, has made an offer or has reached its peer. Otherwise, a missing peer is an error at once."""
         self._sessions: WeakValueDictionary[str, LiveSession] = WeakValueDictionary()
         self._versions = itertools.count()
         self._lines: WeakValueDictionary[str, Semaphore] = WeakValueDictionary()
@@ -104,28 +117,25 @@ class Caller:
                 await self.refresh(session)
 
     async def _send_in_turn(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
-        if method in _WAITS_BY_DEFAULT and params.get("wait", _WAITS_BY_DEFAULT[method]):
-            timeout = timeout or _TASK_TIMEOUT
+        """Each method, tool and task type has its own line, so none delays another."""
+        waits = method in _WAITS_BY_DEFAULT and params.get("wait", _WAITS_BY_DEFAULT[method])
+        if not waits and method not in ("tool.invoke", "tool.drain", "lessons.poll"):
+            async with self._line(method, _MAX_SHORT_REQUESTS):
+                return await self._send(method, params, timeout)
+        limit = _MAX_LONG_HTTPS_REQUESTS if self.is_remote else _MAX_LONG_REQUESTS
+        if method != "recursive.run":
+            async with self._line(f"{method} {params.get('toolId')}", limit):
+                return await self._send(method, params, timeout or (_TASK_TIMEOUT if waits else None))
         # A subtask must not wait behind the task whose handler awaits it.
-        session = str(params.get("handlerSessionId") or params.get("sessionId"))
-        if method == "recursive.run" and not (self.is_remote and session.startswith(("ses_task_", "ses_work_"))):
-            name = f"task {params.get('taskType')} {session} {params.get('wait')}"
-            async with self._line("remote tasks", _MAX_REMOTE_TASKS) if self.is_remote else self._line(name, _MAX_CALLS_PER_TOOL):
-                return await self._run_task(params, timeout)
-        if method == "recursive.run":
-            return await self._run_task(params, timeout)
-        if method != "tool.invoke":
-            return await self._send(method, params, timeout)
-        # Each tool has its own line, so that a busy tool delays neither another tool nor the calls that its own function makes.
-        async with self._line("remote", _MAX_REMOTE_CALLS) if self.is_remote else self._line(f"tool {params.get('toolId')}", _MAX_CALLS_PER_TOOL):
-            return await self._send(method, params, timeout)
+        async with self._line(f"task {params.get('taskType')} {params.get('handlerSessionId') or params.get('sessionId')}", limit):
+            return await self._run_task(params, timeout or _TASK_TIMEOUT)
 
     async def _run_task(self, params: Dict[str, Any], timeout: Optional[float]) -> Any:
         """Send a task, and warn if it has no worker. One task is watched on behalf of all that need the same workers."""
         params = {"idempotencyKey": rpc.new_key("recursive.run"), **params}
         needs = rpc.request("recursive.run", {name: params[name] for name in ("taskType", "plan") if name in params})[1]
         work = frozenset(re.findall(rb'"(?:taskType|task_type|tool)": ?"[^"]*"', needs))
-        if params.get("wait") is False or self._watched_work.setdefault(work, params) is not params:
+        if self._watched_work.setdefault(work, params) is not params:
             return await self._send("recursive.run", params, timeout)
         task: Any = None
 
@@ -181,9 +191,10 @@ class Caller:
         session, self._default_session, self._session_key = self._default_session, None, rpc.new_id()
         if session is not None:
             try:
-                await self.call("state.end", {"sessionId": session, "from": -1})
+                await self.call("state.end", {"sessionId": session, "from": -1}, timeout=_CANCEL_TIMEOUT)
             except HAPError as error:
-                if error.code != "SESSION_NOT_FOUND":
+                # The peer deletes an idle session by itself.
+                if error.code not in ("SESSION_NOT_FOUND", "NO_PEER", "CONNECTION_LOST"):
                     raise
 
     def session(self, params: Mapping[str, Any]) -> Optional[LiveSession]:
@@ -208,46 +219,66 @@ class Caller:
 
     async def with_retries(self, send: Callable[[Address], Awaitable[T]], is_retryable: bool, timeout: Optional[float] = None) -> T:
         """Run ``send`` against the peer. Waits while the peer starts, and retries only if nothing can be executed or paid twice."""
-        backoffs, deadline = iter(self._backoffs), time.monotonic() + _START_TIMEOUT
-        started = time.monotonic()
+        started, backoff = time.monotonic(), _INITIAL_BACKOFF
+        failing_since: Optional[float] = None
+        may_have_run = was_busy = False
         while True:
             sent_at = time.monotonic()
             try:
                 result = await send(self._find())
-                self._was_reached = True
-                if self._program is not None:
-                    self._program.mark_ready()
+                self._mark_reached()
                 return result
-            except NoResponse as error:
-                # A task can outlast any number of connections.
-                if timeout == _TASK_TIMEOUT and error.was_sent and time.monotonic() - sent_at >= _MIN_IDLE_TIMEOUT:
-                    backoffs, deadline = iter(self._backoffs), time.monotonic() + _START_TIMEOUT
-                backoff = self._next_backoff(error, is_retryable, backoffs, deadline)
-                if not backoff or (timeout is not None and time.monotonic() - started > timeout):
+            except HAPError as refusal:
+                if refusal.number is not None:
+                    self._mark_reached()
+                is_stopping = bool(refusal.data.get("stopping"))
+                if not (is_stopping or (may_have_run and refusal.code in _RECOVERY_CODES)):
                     raise
+                error = NoResponse(refusal.advice, was_sent=is_stopping, was_running=True)
+            except NoResponse as failure:
+                error = failure
+            now, is_busy = time.monotonic(), error.code == "RATE_LIMITED"
+            may_have_run |= error.was_sent
+            self.expects_peer |= error.was_sent
+            if failing_since is None or was_busy != is_busy or (error.was_sent and now - sent_at >= _MIN_STABLE_CONNECTION):
+                failing_since, backoff, was_busy = now, _INITIAL_BACKOFF, is_busy
+            if (may_have_run and not is_retryable) or now - failing_since >= self._prepare_retry(error) or (timeout is not None and now - started > timeout):
+                raise NoResponse(error.advice, was_sent=True) if may_have_run and not error.was_sent else error
             await sleep(backoff)
+            backoff = min(2 * backoff, _MAX_BACKOFF)
 
-    def _next_backoff(self, error: NoResponse, is_retryable: bool, backoffs: Iterator[float], deadline: float) -> float:
-        """Return the delay in seconds before the next retry, or 0 to stop retrying."""
-        if error.was_sent:
-            return next(backoffs, 0) if is_retryable else 0
-        if not error.is_starting:
-            if self._program is None:
-                # Retry only if a peer was running earlier, because that peer may be restarting.
-                may_return = error.was_running or (self._was_reached and error.code == "NO_PEER")
-                return next(backoffs, 0) if may_return else 0
-            self._program.ensure()
-        return 0.1 if time.monotonic() < deadline else 0
+    def _mark_reached(self) -> None:
+        self.expects_peer = True
+        if self._program is not None:
+            self._program.mark_ready()
+
+    def _prepare_retry(self, error: NoResponse) -> float:
+        """Start the peer if the client may, and return the time in seconds for which a request waits after this failure."""
+        if error.code == "RATE_LIMITED":
+            return _BUSY_TIMEOUT
+        if self._program is not None and not error.was_sent:
+            if not error.is_starting:
+                self._program.ensure()
+            return _CONNECT_TIMEOUT
+        if error.code not in ("NO_PEER", "CONNECTION_LOST"):
+            return 0
+        if self._connect_timeout is not None:
+            return self._connect_timeout
+        if self.expects_peer or error.is_starting:
+            return _CONNECT_TIMEOUT
+        return _STALE_ADDRESS_TIMEOUT if error.was_running else 0
 
     async def _send(self, method: str, params: Dict[str, Any], timeout: Optional[float] = None) -> Any:
         key = IDEMPOTENCY_KEYS.get(method)
         if key is not None:
             params = {key: rpc.new_key(method), **params}
         request_id, body = rpc.request(method, params)
+
+        async def send(address: Address) -> Any:
+            return rpc.result(await send_request(address, body, timeout or self._timeout))
+
         try:
-            is_retryable = key is not None or method in REPEATABLE
-            result = await self.with_retries(lambda address: send_request(address, body, timeout or self._timeout), is_retryable, timeout)
-            return self.transfers.receive(method, rpc.result(result))
+            return self.transfers.receive(method, await self.with_retries(send, key is not None or method in REPEATABLE, timeout))
         except (NoResponse, HAPError) as error:
             raise rpc.failure(error, method, request_id, params.get(key or "")) from error.__cause__
         except (CancelledError, KeyboardInterrupt):

@@ -31,7 +31,7 @@ class HAPClient(Api):
         token: Optional[str] = None,
         autostart: Union[bool, Sequence[str]] = False,
         command: Union[str, Sequence[str]] = "hyperspace",
-        retries: int = 5,
+        connect_timeout: Optional[float] = None,
         timeout: float = 660.0,
         folder: Union[str, "os.PathLike[str]", None] = None,
         budget: Budget = 1,
@@ -44,8 +44,8 @@ class HAPClient(Api):
         autostart: Whether to start a peer if none is running. Pass a list to add options to ``hyperspace start``, such as ["--mdns"].
             The peer outlives this process unless the client is closed.
         command: The command that starts the peer, with any leading arguments.
-        retries: The maximum number of retries after a lost response. Only calls that change nothing or have an idempotency key are
-            retried.
+        connect_timeout: The time in seconds for which a request waits for an unreachable peer. Default: 60. Without this option, a
+            client that has never reached the peer of its data directory waits only for an offer.
         timeout: The response timeout in seconds. A tool call can take up to ten minutes. Waiting for a task has no timeout.
         folder: The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is
             the home directory or one of its ancestors, or url is set.
@@ -70,7 +70,8 @@ class HAPClient(Api):
                 return address
             return replace(address or directory.address(), project=os.path.abspath(folder or "."), client=client)
 
-        super().__init__(Caller(find, self._program, retries, timeout, default_folder, budget))
+        super().__init__(Caller(find, self._program, connect_timeout, timeout, default_folder, budget))
+        self._caller.expects_peer = address is not None
         self._caller.is_remote = address is not None and address.is_remote
 
     async def call(self, method: str, params: Optional[Mapping[str, Any]] = None) -> Any:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ssl
 from typing import Optional
 
 from .. import _http as http
@@ -93,9 +94,10 @@ async def _connect(address: Address, timeout: float) -> Connection:
     """Connect to the peer and verify its identity. Raises NoResponse on failure."""
     try:
         connection = await Connection.open(connect_unix(address.socket_path), address.host, address.port, address.tls, timeout)
-        if address.is_remote:
-            return connection
         try:
+            if address.is_remote:
+                http.keep_alive(connection.raw_socket())
+                return connection
             challenge = http.Challenge(address, connection.remote())
             await connection.write(challenge.request)
             head = part = await connection.read()
@@ -107,5 +109,7 @@ async def _connect(address: Address, timeout: float) -> Connection:
         except BaseException:
             connection.close()
             raise
+    except ssl.SSLCertVerificationError as error:
+        raise HAPError("NO_PEER", f"The certificate of {address} is invalid ({error}). For a private one, set SSL_CERT_FILE.") from error
     except OSError as error:
         raise NoResponse(f"Cannot connect to the peer at {address} ({error or 'timed out'}). Check that it is running.", was_running=True) from error

@@ -124,6 +124,9 @@ class Connection:
         """Use a connected socket, or else connect to the port."""
         return cls(*await (asyncio.open_connection(sock=connected) if connected else asyncio.open_connection(host, port, ssl=tls)), timeout)
 
+    def raw_socket(self) -> Any:
+        return self._writer.get_extra_info("socket")
+
     def remote(self) -> Any:
         return self._writer.get_extra_info("peername")
 

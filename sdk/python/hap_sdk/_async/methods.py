@@ -2226,6 +2226,7 @@ class TokenMethods(Methods):
         limit: Optional[api.Amount] = None,
         task_types: Optional[Sequence[str]] = None,
         tools: Optional[Sequence[str]] = None,
+        remote: Optional[bool] = None,
     ) -> api.CreatedToken:
         """Creates a token that allows part of this API. No token can register programs, read keys or create tokens.
 
@@ -2240,6 +2241,7 @@ class TokenMethods(Methods):
         task_types: A task type whose lessons and runs the token may use. The first is its default. A local token gets token.NAME.
         tools: A tool that the token may call: an ID, or a name in this circle, which can end in *. Without any, a local token calls
             all. provider:ID grants a file or another object at the model provider.
+        remote: Whether the token also works from another machine. The scopes "remote" and "review" always do. Default: False.
         """
         params = {
             "name": name,
@@ -2249,6 +2251,7 @@ class TokenMethods(Methods):
             "limit": limit,
             "taskTypes": task_types,
             "tools": tools,
+            "remote": remote,
         }
         return await self._caller.call("token.create", params, api.CreatedToken)
 

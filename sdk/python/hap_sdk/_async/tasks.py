@@ -12,6 +12,7 @@ from .calls import Caller
 from .io import check_handler, from_handler, run_handler, start
 from .serving import Offer, Work
 
+_PROGRESS_TIMEOUT = 5.0
 _log = logging.getLogger("hap_sdk")
 
 
@@ -31,7 +32,7 @@ class Task(api.AssignedTask, Work):
 
     async def _progress(self, sentence: str) -> None:
         try:
-            await self._caller.call("recursive.progress", {"taskId": self.task_id, "progress": sentence})
+            await self._caller.call("recursive.progress", {"taskId": self.task_id, "progress": sentence}, timeout=_PROGRESS_TIMEOUT)
         except HAPError as error:
             _log.info("Failed to report the progress of task %s: %s", self.task_id, error)
 

@@ -12,6 +12,7 @@ from typing import IO, TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Union,
 from weakref import WeakSet
 
 from .. import _rpc as rpc
+from ..errors import HAPError
 from ..files import File, StoredFile
 from .io import result_for_handler
 
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
 Source = Union[str, "os.PathLike[str]", bytes, IO[bytes]]
 
 _PIECE_BYTES = 360 * 1024
+_MAX_UPLOADS = 16
+_MAX_UPLOAD_RETRIES = 2
 _MAX_DEPTH = 64
 _SENDS_FILES = ("recursive.run", "recursive.answer", "tool.invoke")
 # Only these methods return references that the peer has checked.
@@ -81,9 +84,20 @@ class Transfers:
         return uploaded
 
     async def upload(self, source: Any, name: Optional[str] = None, mime_type: Optional[str] = None) -> StoredFile:
+        """The peer keeps only a few uploads open. After a restart it has lost the earlier pieces, so the upload starts again."""
+        async with self._caller._line("uploads", _MAX_UPLOADS):
+            for _ in range(_MAX_UPLOAD_RETRIES):
+                try:
+                    return await self._send_pieces(source, name, mime_type)
+                except HAPError as error:
+                    if error.code != "CONFLICT" or not (_is_path_or_bytes(source) or source.seekable()):
+                        raise
+            return await self._send_pieces(source, name, mime_type)
+
+    async def _send_pieces(self, source: Any, name: Optional[str], mime_type: Optional[str]) -> StoredFile:
         if _is_path_or_bytes(source):
             with io.BytesIO(source) if isinstance(source, bytes) else open(source, "rb") as stream:
-                return await self.upload(stream, name, mime_type)
+                return await self._send_pieces(stream, name, mime_type)
         path = getattr(source, "name", None)
         upload = {"uploadId": rpc.new_id(), "name": name or (os.path.basename(path) if isinstance(path, str) else None), "mimeType": mime_type}
         if source in self._read_streams:

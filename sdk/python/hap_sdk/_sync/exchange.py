@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import ssl
 from typing import Optional
 
 from .. import _http as http
@@ -94,9 +95,10 @@ def _connect(address: Address, timeout: float) -> Connection:
     """Connect to the peer and verify its identity. Raises NoResponse on failure."""
     try:
         connection = Connection.open(connect_unix(address.socket_path), address.host, address.port, address.tls, timeout)
-        if address.is_remote:
-            return connection
         try:
+            if address.is_remote:
+                http.keep_alive(connection.raw_socket())
+                return connection
             challenge = http.Challenge(address, connection.remote())
             connection.write(challenge.request)
             head = part = connection.read()
@@ -108,5 +110,7 @@ def _connect(address: Address, timeout: float) -> Connection:
         except BaseException:
             connection.close()
             raise
+    except ssl.SSLCertVerificationError as error:
+        raise HAPError("NO_PEER", f"The certificate of {address} is invalid ({error}). For a private one, set SSL_CERT_FILE.") from error
     except OSError as error:
         raise NoResponse(f"Cannot connect to the peer at {address} ({error or 'timed out'}). Check that it is running.", was_running=True) from error

@@ -110,6 +110,9 @@ class Connection:
             # socket.timeout is an alias of TimeoutError only from Python 3.10.
             raise TimeoutError from None
 
+    def raw_socket(self) -> Any:
+        return self._socket
+
     def remote(self) -> Any:
         return self._socket.getpeername()
 

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import logging
+import time
 import traceback
 from typing import Any, Callable, Dict, Mapping, Optional, Type
 
@@ -33,6 +34,8 @@ class Work(Live):
     is_cancelled: bool
     """Whether the work was cancelled, or has outlasted the closing of its offer."""
     _id = ""
+    # Whether the result waits for the peer to deliver its task again.
+    _is_parked = False
     _result: Optional[Mapping[str, Any]] = None
     _run: Optional[BackgroundTask] = None
 
@@ -66,7 +69,9 @@ class Offer(Startable):
         self._running: Dict[str, Work] = {}
         self._serving: Optional[BackgroundTask] = None
         self._connection_id: Optional[str] = None
-        self._is_closing = False
+        self._lost_connection_id: Optional[str] = None
+        self._is_closing = self._is_closed = False
+        caller.expects_peer = True
         self.id = ""
         """The tool ID, in the form PEER/NAME."""
         self.access = ""
@@ -83,16 +88,26 @@ class Offer(Startable):
         timeout: The time in seconds, up to 600, after which calls are refunded, and tasks go to another worker.
         """
         self._is_closing = True
-        timeout = min(max(timeout, 0), _MAX_DRAIN)
-        drain = {"connectionId": self._connection_id, "timeoutMs": int(timeout * 1000)}
         try:
-            if drain["connectionId"] is not None:
-                self._caller.call("tool.drain", drain, timeout=timeout + _DRAIN_MARGIN)
-        except HAPError as error:
-            _log.warning("Failed to let the running work of %s finish: %s", self.id, error)
+            self._drain(min(max(timeout, 0), _MAX_DRAIN))
         finally:
+            self._is_closed = True
             self._assignments.close()
         self.wait()
+
+    def _drain(self, timeout: float) -> None:
+        """The connection can change during a drain, as when a cluster restarts at the same time."""
+        deadline = time.monotonic() + timeout + _DRAIN_MARGIN
+        while (remaining := deadline - time.monotonic()) > 0 and (self._connection_id or not all(work._is_parked for work in list(self._running.values()))):
+            if connection := self._connection_id:
+                try:
+                    self._caller.call("tool.drain", {"connectionId": connection, "timeoutMs": int(timeout * 1000)}, timeout=remaining)
+                except HAPError as error:
+                    _log.warning("Failed to let the running work of %s finish: %s", self.id, error)
+                    return
+                if connection == self._connection_id:
+                    return
+            sleep(_RECONNECT_DELAY)
 
     def __enter__(self) -> Offer:
         if self._serving is None:
@@ -113,10 +128,11 @@ class Offer(Startable):
     def _serve(self) -> None:
         try:
             self._listen()
-            while not self._is_closing:
-                self._assignments = Assignments(self._caller, self._method, self._params, retry_for=0)
+            while not self._is_closed:
+                resumed = {"resumes": self._lost_connection_id, "running": list(self._running)} if self._serves_calls else {}
+                self._assignments = Assignments(self._caller, self._method, {**self._params, **resumed}, retry_for=0)
                 sleep(_RECONNECT_DELAY)
-                if not self._is_closing:
+                if not self._is_closed:
                     self._listen()
         finally:
             self._caller.on_close.remove(self.close)
@@ -132,10 +148,7 @@ class Offer(Startable):
                 _log.error("The peer ended the offer of %s: %s", self.id, error)
                 raise
         finally:
-            self._connection_id = None
-        # The peer refunds the calls of a lost connection, but delivers its tasks again.
-        if self._serves_calls:
-            self._drop_all()
+            self._lost_connection_id, self._connection_id = self._connection_id or self._lost_connection_id, None
 
     def _receive(self) -> bool:
         """Handle the next message. Returns False after ``close``."""
@@ -182,9 +195,10 @@ class Offer(Startable):
             work._result = result
             self._send(work)
 
-    def _send(self, work: Work, is_retry: bool = False) -> None:
-        """Send a result. If the peer is unavailable, a task's result is sent again when the peer redelivers the task."""
+    def _send(self, work: Work) -> None:
+        """Send a result. A restarted peer expects a task's result only after it has delivered the task again."""
         result = work._result or {}
+        work._is_parked = False
         try:
             if "output" in result:
                 result = work._result = {"output": self._caller.transfers.send_result(result["output"])}
@@ -197,17 +211,19 @@ class Offer(Startable):
             self._running.pop(work._id, None)
         except (HAPError, OSError, TypeError, ValueError) as error:
             code = error.code if isinstance(error, HAPError) else None
-            if code == "CONNECTION_LOST" and not is_retry:
-                # Retrying is safe: the peer returns NOT_FOUND if it already has the result.
-                self._send(work, True)
-            elif "output" in result and code not in ("NO_PEER", "CONNECTION_LOST", "TIMEOUT", "NOT_FOUND"):
+            if code in ("NO_PEER", "CONNECTION_LOST", "TIMEOUT"):
+                sleep(_RECONNECT_DELAY)
+                if not work.is_cancelled:
+                    work._run = BackgroundTask(lambda: self._send(work))
+            elif "output" in result and code != "NOT_FOUND":
                 # The output is not valid JSON or is too large.
                 work._result = {"error": f"{code}: {_failure(error)['error']}"} if code == "TOO_LARGE" else _failure(error)
                 self._send(work)
             elif self._serves_calls:
                 self._running.pop(work._id, None)
             else:
-                unsent = [other._id for other in list(self._running.values()) if other._result is not None]
+                work._is_parked = True
+                unsent = [other._id for other in list(self._running.values()) if other._is_parked]
                 if len(unsent) > _MAX_UNSENT_RESULTS:
                     self._running.pop(unsent[0], None)
 

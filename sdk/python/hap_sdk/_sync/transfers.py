@@ -13,6 +13,7 @@ from typing import IO, TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Union,
 from weakref import WeakSet
 
 from .. import _rpc as rpc
+from ..errors import HAPError
 from ..files import File, StoredFile
 from .io import result_for_handler
 
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 Source = Union[str, "os.PathLike[str]", bytes, IO[bytes]]
 
 _PIECE_BYTES = 360 * 1024
+_MAX_UPLOADS = 16
+_MAX_UPLOAD_RETRIES = 2
 _MAX_DEPTH = 64
 _SENDS_FILES = ("recursive.run", "recursive.answer", "tool.invoke")
 # Only these methods return references that the peer has checked.
@@ -82,9 +85,20 @@ class Transfers:
         return uploaded
 
     def upload(self, source: Any, name: Optional[str] = None, mime_type: Optional[str] = None) -> StoredFile:
+        """The peer keeps only a few uploads open. After a restart it has lost the earlier pieces, so the upload starts again."""
+        with self._caller._line("uploads", _MAX_UPLOADS):
+            for _ in range(_MAX_UPLOAD_RETRIES):
+                try:
+                    return self._send_pieces(source, name, mime_type)
+                except HAPError as error:
+                    if error.code != "CONFLICT" or not (_is_path_or_bytes(source) or source.seekable()):
+                        raise
+            return self._send_pieces(source, name, mime_type)
+
+    def _send_pieces(self, source: Any, name: Optional[str], mime_type: Optional[str]) -> StoredFile:
         if _is_path_or_bytes(source):
             with io.BytesIO(source) if isinstance(source, bytes) else open(source, "rb") as stream:
-                return self.upload(stream, name, mime_type)
+                return self._send_pieces(stream, name, mime_type)
         path = getattr(source, "name", None)
         upload = {"uploadId": rpc.new_id(), "name": name or (os.path.basename(path) if isinstance(path, str) else None), "mimeType": mime_type}
         if source in self._read_streams:

@@ -1,22 +1,25 @@
+using System.Diagnostics;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Hyperspace.Client.Api;
 
-namespace Hyperspace.Client;
+namespace Hyperspace.Client.Transport;
 
 /// <summary>A request as a JSON-RPC message for any transport. A missing idempotency key is generated, so that every attempt has the same key.</summary>
 internal sealed class PreparedCall
 {
+    /// <summary>The maximum size of a request on every transport, in bytes.</summary>
+    public const int MaxBytes = 4 * 1024 * 1024;
+
     private static readonly JsonSerializerOptions JsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     /// <exception cref="ArgumentException">The request is not a record of the API.</exception>
     public PreparedCall(IRequest request)
     {
-        ArgumentNullException.ThrowIfNull(request);
         var type = request.GetType();
-        Method = type.GetCustomAttribute<MethodAttribute>()?.Name ?? throw new ArgumentException($"{type.Name} has no [Method] attribute.", nameof(request));
+        Method = GetMethod(request);
         var parameters = JsonSerializer.SerializeToNode(request, type, JsonOptions)!.AsObject();
         if (request is SelfImprovingRecordTrajectory)
         {
@@ -31,6 +34,11 @@ internal sealed class PreparedCall
 
         Key = key is null ? null : (string?)parameters[key];
         IsRepeatable = key is not null || type.IsDefined(typeof(RepeatableAttribute));
+        if (Activity.Current is { IdFormat: ActivityIdFormat.W3C } trace)
+        {
+            parameters["_meta"] = new JsonObject { ["traceparent"] = trace.Id };
+        }
+
         var call = new JsonObject
         {
             ["jsonrpc"] = "2.0",
@@ -39,6 +47,12 @@ internal sealed class PreparedCall
             ["params"] = parameters,
         };
         Json = JsonSerializer.SerializeToUtf8Bytes(call, ApiJson.Options);
+
+        // The peer closes the connection on a larger request, which would look like an outage.
+        if (Json.Length > MaxBytes)
+        {
+            throw new HyperspaceException($"The request has {Json.Length} bytes; the maximum is {MaxBytes}. Upload the data as a file.", "TOO_LARGE");
+        }
     }
 
     public string Method { get; }
@@ -52,6 +66,11 @@ internal sealed class PreparedCall
     /// <summary>Whether a second attempt can neither repeat the work nor pay again.</summary>
     public bool IsRepeatable { get; }
 
+    /// <exception cref="ArgumentException">The request is not a record of the API.</exception>
+    public static string GetMethod(IRequest request) =>
+        request.GetType().GetCustomAttribute<MethodAttribute>()?.Name
+        ?? throw new ArgumentException($"{request.GetType().Name} has no [Method] attribute.", nameof(request));
+
     /// <summary>Creates the key of a tool call. Its prefix shows that the caller did not choose the key, so the peer refunds a lost result.</summary>
     public static string NewCallKey() => $"sdk-auto-{Guid.CreateVersion7():N}";
 
@@ -59,8 +78,17 @@ internal sealed class PreparedCall
     /// <exception cref="HyperspaceException">The response is an error.</exception>
     public static JsonNode? GetResult(JsonNode response) =>
         response["error"] is { } error
-            ? throw new HyperspaceException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>())
+            ? throw new HyperspaceException(error["message"]!.GetValue<string>(), (string?)error["data"]?["code"] ?? GetProtocolCode((int?)error["code"]))
             : response["result"];
+
+    private static string GetProtocolCode(int? number) =>
+        number switch
+        {
+            -32700 or -32600 => "REFUSED",
+            -32601 => "METHOD_NOT_FOUND",
+            -32602 => "INVALID_PARAMS",
+            _ => "INTERNAL",
+        };
 
     private static string? GetIdempotencyKeyName(Type request) =>
         request.GetConstructors().SelectMany(c => c.GetParameters()).FirstOrDefault(p => p.IsDefined(typeof(IdempotencyKeyAttribute)))?.Name is { } name

@@ -1,0 +1,63 @@
+using System.Text.Json;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Client;
+
+/// <summary>The task that a worker's handler is running. Declare it as a parameter of the handler.</summary>
+public sealed class TaskContext
+{
+    private const int MaxProgressLength = 2_048;
+
+    internal TaskContext(HyperspaceClient client, AssignedTask assignment)
+    {
+        Client = client;
+        Assignment = assignment;
+    }
+
+    /// <summary>The client that serves the task. The subtasks that the handler awaits through it free the handler's slot.</summary>
+    public HyperspaceClient Client { get; }
+
+    /// <summary>The task as the peer sent it, with its parts.</summary>
+    public AssignedTask Assignment { get; }
+
+    /// <summary>The task's ID, which stays the same if the task is delivered again.</summary>
+    public string TaskId => Assignment.TaskId;
+
+    /// <inheritdoc cref="AssignedTask.SessionId"/>
+    public string SessionId => Assignment.SessionId;
+
+    /// <inheritdoc cref="AssignedTask.ConversationId"/>
+    public string? ConversationId => Assignment.ConversationId;
+
+    /// <summary>The <see cref="TaskId"/> of the task whose question this task answers, or null.</summary>
+    public string? ReplyTo => Assignment.ReplyTo;
+
+    /// <inheritdoc cref="AssignedTask.Metadata"/>
+    public JsonElement? Metadata => Assignment.Metadata;
+
+    /// <inheritdoc cref="AssignedTask.Lessons"/>
+    public IReadOnlyList<string> Lessons => Assignment.Lessons ?? [];
+
+    /// <summary>All files in the input. Read them with the client's <c>DownloadAsync</c>.</summary>
+    public IReadOnlyList<StoredFile> Files => field ??= [.. (Assignment.Files ?? []).Select(StoredFile.From)];
+
+    /// <summary>Whether the handler has returned. Its timers can outlive it.</summary>
+    internal bool HasEnded { get; set; }
+
+    /// <summary>Sends one sentence to the caller. It never fails: a report that cannot be delivered is dropped.</summary>
+    public async Task ReportProgressAsync(string progress)
+    {
+        Task report = Client.CallBrieflyAsync(new RecursiveProgress(TaskId, progress[..Math.Min(progress.Length, MaxProgressLength)]), CancellationToken.None);
+        await report.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Creates a question for the handler to return. The answer arrives as a new task with a <see cref="ReplyTo"/>.</summary>
+    public object Ask(string question, object? data = null) =>
+        new
+        {
+            State = "input-required",
+            TaskId,
+            Question = question,
+            Data = data,
+        };
+}

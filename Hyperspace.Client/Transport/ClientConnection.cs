@@ -1,0 +1,166 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Client.Transport;
+
+/// <summary>The parameters and the name of a notification, or a call's result without a name.</summary>
+internal sealed record PeerMessage(string? Method, JsonNode? Json)
+{
+    public bool IsResult => Method is null;
+
+    public T Read<T>() => Json.Deserialize<T>(ApiJson.Options)!;
+}
+
+/// <summary>Adds retries, backpressure, timeouts, errors and traces to any transport. This type is thread-safe.</summary>
+internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClientOptions options) : IDisposable
+{
+    public static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>The connect timeout of a request whose sender has another way to cope with an outage.</summary>
+    public static readonly TimeSpan BriefConnectTimeout = TimeSpan.FromMilliseconds(500);
+
+    public static readonly ActivitySource Traces = new(HyperspaceClient.ActivitySourceName);
+
+#pragma warning disable RS0030 // The client waits for another process.
+    public static readonly TimeProvider Clock = TimeProvider.System;
+#pragma warning restore RS0030
+
+    private static readonly TimeSpan BusyTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StaleAddressTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly CallLimiter _limiter = new(transport.Route);
+    private volatile bool _hasReachedPeer;
+
+    public PeerRoute Route => transport.Route;
+
+    public TimeSpan ConnectTimeout =>
+        options.ConnectTimeout switch
+        {
+            null => DefaultConnectTimeout,
+            { Ticks: < 0 } => TimeSpan.MaxValue,
+            { } timeout => timeout,
+        };
+
+    /// <summary>Returns a request's result. A null timeout selects the client's.</summary>
+    /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable.</exception>
+    public Task<JsonNode?> CallAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken) =>
+        _limiter.RunAsync(request, () => SendAsync(request, connectTimeout, cancellationToken), cancellationToken);
+
+    /// <summary>Yields a call's messages up to its result. A subscription never ends by itself, and has a result for each connection.</summary>
+    /// <param name="createRequest">Returns the request for the next connection.</param>
+    /// <param name="connectTimeout">The time to wait for an unreachable peer, or null for the client's.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable.</exception>
+    public async IAsyncEnumerable<PeerMessage> StreamAsync(
+        Func<IRequest> createRequest,
+        TimeSpan? connectTimeout,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        var retries = CreateRetries(connectTimeout);
+        while (true)
+        {
+            var request = createRequest();
+            var call = new PreparedCall(request);
+            var messages = transport.StreamAsync(call, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            await using var closing = messages.ConfigureAwait(false);
+            while (await ReadAsync(call, messages).ConfigureAwait(false) is { } message)
+            {
+                _hasReachedPeer = true;
+                retries.Reset();
+                yield return message;
+                if (message.IsResult && request is not (GossipSubscribe or ToolServe or RecursiveServe))
+                {
+                    yield break;
+                }
+            }
+        }
+
+        // Returns null when the next connection is due.
+        async Task<PeerMessage?> ReadAsync(PreparedCall call, IAsyncEnumerator<JsonNode> messages)
+        {
+            try
+            {
+                var hasNext = await messages.MoveNextAsync().ConfigureAwait(false);
+                var json = hasNext ? messages.Current : throw new NoResponseException(AttemptFailure.Lost, "The peer closed the connection.");
+                return (string?)json["method"] is { } method ? new(method, json["params"]) : new(Method: null, PreparedCall.GetResult(json));
+            }
+            catch (Exception e) when (retries.IsTransient(e))
+            {
+                await retries.WaitAsync(call, e, cancellationToken).ConfigureAwait(false);
+                return null;
+            }
+        }
+    }
+
+    public void Dispose() => transport.Dispose();
+
+    // A script whose peer was never started fails at once.
+    private RetryState CreateRetries(TimeSpan? timeout) =>
+        new(
+            failure =>
+                timeout
+                ?? failure switch
+                {
+                    AttemptFailure.Busy => BusyTimeout,
+                    _ when _hasReachedPeer || options.ConnectTimeout is not null || transport.Route != PeerRoute.DataDirectory => ConnectTimeout,
+                    AttemptFailure.NoAddress => TimeSpan.Zero,
+                    _ => StaleAddressTimeout,
+                },
+            Clock
+        );
+
+    private async Task<JsonNode?> SendAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        using var trace = Traces.StartActivity(PreparedCall.GetMethod(request), ActivityKind.Client)?.SetTag("rpc.system.name", "jsonrpc");
+        var call = new PreparedCall(request);
+        using var timeout = new CancellationTokenSource(CallLimiter.WaitsForTask(request) ? Timeout.InfiniteTimeSpan : options.Timeout, Clock);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        try
+        {
+            return await RetryAsync(call, CreateRetries(connectTimeout), ended.Token).ConfigureAwait(false);
+        }
+        catch (HyperspaceException e)
+        {
+            e.IdempotencyKey = call.Key;
+            trace?.SetStatus(ActivityStatusCode.Error).SetTag("error.type", e.Code);
+            throw;
+        }
+        catch (OperationCanceledException) when (request is ToolInvoke canceled && cancellationToken.IsCancellationRequested)
+        {
+            // If this request fails, the peer cancels the call when no retry arrives.
+            using var limit = new CancellationTokenSource(CancelTimeout, Clock);
+            await ((Task)CallAsync(new ToolCancel(canceled.SessionId, call.Key!), null, limit.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+        catch (OperationCanceledException e) when (timeout.IsCancellationRequested)
+        {
+            var message = $"{call.Method} timed out after {options.Timeout.TotalSeconds} s, and may have taken effect. Raise the Timeout option.";
+            throw new HyperspaceException(message, HyperspaceException.ConnectionLost, e) { IdempotencyKey = call.Key };
+        }
+    }
+
+    private async Task<JsonNode?> RetryAsync(PreparedCall call, RetryState retries, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                var response = await transport.CallAsync(call, cancellationToken).ConfigureAwait(false);
+                _hasReachedPeer = true;
+                return response["error"]?["data"]?["stopping"] is null
+                    ? PreparedCall.GetResult(response)
+                    : throw new NoResponseException(AttemptFailure.Lost, "The peer is stopping.");
+            }
+            catch (Exception e) when (retries.IsTransient(e))
+            {
+                _hasReachedPeer |= e is NoResponseException { Failure: AttemptFailure.Lost };
+                await retries.WaitAsync(call, e, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+}

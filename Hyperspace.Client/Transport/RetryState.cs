@@ -1,0 +1,63 @@
+namespace Hyperspace.Client.Transport;
+
+/// <summary>Decides whether and when one request is sent again. A request that may have run is repeated only if it cannot run or pay twice.</summary>
+/// <param name="getTimeout">Returns the time for which the request waits after a kind of failure.</param>
+/// <param name="time">The clock.</param>
+internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, TimeProvider time)
+{
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+
+    // A connection that lasted this long had reached the peer, so its loss begins a new outage.
+    private static readonly TimeSpan MinStableConnection = TimeSpan.FromSeconds(5);
+
+    private long _sentAt = time.GetTimestamp();
+    private long? _failingSince;
+    private TimeSpan _backoff = InitialBackoff;
+    private bool _wasBusy;
+    private bool _mayHaveRun;
+
+    /// <summary>Ends the current outage.</summary>
+    public void Reset() => (_failingSince, _backoff) = (null, InitialBackoff);
+
+    /// <summary>Returns whether an exception may pass. A restarted peer needs time to reach a seller and to resolve an interrupted payment.</summary>
+    public bool IsTransient(Exception error) =>
+        error is NoResponseException
+        || (_mayHaveRun && error is HyperspaceException { Code: "PEER_UNREACHABLE" or "PAYMENT_PENDING" or "RATE_LIMITED" or "JOURNAL_FAILED" });
+
+    /// <summary>Waits until the next attempt after a transient error.</summary>
+    /// <exception cref="HyperspaceException">There is no further attempt.</exception>
+    public async Task WaitAsync(PreparedCall call, Exception error, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var failure = (error as NoResponseException)?.Failure ?? AttemptFailure.Unreachable;
+        var isBusy = failure == AttemptFailure.Busy;
+        if ((_wasBusy && !isBusy) || (failure == AttemptFailure.Lost && time.GetElapsedTime(_sentAt) >= MinStableConnection))
+        {
+            Reset();
+        }
+
+        _wasBusy = isBusy;
+        _mayHaveRun |= failure == AttemptFailure.Lost;
+        _failingSince ??= time.GetTimestamp();
+        if ((_mayHaveRun && !call.IsRepeatable) || time.GetElapsedTime(_failingSince.Value) >= getTimeout(failure))
+        {
+            throw CreateError(call, error);
+        }
+
+        await Task.Delay(_backoff, time, cancellationToken).ConfigureAwait(false);
+        _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
+        _sentAt = time.GetTimestamp();
+    }
+
+    private HyperspaceException CreateError(PreparedCall call, Exception error)
+    {
+        if (!_mayHaveRun)
+        {
+            return new(error.Message, _wasBusy ? "RATE_LIMITED" : HyperspaceException.NoPeer, error.InnerException);
+        }
+
+        var remedy = call.Key is { } key ? $"Retry only with the idempotency key '{key}'." : "Check its outcome before you retry.";
+        return new($"{error.Message} {call.Method} may have taken effect. {remedy}", HyperspaceException.ConnectionLost, error.InnerException);
+    }
+}

@@ -1,0 +1,159 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Reflection;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
+
+/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest" or "wait".</summary>
+internal sealed record ScriptInput(string Step, int Value = 0, StoredFile? File = null);
+
+internal sealed record ScriptOutput(int Value = 0, int Version = 0, string? Conversation = null, StoredFile? File = null);
+
+/// <summary>One SDK on one transport. An SDK's error becomes a <see cref="HyperspaceException"/>.</summary>
+internal interface ISdkDriver : IDisposable
+{
+    /// <summary>The name of the driver, and of its tool and its task type.</summary>
+    string Name { get; }
+
+    /// <summary>Offers the scripted handler as a tool and as a worker.</summary>
+    Task ServeAsync(int version = 1, int atOnce = 8);
+
+    /// <summary>Passes all requests to the SDK at once.</summary>
+    Task<T[]> CallAsync<T>(params IEnumerable<IRequest<T>> requests);
+
+    /// <summary>Returns the number of the handler's runs since it was offered.</summary>
+    Task<int> CountStartedAsync();
+
+    /// <summary>Lets the step "wait" end.</summary>
+    Task ReleaseAsync();
+
+    /// <summary>Closes the offers.</summary>
+    Task CloseAsync();
+}
+
+internal sealed class CSharpDriver(string name, HyperspaceClientOptions options) : ISdkDriver
+{
+    private readonly HyperspaceClient _client = new(options);
+    private readonly List<OfferHandle> _offers = [];
+    private TaskCompletionSource _gate = new();
+    private int _started;
+
+    public string Name => name;
+
+    public async Task ServeAsync(int version, int atOnce)
+    {
+        (_started, _gate) = (0, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        _offers.Add(await _client.OfferAsync(name, "Follows a script.", (ScriptInput input) => HandleAsync(input, version, null), atOnce: atOnce));
+        _offers.Add(await _client.ServeAsync(name, (ScriptInput input, TaskContext task) => HandleAsync(input, version, task), atOnce: atOnce));
+    }
+
+    public Task<T[]> CallAsync<T>(IEnumerable<IRequest<T>> requests) => Task.WhenAll(requests.Select(request => _client.CallAsync(request)));
+
+    public Task<int> CountStartedAsync() => Task.FromResult(_started);
+
+    public Task ReleaseAsync() => Task.FromResult(_gate.TrySetResult());
+
+    public Task CloseAsync() => Task.WhenAll(_offers.Select(offer => offer.DisposeAsync().AsTask()));
+
+    public void Dispose() => _client.Dispose();
+
+    private async Task<ScriptOutput> HandleAsync(ScriptInput input, int version, TaskContext? task)
+    {
+        Interlocked.Increment(ref _started);
+        switch (input.Step)
+        {
+            case "throw":
+                throw new InvalidOperationException("broken");
+            case "reject":
+                throw new HyperspaceException("unwanted");
+            case "shout":
+                var text = Encoding.UTF8.GetString(await _client.DownloadAsync(input.File!));
+                return new(File: await _client.UploadAsync(Encoding.UTF8.GetBytes(text.ToUpperInvariant()), "loud.txt"));
+            case "nest":
+                return (await _client.RunTaskAsync(name, input with { Step = "echo" })).GetOutput<ScriptOutput>();
+            case "wait":
+                await Task.WhenAll(task?.ReportProgressAsync("halfway") ?? Task.CompletedTask, _gate.Task);
+                break;
+        }
+
+        return new(input.Value, version, task?.ConversationId);
+    }
+}
+
+/// <summary>Exchanges lines of JSON with driver.mjs or driver.py.</summary>
+internal sealed class ProcessDriver : ISdkDriver
+{
+    private static readonly JsonSerializerOptions Json = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+
+    private readonly Process _process;
+    private readonly Task<string> _errors;
+    private readonly ConcurrentDictionary<string, TaskCompletionSource<JsonNode>> _pending = new();
+
+    public ProcessDriver(string name, ProcessStartInfo start)
+    {
+        Name = name;
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        _process = Process.Start(start)!;
+        _errors = _process.StandardError.ReadToEndAsync();
+        _process.OutputDataReceived += (_, line) =>
+        {
+            if (line.Data is { } text && JsonNode.Parse(text) is { } reply)
+            {
+                _pending[(string)reply["id"]!].SetResult(reply);
+            }
+        };
+        _process.BeginOutputReadLine();
+    }
+
+    public string Name { get; }
+
+    public Task ServeAsync(int version, int atOnce) =>
+        SendAsync(
+            "serve",
+            new
+            {
+                Name,
+                version,
+                atOnce,
+            }
+        );
+
+    public async Task<T[]> CallAsync<T>(IEnumerable<IRequest<T>> requests)
+    {
+        object[] all = [.. requests];
+        return (await SendAsync("call", new { method = all[0].GetType().GetCustomAttribute<MethodAttribute>()!.Name, requests = all })).Deserialize<T[]>(Json)!;
+    }
+
+    public async Task<int> CountStartedAsync() => (int)(await SendAsync("started"))!;
+
+    public Task ReleaseAsync() => SendAsync("release");
+
+    public Task CloseAsync() => SendAsync("close");
+
+    public void Dispose()
+    {
+        _process.CancelOutputRead();
+        _process.Kill();
+        _process.Dispose();
+    }
+
+    private async Task<JsonNode?> SendAsync(string command, object? arguments = null)
+    {
+        var (id, line) = (Guid.NewGuid().ToString(), JsonSerializer.SerializeToNode(arguments ?? new { }, Json)!);
+        (line["id"], line["command"]) = (id, command);
+        var replied = _pending.GetOrAdd(id, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        lock (_pending)
+        {
+            _process.StandardInput.WriteLine(line.ToJsonString());
+        }
+
+        var reply = await Task.WhenAny(replied, _errors) == replied ? await replied : throw new InvalidOperationException($"{Name} exited: {await _errors}");
+        return reply["error"] is { } error ? throw new HyperspaceException((string)error!, (string?)reply["code"]) : reply["result"];
+    }
+}

@@ -1,0 +1,206 @@
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
+
+/// <summary>The behavior that all SDKs share. Each scenario runs on every SDK and transport at once, against one peer process.</summary>
+public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>, IAsyncLifetime
+{
+    private HyperspaceClient Owner => bed.Peer.Client;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Task.WhenAll(bed.Drivers.SelectMany(sdk => new[] { sdk.ReleaseAsync(), sdk.CloseAsync() }));
+
+    [ThoroughFact]
+    public Task Refusal_has_the_peers_code() =>
+        EachAsync(async sdk =>
+        {
+            Assert.Equal("SESSION_NOT_FOUND", (await Assert.ThrowsAsync<HyperspaceException>(() => sdk.CallAsync(new StateGet("ses_none")))).Code);
+            Assert.Equal("INVALID_PARAMS", (await Assert.ThrowsAsync<HyperspaceException>(() => sdk.ServeAsync(atOnce: 101))).Code);
+        });
+
+    [ThoroughFact]
+    public Task Rejection_is_final_and_an_exception_is_reported() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync();
+            var rejected = (await RunAsync(sdk, "reject"))[0];
+            Assert.Equal((1, true), (rejected.Steps[0].Attempts, rejected.Error!.Contains("unwanted")));
+            Assert.Matches(@"unexpected error\. \w+: broken", (await InvokeAsync(sdk, "throw"))[0].Error);
+        });
+
+    [ThoroughFact]
+    public Task Serving_a_name_again_replaces_its_handler() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync(version: 1);
+            await sdk.ServeAsync(version: 2);
+            await Eventually.PollAsync(() => RunAsync(sdk, "echo", 4), tasks => tasks.All(task => task.GetOutput<ScriptOutput>().Version == 2));
+        });
+
+    [ThoroughFact]
+    public Task Worker_with_one_slot_awaits_its_own_subtask() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync(atOnce: 1);
+            AssertEchoed(await RunAsync(sdk, "nest", 2));
+        });
+
+    [ThoroughFact]
+    public Task Handlers_receive_files_and_conversations_and_report_progress() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync();
+            var shout = new ScriptInput("shout", File: await Owner.UploadAsync("hello"u8.ToArray()));
+            Assert.Equal("HELLO"u8.ToArray(), await Owner.DownloadAsync((await Owner.RunTaskAsync(sdk.Name, shout)).GetOutput<ScriptOutput>().File!));
+            Assert.Equal("loud.txt", (await Owner.CallToolAsync($"{bed.PeerId}/{sdk.Name}", shout)).GetOutput<ScriptOutput>().File!.Name);
+
+            var turn = new RecursiveRun(ApiJson.From(new ScriptInput("wait")), sdk.Name, ConversationId: sdk.Name);
+            var id = (await sdk.CallAsync(turn with { Wait = false }))[0].TaskId;
+            await Owner.WatchTaskAsync(id).FirstAsync(task => task.Steps is [{ Progress: "halfway" }]);
+            await sdk.ReleaseAsync();
+            TaskResult[] turns = [await Owner.WatchTaskAsync(id).LastAsync(), .. await sdk.CallAsync(turn)];
+            Assert.NotNull(Assert.Single(turns.Select(task => task.GetOutput<ScriptOutput>().Conversation).Distinct()));
+        });
+
+    [ThoroughFact]
+    public Task Burst_of_any_method_succeeds() => BurstAsync(tasks: 100, notes: 150);
+
+    [ThoroughFact]
+    [Nightly]
+    public Task Burst_beyond_every_limit_of_the_peer_succeeds() => BurstAsync(tasks: 5_000, notes: 6_000);
+
+    [ThoroughFact]
+    public Task Closing_lets_running_work_finish() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync();
+            var (tasks, calls) = (RunAsync(sdk, "wait", 6), InvokeAsync(sdk, "wait", 6));
+            await Eventually.PollAsync(sdk.CountStartedAsync, count => count == 12);
+            var closing = sdk.CloseAsync();
+            await sdk.CallAsync(new ToolList());
+            Assert.False(closing.IsCompleted);
+            await sdk.ReleaseAsync();
+            AssertEchoed(await tasks);
+            Assert.All(await calls, call => Assert.True(call.Ok, call.Error));
+            await closing;
+        });
+
+    [ThoroughFact]
+    public async Task Running_work_survives_a_lost_connection_and_runs_once()
+    {
+        await EachAsync(sdk => sdk.ServeAsync());
+        var work = EachAsync(async sdk =>
+        {
+            var (tasks, calls) = (RunAsync(sdk, "wait", 3), InvokeAsync(sdk, "wait", 3));
+            AssertEchoed(await tasks);
+            Assert.All(await calls, call => Assert.True(call.Ok, call.Error));
+            Assert.Equal(7, await sdk.CountStartedAsync());
+        });
+        await EachAsync(sdk => Eventually.PollAsync(sdk.CountStartedAsync, count => count == 6));
+        bed.ResetConnections();
+        await EachAsync(sdk => InvokeAsync(sdk, "echo"));
+        await EachAsync(sdk => sdk.ReleaseAsync());
+        await work;
+    }
+
+    [ThoroughFact]
+    public async Task Tasks_calls_and_notes_survive_a_restart_of_the_peer()
+    {
+        await EachAsync(sdk => sdk.ServeAsync());
+        var tasks = EachAsync(async sdk => AssertEchoed(await RunAsync(sdk, "wait", 48)));
+        await EachAsync(sdk => Eventually.PollAsync(sdk.CountStartedAsync, count => count == 8));
+        await Owner.CallAsync(new NodeStop());
+        var calls = EachAsync(async sdk => Assert.True((await InvokeAsync(sdk, "echo"))[0].Ok));
+        await bed.Peer.StopAsync();
+        var notes = EachAsync(sdk => sdk.CallAsync(new MemoryStore(ApiJson.From($"{sdk.Name} outlasted a restart"))));
+        await EachAsync(sdk => sdk.ReleaseAsync());
+        await bed.Peer.RestartAsync();
+        await Task.WhenAll(tasks, calls, notes);
+        await EachAsync(async sdk => Assert.Equal(49, await sdk.CountStartedAsync()));
+    }
+
+    [ThoroughFact]
+    [Nightly]
+    public async Task Service_starts_before_its_peer_but_a_script_fails_at_once()
+    {
+        bed.Package.SkipIfUnavailable();
+        await bed.Peer.StopAsync();
+        var fresh = bed.StartLocalDrivers(bed.Peer.DataDirectory);
+        try
+        {
+            var failures = await Task.WhenAll(fresh.Select(sdk => Record.ExceptionAsync(() => sdk.CallAsync(new NodeInfo()))));
+            var services = fresh.UnionBy(bed.Drivers, sdk => sdk.Name).ToList();
+            await Task.WhenAll(Task.WhenAll(services.Select(sdk => sdk.ServeAsync())), bed.Peer.RestartAsync());
+            await EachAsync(async sdk => AssertEchoed(await RunAsync(sdk, "echo")));
+            Assert.All(failures, failure => Assert.Equal(HyperspaceException.NoPeer, Assert.IsType<HyperspaceException>(failure).Code));
+        }
+        finally
+        {
+            await Task.WhenAll(fresh.Select(sdk => sdk.CloseAsync()));
+            fresh.ForEach(sdk => sdk.Dispose());
+        }
+    }
+
+    [ThoroughFact]
+    [Nightly]
+    public async Task Test_peer_ignores_the_environment_and_leaves_nothing()
+    {
+        const string TypeScript = """
+            import { startTestPeer } from '@hyperspace/sdk/testing'
+            process.env.HYPERSPACE_DATABASE = 'invalid'
+            const missing = await startTestPeer({ command: 'no-such-program' }).catch(error => error.code)
+            const peer = await startTestPeer()
+            await peer.client.recursive.serve('shout', ({ task }) => task.toUpperCase())
+            const { output } = await peer.client.recursive.run({ task: 'hi', taskType: 'shout' })
+            await peer.close()
+            console.log(JSON.stringify(`${missing} ${output} ${(await import('node:fs')).existsSync(peer.data)}`))
+            """;
+        const string Python = """
+            import os
+            from hap_sdk.testing import TestPeer
+            os.environ["HYPERSPACE_DATABASE"] = "invalid"
+            with TestPeer() as peer:
+                peer.client.recursive.serve("shout", lambda task: task.task.upper())
+                output = peer.client.recursive.run("hi", "shout").output
+            print(output, peer.data.exists())
+            """;
+        Assert.Equal("NO_PEER HI false", $"{await bed.Package.RunAsync(TypeScript, "")}");
+        Assert.Equal(
+            "HI False",
+            TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(Repository.PathOf("sdk/python"), null, "python3", "-B", "-c", Python)).Trim()
+        );
+    }
+
+    private static void AssertEchoed(TaskResult[] tasks) =>
+        Assert.Equal(Enumerable.Range(0, tasks.Length), tasks.Select(task => task.GetOutput<ScriptOutput>().Value));
+
+    private static Task<TaskResult[]> RunAsync(ISdkDriver sdk, string step, int count = 1) =>
+        sdk.CallAsync(Enumerable.Range(0, count).Select(i => new RecursiveRun(ApiJson.From(new ScriptInput(step, i)), sdk.Name)));
+
+    private async Task<ToolResult[]> InvokeAsync(ISdkDriver sdk, string step, int count = 1)
+    {
+        var session = (await sdk.CallAsync(new StateBegin(1m)))[0].Id;
+        return await sdk.CallAsync(
+            Enumerable.Range(0, count).Select(i => new ToolInvoke($"{bed.PeerId}/{sdk.Name}", session, ApiJson.From(new ScriptInput(step, i))))
+        );
+    }
+
+    private Task BurstAsync(int tasks, int notes) =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync();
+            AssertEchoed(await RunAsync(sdk, "echo", tasks));
+            var stored = await sdk.CallAsync(Enumerable.Range(0, notes).Select(i => new MemoryStore(ApiJson.From($"Note {i} of {notes} by {sdk.Name}"))));
+            Assert.Equal(notes, stored.DistinctBy(note => note.Id).Count());
+        });
+
+    private async Task EachAsync(Func<ISdkDriver, Task> scenario)
+    {
+        bed.Package.SkipIfUnavailable();
+        var errors = await Task.WhenAll(bed.Drivers.Select(sdk => Record.ExceptionAsync(() => scenario(sdk).WaitAsync(HangGuard.Program))));
+        var failures = bed.Drivers.Zip(errors).Where(pair => pair.Second is not null).Select(pair => $"{pair.First.Name}: {pair.Second.Message}").ToList();
+        Assert.True(failures.Count == 0, string.Join('\n', [.. failures, bed.Peer.Log]));
+    }
+}

@@ -1,0 +1,39 @@
+// Runs the commands of SdkScenarioTests with the TypeScript SDK. SdkDriver.cs describes them.
+import { createInterface } from 'node:readline'
+import { Hyperspace, TaskError } from '@hyperspace/sdk'
+
+const client = new Hyperspace({ connectTimeoutMs: 1000 * process.env.CONNECT_TIMEOUT || undefined })
+const offers = []
+let [started, gate, release] = [0]
+
+async function handle({ step, value, file }, name, version, task) {
+  started++
+  if (step === 'throw') throw new Error('broken')
+  if (step === 'reject') throw new TaskError('unwanted')
+  if (step === 'shout') return { file: new File([(await file.text()).toUpperCase()], 'loud.txt') }
+  if (step === 'nest') return (await client.recursive.run({ task: { step: 'echo', value }, taskType: name })).output
+  if (step === 'wait') await Promise.all([task?.progress('halfway'), gate])
+  return { value, version, conversation: task?.conversationId }
+}
+
+const commands = {
+  async serve({ name, version, atOnce }) {
+    started = 0
+    gate = new Promise(resolve => (release = resolve))
+    offers.push(await client.tool.offer(input => handle(input, name, version), { name, description: 'Follows a script.', atOnce }))
+    offers.push(await client.recursive.serve(name, task => handle(task.data, name, version, task), { atOnce }))
+  },
+  call: ({ method, requests }) => Promise.all(requests.map(params => client.call(method, params))),
+  started: () => started,
+  release: () => release?.(),
+  close: () => Promise.all(offers.splice(0).map(offer => offer.close())),
+}
+
+createInterface({ input: process.stdin }).on('close', () => process.exit()).on('line', async line => {
+  const { id, command, ...args } = JSON.parse(line)
+  try {
+    console.log(JSON.stringify({ id, result: await commands[command](args) }))
+  } catch (error) {
+    console.log(JSON.stringify({ id, code: error.code, error: error.message }))
+  }
+})

@@ -1,0 +1,67 @@
+"""Runs the commands of SdkScenarioTests with the Python SDK. SdkDriver.cs describes them."""
+
+import asyncio
+import json
+import os
+import sys
+
+from hap_sdk import File, HAPClient, TaskError
+
+
+class Driver:
+    def __init__(self):
+        self.client = HAPClient(connect_timeout=float(os.environ["CONNECT_TIMEOUT"]) or None)
+        self.offers, self.count, self.gate = [], 0, asyncio.Event()
+
+    async def serve(self, name, version, atOnce):
+        self.count, self.gate = 0, asyncio.Event()
+
+        async def handle(step, value, file=None, task=None):
+            self.count += 1
+            if step == "throw":
+                raise RuntimeError("broken")
+            if step == "reject":
+                raise TaskError("unwanted")
+            if step == "shout":
+                return {"file": File((await file.read()).upper(), name="loud.txt")}
+            if step == "nest":
+                return (await self.client.recursive.run({"step": "echo", "value": value}, name)).output
+            if step == "wait":
+                if task:
+                    await task.progress("halfway")
+                await self.gate.wait()
+            return {"value": value, "version": version, "conversation": task and task.conversation_id}
+
+        async def work(task):
+            return await handle(**task.data, task=task)
+
+        self.offers.append(await self.client.tool.offer(handle, name=name, description="Follows a script.", at_once=atOnce))
+        self.offers.append(await self.client.recursive.serve(name, work, at_once=atOnce))
+
+    async def call(self, method, requests):
+        return await asyncio.gather(*(self.client.call(method, params) for params in requests))
+
+    async def started(self):
+        return self.count
+
+    async def release(self):
+        self.gate.set()
+
+    async def close(self):
+        offers, self.offers = self.offers, []
+        await asyncio.gather(*(offer.close() for offer in offers))
+
+    async def run(self, id, command, **args):
+        try:
+            print(json.dumps({"id": id, "result": await getattr(self, command)(**args)}), flush=True)
+        except Exception as error:
+            print(json.dumps({"id": id, "code": getattr(error, "code", None), "error": repr(error)}), flush=True)
+
+
+async def main():
+    driver, running = Driver(), []
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        running.append(asyncio.ensure_future(driver.run(**json.loads(line))))
+
+
+asyncio.run(main())
