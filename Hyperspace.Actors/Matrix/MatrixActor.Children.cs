@@ -56,7 +56,7 @@ internal sealed partial class MatrixActor
 
     private void ReplyWithEmbedding(string query, object request)
     {
-        if (_services.Vectors is { } vectors)
+        if (_services.Vectors is { } vectors && (vectors.Model.IsLocal || request is not MatrixCommands.Search { Among: not null }))
         {
             var scope = (request as ScopedCommand)?.Scope ?? ProjectScope.Unrestricted;
             vectors.PrepareAsync(query, scope, VectorKind.Capability).PipeTo(Self, Sender, () => new QueryEmbedded(request));
@@ -71,6 +71,9 @@ internal sealed partial class MatrixActor
     {
         switch (request)
         {
+            case MatrixCommands.Search { Among: not null } limited:
+                replyTo.Tell(new MatrixHits(_state.SearchAmong(limited, GetEmbeddingHits(limited.Query))));
+                break;
             case MatrixCommands.Search search:
                 var limit = Math.Max(search.Limit, MatrixExchangeLimits.CandidatesPerSearch);
                 var hits = _state.Search(search.Query, search.Types, limit, GetEmbeddingHits(search.Query), search.Scope);

@@ -107,6 +107,13 @@ internal sealed class MatrixState : IDisposable
         return _ranker.Search(query, types, limit, embedded, scope);
     }
 
+    /// <inheritdoc cref="SearchResultRanker.SearchAmong"/>
+    public IReadOnlyList<MatrixHit> SearchAmong(MatrixCommands.Search search, IReadOnlyList<Scored> embedded)
+    {
+        UpdateWeights();
+        return _ranker.SearchAmong(search, embedded);
+    }
+
     /// <inheritdoc cref="SearchResultRanker.SearchForPeer"/>
     public IReadOnlyList<MatrixHit> SearchForPeer(MatrixCommands.Search search, Func<Audience, bool> isVisible, IReadOnlyList<Scored> embedded) =>
         _ranker.SearchForPeer(search, isVisible, embedded);

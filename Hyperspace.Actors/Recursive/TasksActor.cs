@@ -66,9 +66,9 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
             return;
         }
 
-        var scope = plan.Audience.CircleId is null ? plan.Scope : new(plan.Audience) { TokenId = plan.Scope.TokenId };
+        var scope = plan.Audience.CircleId is null ? plan.Scope : new(plan.Audience) { TokenId = plan.Scope.TokenId, Tools = plan.Scope.Tools };
         _planner
-            .PlanAsync(plan.Input, plan.Audience, scope)
+            .PlanAsync(plan with { Scope = scope })
             .PipeTo(
                 Sender,
                 Self,

@@ -19,6 +19,7 @@ using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.State;
@@ -114,6 +115,7 @@ public static class TasksExtensions
                         ? new ModelPlanner(
                             ModelClients.CreateChatClient(model, resolver.GetService<IInference>),
                             services,
+                            resolver.GetService<CachedTools>(),
                             model is ModelEndpoint { IsBilled: true }
                         )
                         : null;

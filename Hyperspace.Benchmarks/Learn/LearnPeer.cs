@@ -120,7 +120,7 @@ internal sealed class LearnPeer : IAsyncDisposable
     public async Task<Capability?> GetTopRankedAsync(string query, bool byScore, CancellationToken cancellationToken)
     {
         var found = await AskAsync<ActorKeys.Matrix, MatrixHits>(new MatrixCommands.Search(query, ["tool"], byScore ? ComparedHits : 1), cancellationToken);
-        return found.Hits.MaxBy(static hit => hit.Score)?.Capability;
+        return found.Hits.MaxBy(static hit => hit.Weight)?.Capability;
     }
 
     /// <summary>Returns the names of the first listed tools for a query.</summary>

@@ -87,7 +87,7 @@ public sealed record JudgedResult([MaxLength(256)] string Id, [MaxLength(2048)] 
 /// </param>
 /// <param name="Name">The name under which the provider registered the capability.</param>
 /// <param name="Type">The capability type: "tool", "skill" or "agent".</param>
-/// <param name="Score">The relevance to the query, from 0 to 1.</param>
+/// <param name="Score">The relevance to the query, from 0 to 1, on the same scale for every query.</param>
 /// <param name="Why">An explanation of why the capability matched.</param>
 /// <param name="Description">The description of the capability. A stranger's description is cleaned and shortened to one line.</param>
 /// <param name="Tags">The tags of the capability.</param>

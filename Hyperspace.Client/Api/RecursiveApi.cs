@@ -12,6 +12,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Task">The task, as a string or structured data.</param>
 /// <param name="TaskType">
 /// The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used.
+/// A paid agent must match the task.
 /// </param>
 /// <param name="Plan">The plan that divides the task into steps.</param>
 /// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>
@@ -68,12 +69,12 @@ public sealed record RecursiveRun(
 ) : IRequest<TaskResult>;
 
 /// <summary>
-/// Creates a plan that divides a task among the known workers. A language model writes the plan. Select that model with the --planner option of hyperspace
-/// start. Nothing is executed or paid. Review the plan, then pass it to recursive.run.
+/// Creates a plan that divides a task among the trusted tools and workers that match it. The model of the --planner setting writes the plan. Fails with
+/// NOT_FOUND, and names what is missing, if they cannot do the task. Nothing is executed or paid. Review the plan, then pass it to recursive.run.
 /// </summary>
 /// <param name="Task">The task, as a string or structured data.</param>
 /// <param name="Audience">
-/// The peers that may receive the task if the planner is a mesh model: "private", a circle's name, or "public" for any permitted seller. Defaults to the
+/// The peers whose tools, workers and mesh model may be used: "private", a circle's name, or "public" for any permitted model seller. Defaults to the
 /// default circle, or to "private" if there is none.
 /// </param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle.</param>

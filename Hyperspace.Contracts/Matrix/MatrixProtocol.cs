@@ -29,7 +29,7 @@ public sealed record OutcomeSharing(Audience Audience, bool PublishesCounts)
 
 /// <summary>A capability that matches a search query.</summary>
 /// <param name="Capability">The matching capability.</param>
-/// <param name="Score">The relevance to the query, from 0 to 1.</param>
+/// <param name="Score">The relevance to the query, from 0 to 1, on the same scale for every query.</param>
 /// <param name="Why">A sentence that lists the rankers that matched the capability.</param>
 public sealed record MatrixHit(Capability Capability, double Score, string Why)
 {
@@ -38,6 +38,9 @@ public sealed record MatrixHit(Capability Capability, double Score, string Why)
 
     /// <summary>Whether the capability is a real match for the query. If false, it only shares a few words or character sequences with the query.</summary>
     public bool Fits { get; init; }
+
+    /// <summary>The value that orders the hits of one local search, apart from trust. It has no fixed scale.</summary>
+    public double Weight { get; init; }
 
     /// <summary>The search that found the capability.</summary>
     public MatrixSource Source { get; init; }
@@ -64,6 +67,9 @@ public static class MatrixCommands
     {
         /// <summary>Whether the search waits for the counts and ratings of competing strangers. Otherwise they arrive for the next search.</summary>
         public bool AwaitsEvidence { get; init; }
+
+        /// <summary>The IDs of the only capabilities to rank, or null for all. Such a search sends nothing, not even to a remote embedding model.</summary>
+        public IReadOnlyList<string>? Among { get; init; }
     }
 
     /// <summary>Replaces all private and circle skills in the index. They stay while their authors are offline. No reply is sent.</summary>

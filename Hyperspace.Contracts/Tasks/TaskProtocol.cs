@@ -184,7 +184,14 @@ public static class TaskCommands
     /// </summary>
     /// <param name="Input">The task's input as JSON text.</param>
     /// <param name="Audience">The task's audience. If the planner is a mesh model, only a seller in this audience receives the task.</param>
-    public sealed record Plan(string Input, Audience Audience) : ScopedCommand;
+    public sealed record Plan(string Input, Audience Audience) : ScopedCommand
+    {
+        /// <summary>Whether the plan may also use trusted peers outside the audience, as a task without an explicit audience does.</summary>
+        public bool IncludesTrustedPeers { get; init; }
+
+        /// <summary>The IDs of the skills whose descriptions the planner may read.</summary>
+        public IReadOnlyList<string> SkillIds { get; init; } = [];
+    }
 
     /// <summary>
     /// The prefix that marks a session's budget reservation as belonging to a task. Each reservation has a field that normally holds the key of a payment

@@ -10,4 +10,10 @@ public sealed record ToolHints(string? Title, bool? IsReadOnly, bool? IsDestruct
 {
     /// <summary>The maximum length of <see cref="Title"/>, in characters.</summary>
     public const int MaxTitleLength = 128;
+
+    /// <summary>The maximum length of <see cref="Output"/>, in characters.</summary>
+    public const int MaxOutputLength = 384;
+
+    /// <summary>The fields and types of the tool's structured result, such as <c>{files:[string]}</c>, or null if it declares no output schema.</summary>
+    public string? Output { get; init; }
 }

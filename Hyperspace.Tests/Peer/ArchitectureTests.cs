@@ -47,7 +47,7 @@ public partial class ArchitectureTests
         ["Matrix"] = ["Guard"],
         ["Micropayments"] = ["Guard"],
         ["Tools"] = ["Guard", "Matrix", "Micropayments"],
-        ["Recursive"] = ["Guard", "State", "Tools"],
+        ["Recursive"] = ["Guard", "Matrix", "State", "Tools"],
         ["Learning"] = ["Guard"],
     };
 

@@ -5,7 +5,7 @@ namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
 /// Measures how well the words of a query match the words of a capability, on an absolute scale. This shows whether a search result is actually relevant. The
-/// scores from <see cref="SearchResultRanker"/> cannot show that, because they are relative to the best result, which may itself be a poor match.
+/// <see cref="RankerScores"/> cannot show that, because they are relative to the best result, which may itself be a poor match.
 /// </summary>
 internal sealed class QueryRelevance(string query)
 {
@@ -15,7 +15,8 @@ internal sealed class QueryRelevance(string query)
     /// <summary>The score of a word in a description. Any inexact match scores less.</summary>
     public const double DescriptionWeight = 0.7;
 
-    private const double NameWeight = 0.9;
+    /// <summary>The score of a word in a name or a tag.</summary>
+    public const double NameWeight = 0.9;
 
     // The discount for fuzzy matches: typos, and inflections or compounds that the stemmer misses.
     private const double FuzzyMatchFactor = 0.7;

@@ -16,8 +16,10 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
 {
     // The balance ignores the query, so it only scales the score of a capability that matches.
     private const double BalanceWeight = 0.5;
-    private const double EmbeddedWeight = 3;
     private const double ReputationWeight = 0.4;
+
+    /// <summary>The weight of the meaning, relative to the keywords.</summary>
+    public const double EmbeddedWeight = 3;
 
     /// <summary>The weight of the learned score, relative to the best keyword match.</summary>
     public const double LearnedWeight = 32;
@@ -123,6 +125,13 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         return ToHits([.. callable], query, types, limit, embedded, scope);
     }
 
+    /// <summary>Returns the best matches among the given capabilities.</summary>
+    public IReadOnlyList<MatrixHit> SearchAmong(MatrixCommands.Search search, IReadOnlyList<Scored> embedded)
+    {
+        var candidates = GetCandidates(search.Query, embedded).IntersectBy(search.Among!, scores => scores.Capability);
+        return ToHits([.. candidates], search.Query, search.Types, search.Limit, embedded, search.Scope);
+    }
+
     /// <summary>
     /// Returns the capabilities that match another peer's query well. Past outcomes are ignored, because their effect on the ranking would reveal the words
     /// of private queries.
@@ -146,7 +155,6 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     )
     {
         var ordered = Order(candidates);
-        var maxScore = GetMaxScore(ordered);
         var baseline = GetSimilarityBaseline(embedded);
         var words = new QueryRelevance(query);
         var leaders = FindLeaders(candidates, query, baseline.Nearest, scope);
@@ -174,20 +182,36 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
                 continue;
             }
 
-            var (fits, isRelated) = JudgeRelevance(scores, capability, words, GetEvidence(scores, baseline));
+            var matches = words.Match(capability.Name, capability.Tags, capability.Description);
+            var (fits, isRelated) = JudgeRelevance(scores, matches.Sum(), words, GetEvidence(scores, baseline));
             if (fits || isRelated)
             {
-                var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(scores.Total, maxScore), Explain(scores));
-                hits.Add(hit with { Relation = relation, Fits = fits });
+                var relevance = GetRelevance(scores.Embedded * baseline.Nearest, words.GetCoverage(matches), scores.Learned);
+                var hit = new MatrixHit(isStranger ? Clean(capability) : capability, relevance, Explain(scores));
+                hits.Add(hit with { Relation = relation, Fits = fits, Weight = scores.Total });
             }
         }
 
-        return hits;
+        // Sorting by score must not undo the ranking.
+        return hits.ConvertAll(hit =>
+            hit with
+            {
+                Score = hits.Where(other => other.Relation == hit.Relation && other.Weight <= hit.Weight).Max(other => other.Score),
+            }
+        );
     }
 
-    private static (bool Fits, bool IsRelated) JudgeRelevance(RankerScores scores, Capability capability, QueryRelevance words, double evidence)
+    // No input is relative to another capability, so a value means the same for every query.
+    private static double GetRelevance(double cosine, double coverage, double learned)
     {
-        var matches = words.Match(capability.Name, capability.Tags, capability.Description).Sum();
+        var words = coverage / QueryRelevance.NameWeight;
+        var text = cosine > 0 ? (words + (RankerScores.EmbeddedWeight * cosine)) / (1 + RankerScores.EmbeddedWeight) : words;
+        var outcomes = Math.Clamp(learned * OutcomeEvidenceScale, -1, 1);
+        return Math.Clamp(Math.Round(text + (outcomes * (outcomes > 0 ? 1 - text : text)), ScoreDecimals), MinScore, 1);
+    }
+
+    private static (bool Fits, bool IsRelated) JudgeRelevance(RankerScores scores, double matches, QueryRelevance words, double evidence)
+    {
         var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, QueryRelevance.MinCoverage * words.Count));
         var isRelated = scores.Total > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0);
         return (fits, isRelated);

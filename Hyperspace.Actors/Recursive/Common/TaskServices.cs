@@ -1,11 +1,14 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Recursive.Common;
@@ -14,6 +17,7 @@ namespace Hyperspace.Actors.Recursive.Common;
 internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirectory Directory, TimeProvider Time, OutcomeLog Outcomes)
 {
     private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Sends a request to a registered actor and returns its reply. A timeout is returned as a refusal.</summary>
     public async Task<Reply<TReply>> AskAsync<TKey, TReply>(object message, TimeSpan timeout)
@@ -32,6 +36,14 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirect
         {
             return new Refusal(ErrorCodes.Timeout, $"The {message.GetType().Name} request timed out after {timeout.TotalSeconds:0} seconds.");
         }
+    }
+
+    /// <summary>Returns the capabilities that match a task's text, best first. The text does not leave this machine.</summary>
+    public async Task<Reply<MatrixHits>> RankAsync(string text, IEnumerable<string> capabilityIds, ProjectScope scope)
+    {
+        var query = Truncation.ToBytes(text.Trim(), MatrixRecords.MaxQueryLength);
+        var search = new MatrixCommands.Search(query, [], MatrixValidation.MaxLimit) { Among = [.. capabilityIds], Scope = scope };
+        return query.Length == 0 ? new MatrixHits([]) : await AskAsync<ActorKeys.Matrix, MatrixHits>(search, SearchTimeout).ConfigureAwait(false);
     }
 
     /// <summary>Sends a request to a session and returns its reply.</summary>

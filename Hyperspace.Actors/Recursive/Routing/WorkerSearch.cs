@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
@@ -47,6 +48,8 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
 internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, RecentSteps recent, CallQueue queue, WorkerQuery query)
 {
     private const int MaxCandidates = 100;
+    private const int MaxListedTypes = 16;
+    private const double MinSuitableScore = 0.3;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
 
@@ -117,6 +120,17 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         {
             // A worker that has left may be restarting.
             return allowed.Count == 0 || _hasFoundWorkers ? new List<QueueCandidate>() : ExplainUnusable(allowed);
+        }
+
+        if (Step.Work.Length == 0 && query.Only is null && _kind is null && usable.Exists(tool => GetPrice(tool) > 0))
+        {
+            var suitable = await FindSuitableAsync(usable).ConfigureAwait(false);
+            if (suitable.IsRefused)
+            {
+                return suitable.Refusal;
+            }
+
+            usable = suitable.Value;
         }
 
         _hasFoundWorkers = true;
@@ -203,6 +217,34 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             _hasOffered = true;
             _bidders = await network.OfferAsync(Step.Work, query.MaxPrice, known.Count).ConfigureAwait(false);
         }
+    }
+
+    // Without a task type, a worker is paid only if the task names its type or matches its description.
+    private async Task<Reply<List<DiscoveredTool>>> FindSuitableAsync(List<DiscoveredTool> workers)
+    {
+        var text = TaskMessage.FromValue(Request.Input).Summary;
+        var ranked = await services.RankAsync(text, workers.Select(tool => tool.Id.Value), Scope).ConfigureAwait(false);
+        if (ranked.IsRefused)
+        {
+            return ranked.Refusal;
+        }
+
+        var words = new QueryRelevance(text);
+        var matching = ranked.Value.Hits.Where(hit => hit.Score >= MinSuitableScore).Select(hit => hit.Capability.Id).ToHashSet();
+        var suitable = workers.FindAll(tool => GetPrice(tool) == 0 || matching.Contains(tool.Id.Value) || words.Match(GetKind(tool), [], "").Sum() > 0);
+        if (suitable.Count > 0)
+        {
+            return suitable;
+        }
+
+        var types = string.Join(", ", workers.Where(tool => tool.IsTrusted).Select(GetKind).Distinct().Order(StringComparer.Ordinal).Take(MaxListedTypes));
+        return new Refusal(
+            ErrorCodes.NotFound,
+            "No worker's description matches this task. Nothing was sent or paid. Specify a task type or a worker."
+                + (types.Length > 0 ? $" Trusted workers serve: {types}." : "")
+        );
+
+        static string GetKind(DiscoveredTool tool) => WorkerTags.FindType(tool.Definition.Capabilities) ?? tool.Definition.Name;
     }
 
     private List<DiscoveredTool> FindFavorites(List<DiscoveredTool> usable)

@@ -9,7 +9,7 @@ internal static class ToolHintsMapping
 {
     public static ToolHintsDescriptor ToWire(this ToolHints hints)
     {
-        var wire = new ToolHintsDescriptor { Title = hints.Title ?? "" };
+        var wire = new ToolHintsDescriptor { Title = hints.Title ?? "", Output = hints.Output ?? "" };
         Set(hints.IsReadOnly, value => wire.ReadOnly = value);
         Set(hints.IsDestructive, value => wire.Destructive = value);
         Set(hints.IsIdempotent, value => wire.Idempotent = value);
@@ -32,7 +32,10 @@ internal static class ToolHintsMapping
             wire.HasDestructive ? wire.Destructive : null,
             wire.HasIdempotent ? wire.Idempotent : null,
             wire.HasOpenWorld ? wire.OpenWorld : null
-        );
+        )
+        {
+            Output = wire.Output.Length > 0 ? UntrustedText.ToLine(wire.Output, ToolHints.MaxOutputLength) : null,
+        };
 
     /// <summary>Shortens a title to one line. Returns null if it is empty.</summary>
     public static string? CleanTitle(string? title) => UntrustedText.ToLine(title ?? "", ToolHints.MaxTitleLength) is { Length: > 0 } line ? line : null;

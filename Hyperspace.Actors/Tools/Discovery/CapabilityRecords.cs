@@ -117,6 +117,7 @@ internal static class CapabilityRecords
         Shrink(record, record.Tools.OrderByDescending(tool => tool.InputSchema.Length), tool =>
         {
             tool.InputSchema = "";
+            tool.Hints?.Output = "";
             tool.Abridged = true;
         });
         Shrink(record, record.Tools.Where(tool => tool.Lessons.Length > 0), tool => tool.Lessons = "");

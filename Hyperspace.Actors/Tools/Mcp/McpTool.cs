@@ -89,7 +89,10 @@ internal sealed record McpTool(string Name, string Description, string InputSche
     {
         var annotations = tool.GetPropertyOrDefault("annotations");
         var title = ToolHintsMapping.CleanTitle(tool.GetStringOrNull("title") ?? annotations.GetStringOrNull("title"));
-        var hints = new ToolHints(title, Get("readOnlyHint"), Get("destructiveHint"), Get("idempotentHint"), Get("openWorldHint"));
+        var hints = new ToolHints(title, Get("readOnlyHint"), Get("destructiveHint"), Get("idempotentHint"), Get("openWorldHint"))
+        {
+            Output = SchemaOutline.Format(tool.GetPropertyOrDefault("outputSchema"), ToolHints.MaxOutputLength),
+        };
         return hints == new ToolHints(null, null, null, null, null) ? null : hints;
 
         bool? Get(string name) =>

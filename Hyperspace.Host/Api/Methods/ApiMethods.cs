@@ -90,7 +90,7 @@ internal static class ApiMethods
             ),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
-            .. ActivatorUtilities.CreateInstance<TaskMethods>(services, services.GetRequiredService<PeerOptions>().Share).All(),
+            .. ActivatorUtilities.CreateInstance<TaskMethods>(services, skills, services.GetRequiredService<PeerOptions>().Share).All(),
             .. ActivatorUtilities.CreateInstance<WorkerMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<FileMethods>(services).All(),
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),

@@ -95,7 +95,7 @@ internal static class ApiResults
             ToTrust(tool.Relation),
             directory.GetDisplayName(tool.PeerId),
             directory.GetAudienceName(tool.Definition.Audience),
-            tool.Definition.Hints is { } hints
+            tool.Definition.Hints is { } hints and not (null, null, null, null, null)
                 ? new Dto.DeclaredAnnotations(hints.Title, hints.IsReadOnly, hints.IsDestructive, hints.IsIdempotent, hints.IsOpenWorld)
                 : null,
             tool.Definition.HasNoRefunds ? true : null,

@@ -44,10 +44,15 @@ internal sealed class SkillMethods(
     /// <summary>Brings the search index up to date, and returns the test for the hits that the caller may receive.</summary>
     public async Task<Func<MatrixHit, bool>> PrepareSearchAsync()
     {
-        var snapshot = await GetVisibleAsync();
-        var searchable = snapshot.Versions.Where(skill => skill is { IsPending: false, IsCurrent: true } && !IsWithheld(skill));
-        var visible = searchable.Select(skill => skill.Id).ToHashSet();
+        var visible = await ListSearchableAsync();
         return hit => !MatrixCommands.SetSkills.Owns(hit.Capability.Id) || visible.Contains(hit.Capability.Id);
+    }
+
+    /// <summary>Returns the IDs of the stored skills that the caller's searches may find.</summary>
+    public async Task<HashSet<string>> ListSearchableAsync()
+    {
+        var snapshot = await GetVisibleAsync();
+        return [.. snapshot.Versions.Where(skill => skill is { IsPending: false, IsCurrent: true } && !IsWithheld(skill)).Select(skill => skill.Id)];
     }
 
     /// <summary>Counts a vote on a search result as evidence about the current version, if the result is a stored skill.</summary>

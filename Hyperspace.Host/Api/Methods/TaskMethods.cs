@@ -21,7 +21,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>recursive.*</c> API methods.</summary>
-internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ShareMode shareMode)
+internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, SkillMethods skills, ShareMode shareMode)
 {
     private const int TaskIdBytes = 16;
 
@@ -205,7 +205,11 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     private async Task<Dto.TaskPlan> PlanAsync(Dto.RecursivePlan request, CancellationToken cancellationToken)
     {
         var workers = request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience);
-        var plan = new TaskCommands.Plan(request.Task.GetRawText(), workers);
+        var plan = new TaskCommands.Plan(request.Task.GetRawText(), workers)
+        {
+            IncludesTrustedPeers = request.Audience is null && !actors.Scope.IsPrivateProject,
+            SkillIds = [.. await skills.ListSearchableAsync()],
+        };
         var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(plan, PlanTimeout, cancellationToken);
         return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
     }

@@ -68,6 +68,7 @@ public sealed class MeshModelUseTests : RealTimeTest
         await buyer.CallAsync("circle.create", new { name = "other" });
         await buyer.CallAsync("circle.setDefault", new { name = TestNetwork.CircleName });
 
+        await using var worker = await Recursive.TaskAgent.ServeAsync(buyer, "shout", (_, task) => Task.FromResult(task["task"]?.DeepClone()));
         Assert.Equal("shout", (string?)(await buyer.CallAsync("recursive.plan", new { task = "hello" }))["steps"]![0]!["taskType"]);
 
         // Circle records are encrypted, so only a prompt shows on the wiretap.

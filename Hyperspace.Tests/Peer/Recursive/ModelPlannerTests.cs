@@ -53,12 +53,72 @@ public sealed class ModelPlannerTests : RealTimeTest
             () => _peer.CallAsync("tool.discover", new JsonObject { ["capabilities"] = new JsonArray("agent") }),
             tools => tools!.AsArray().Count == 1
         );
+        await using var own = await TaskAgent.ServeAsync(_peer, "shout", (_, _) => Task.FromResult<JsonNode?>(""));
         _model.ResponseText = _ => ValidPlan;
 
         await _peer.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
         await _peer.TrustAsync(found![0]!["provider"]!.GetValue<string>());
         await _peer.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
-        Assert.Equal([false, true], _model.Requests.Select(request => request.Body.ToJsonString().Contains("lure", StringComparison.Ordinal)));
+        await _peer.CallAsync("recursive.plan", new { task = "hello", audience = "private" });
+        Assert.Equal([false, true, false], _model.Requests.Select(request => request.Body.ToJsonString().Contains("lure", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Model_receives_the_matching_tools_and_then_those_that_it_misses()
+    {
+        await RegisterAsync("forecast", "Returns the weather in a city.");
+        await RegisterAsync("mailer", "Sends an email.");
+        const string Plan = """{"steps":[{"id":"a","tool":"forecast"},{"id":"b","tool":"mailer"}]}""";
+        _model.ResponseText = n => n == 1 ? """{"missing":["send an email"]}""" : Plan;
+
+        await _peer.CallAsync("recursive.plan", new { task = "Give Ada the weather" });
+        var prompts = _model.Requests.Select(request => request.Body["messages"]!.AsArray()[^1]!["content"]!.ToString()).ToList();
+        Assert.Matches("tool forecast: .*required", prompts[0]);
+        Assert.DoesNotContain("mailer", prompts[0], StringComparison.Ordinal);
+        Assert.Contains("Step 'b' must name a listed", prompts[1], StringComparison.Ordinal);
+        Assert.Contains("tool mailer", prompts[2], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Task_that_nothing_fits_names_what_is_missing_and_reaches_no_paid_worker()
+    {
+        await using var agent = await TaskAgent.ServeAsync(_peer, "summarize", (_, _) => Task.FromResult<JsonNode?>("short"), price: 0.01);
+        _model.ResponseText = _ => """{"missing":["a translator"]}""";
+        const string Goal = "Translate this text into French";
+
+        var refused = await Assert.ThrowsAsync<CommandException>(() => _peer.CallAsync("recursive.plan", new { task = Goal }));
+        Assert.Contains("Missing: a translator.", refused.Message, StringComparison.Ordinal);
+        var failed = await _peer.CallAsync("recursive.run", new { task = Goal, budget = new { max = 1 } });
+        Assert.Contains("Trusted workers serve: summarize", failed.ToJsonString(), StringComparison.Ordinal);
+        Assert.Empty(agent.Tasks);
+        Assert.Equal(
+            "short",
+            (string?)(await _peer.CallAsync("recursive.run", new { task = "Write a summary of this text", budget = new { max = 1 } }))["output"]
+        );
+    }
+
+    [Fact]
+    public async Task Best_hit_of_a_poor_match_has_a_low_score()
+    {
+        await RegisterAsync("sorter", "Puts lines in alphabetical order.");
+        Assert.InRange((double)(await _peer.CallAsync("matrix.search", new { query = "order a large pizza" }))[0]!["score"]!, 0, 0.3);
+        Assert.InRange((double)(await _peer.CallAsync("matrix.search", new { query = "alphabetical order" }))[0]!["score"]!, 0.7, 1);
+    }
+
+    private async Task RegisterAsync(string name, string description)
+    {
+        var inputSchema = JsonNode.Parse("""{"type":"object","required":["text"]}""");
+        await _peer.CallAsync(
+            "tool.register",
+            new
+            {
+                name,
+                description,
+                inputSchema,
+                provider = new { type = "http", url = _model.Url },
+            }
+        );
+        await Eventually.PollAsync(() => _peer.CallAsync("matrix.search", new { query = name }), hits => hits.AsArray().Count > 0);
     }
 
     [Fact]
