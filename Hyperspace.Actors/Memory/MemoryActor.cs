@@ -25,6 +25,7 @@ namespace Hyperspace.Actors.Memory;
 internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
 {
     private const int MaxEmbeddedResults = 1024;
+    private const int MinCandidates = 16;
 
     // The number of repair intervals for which changes of public notes are batched.
     private const int PublishIntervals = 6;
@@ -43,7 +44,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     private readonly NoteView _notes;
     private readonly NoteWriter _writer;
     private readonly Queue<string> _embeddedResults = [];
-    private readonly Dictionary<(UInt128 Text, MemoryScope Scope), Queue<(MemoryCommands.Store Store, IActorRef ReplyTo)>> _storing = [];
+    private readonly Dictionary<object, Queue<(MemoryCommands.Store Store, IActorRef ReplyTo)>> _storing = [];
     private readonly ReplicaRepairScheduler _repairs;
     private readonly ReplicaRepair _repair;
     private readonly RingPublisher _publisher;
@@ -71,7 +72,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange);
         _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Directory, services.Vectors);
         _reader = new NoteReader(services, _notes);
-        _writer = new NoteWriter(services.Identity.Keys, services.Clock, services.Encryption, _notes);
+        _writer = new NoteWriter(services.Identity.Keys, services.Clock, services.Encryption, _notes, _reader.ReadLocal);
         _repairs = new ReplicaRepairScheduler(services.Options);
         Receive<RecordChanges>(OnChanges);
         Receive<Loaded>(loaded =>
@@ -123,7 +124,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         Receive<MemoryCommands.Forget>(forget =>
         {
             var decision = Decide(forget);
-            PersistAndReply(decision, _ => new MemoriesForgotten(decision.Forgotten.Count), Sender);
+            PersistAndReply(decision, _ => new MemoriesForgotten(decision.DeletedCount), Sender);
         });
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
         RegisterRestoreHandlers();
@@ -140,7 +141,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             return;
         }
 
-        var shared = decision.Records is [ItemRecord note, ..] ? note.Item.Open : null;
+        var shared = decision.Note?.Item.Open;
         Sender.Tell(new MemoryPreview(shared?.Text ?? preview.Note.Content, shared?.Tags.ToList() ?? preview.Note.Tags ?? []));
     }
 
@@ -153,31 +154,30 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         }
 
         var decision = Decide(store);
-        if (decision.Records is not [ItemRecord item, ..])
+        if (decision.Note is not { } item)
         {
             PersistAndReply(decision, _ => decision.Refusal!, replyTo);
             return;
         }
 
-        // The view shows a note only after its write, so concurrent copies take turns.
+        // The view shows a note only after its write, so concurrent writes of one note take turns.
         var note = _notes.Describe(item);
-        var key = (note.TextHash, note.Scope);
+        var key = note.Key ?? (object?)store.Replaces ?? (note.TextHash, note.Scope);
         if (_storing.TryGetValue(key, out var waiting))
         {
             waiting.Enqueue((store, replyTo));
             return;
         }
 
-        var upsert = _writer.Deduplicate(decision, note, store);
-        var id = upsert.Existing is { } existing ? NoteId.Format(existing.Route, existing.Scope, existing.Id) : item.NoteId;
+        var id = decision.Existing?.ApiId ?? item.NoteId;
         _storing[key] = [];
-        PersistAndReply(upsert, ToReply, replyTo, new StoreEnded(key));
+        PersistAndReply(decision, ToReply, replyTo, new StoreEnded(key));
 
         MemoryStored ToReply(RecordReplicator.ReplicationResult result) =>
             new(id, 1 + result.ReplicaCount, result.PublicReplicaCount, result.Refusal?.Message)
             {
-                Redacted = upsert.Redacted,
-                DuplicateAudience = upsert.Records.Count == 0 ? note.Audience : null,
+                Redacted = decision.Redacted,
+                DuplicateAudience = decision.Records.Count == 0 ? note.Audience : null,
             };
     }
 
@@ -201,7 +201,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             : _writer.Decide(store with { Replaces = id }, _services.Time.GetUtcNow());
 
     private MemoryDecision Decide(MemoryCommands.Forget forget) =>
-        _reader.ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _writer.Decide(forget with { Id = id });
+        _reader.ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _writer.Decide(forget with { Id = id }, _services.Time.GetUtcNow());
 
     private void OnChanges(RecordChanges changes)
     {
@@ -220,8 +220,8 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
             _services.Clock.Observe(own.Time);
         }
 
-        // A linked device may have forgotten one of this peer's notes.
-        if (changes.Added.Any(record => record.Type == EnvelopeTypes.MemoryForget))
+        // A linked device may have forgotten one of this peer's notes, or a member may have overwritten it.
+        if (changes.Added.Any(record => record.Type == EnvelopeTypes.MemoryForget || record.Author != _services.LocalPeerId))
         {
             _nextPurge = default;
         }
@@ -327,7 +327,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         Receive<MemoryCommands.Get>(OnGet);
         Receive<Recalled>(recalled => ReplyToRecall(recalled.RecallQuery, recalled.Result));
         Receive<FetchCompleted>(OnFetchCompleted);
-        Receive<MemoryCommands.GetStatus>(_ => OnGetStatus());
+        Receive<MemoryCommands.GetStatus>(OnGetStatus);
     }
 
     private void OnList(MemoryCommands.List list)
@@ -340,17 +340,23 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         }
 
         var after = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow(), before);
-        var page = after.Where(note => note.IsUnapproved || !list.IsUnapproved).Take(list.Limit);
+        var page = after.Where(note => (note.IsUnapproved || !list.IsUnapproved) && (list.IncludesMembers || _notes.IsMine(note))).Take(list.Limit).ToList();
+        if (list.IncludesMembers && page is [.., var last])
+        {
+            _notes.KeepCursor(last);
+        }
+
         Sender.Tell(new MemoriesFound([.. page.Select(note => _reader.ReadLocal(note.Id)).OfType<MemoryNote>()]));
     }
 
-    private void OnGetStatus()
+    private void OnGetStatus(MemoryCommands.GetStatus request)
     {
         var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
         var mine = _notes.Mine.Count(note => !note.IsExpired(_services.Time.GetUtcNow()));
         var ringMembers = _services.Ring.Refresh().Ring.Members.Count;
         var unreadable = _notes.All.Count(note => !note.IsReadable);
-        Sender.Tell(new MemoryStatus(mine, held.Sum(), held.Count, ringMembers, unreadable));
+        var (searchable, indexed, unindexable) = _reader.Count(request.Scope);
+        Sender.Tell(new MemoryStatus(mine, held.Sum(), held.Count, ringMembers, unreadable, searchable, indexed, unindexable));
     }
 
     private void OnRecallFailed(RecallFailed failed)
@@ -409,8 +415,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)
     {
-        var ranked = _reader.LoadRankedNotes(result, query.Filter, query.CandidateCount);
-        var notes = NoteOrder.PutReplacementsFirst(ranked, id => _reader.ReadMatching(id, query.Filter));
+        var notes = _reader.LoadRankedNotes(result, query.Filter, query.CandidateCount);
         if (query.Vectors is not { } vectors)
         {
             ReplyWithNotes(query, notes);
@@ -435,7 +440,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     private void OnQueryEmbedded(QueryEmbedded embedded)
     {
         var (query, found) = embedded;
-        var cosines = query.Vectors!.Compare(VectorKind.Note, query.Query);
+        var cosines = query.Vectors!.Compare(VectorKind.Note, query.Query, found.Select(note => note.Id), NoteSimilarity.MinCosine);
         var nearest = cosines
             .Where(note => note.Value >= NoteSimilarity.MinCosine)
             .OrderByDescending(note => note.Value)
@@ -446,11 +451,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         ReplyWithNotes(query, ordered);
     }
 
-    private void ReplyWithNotes(RecallQuery query, IReadOnlyList<MemoryNote> ranked)
-    {
-        var ordered = NoteVersions.PutNewerFirst(ranked, query.Terms, query.Vectors);
-        Sender.Tell(new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, id => _reader.ReadMatching(id, query.Filter)).Take(query.Limit)]));
-    }
+    private void ReplyWithNotes(RecallQuery query, IReadOnlyList<MemoryNote> ranked) => Sender.Tell(new MemoriesFound([.. ranked.Take(query.Limit)]));
 
     private void OnGet(MemoryCommands.Get get)
     {
@@ -481,7 +482,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void OnFetchCompleted(FetchCompleted fetch)
     {
-        if (fetch.Record is { } record && _reader.ReadShared(record, replacedBy: null) is { } note)
+        if (fetch.Record is { } record && _reader.ReadShared(record) is { } note)
         {
             Sender.Tell(note);
             return;
@@ -636,11 +637,12 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         Publish(now);
     }
 
-    /// <summary>Erases the notes that have expired, or that were forgotten on a linked device, after a backup or just before a crash.</summary>
+    /// <summary>Erases the notes that have expired, or that were forgotten or overwritten elsewhere, after a backup or just before a crash.</summary>
     private Task<Reply<Publication>> PurgeAsync(DateTimeOffset now)
     {
         _nextPurge = now + _services.Options.CheckInterval;
-        return WriteAsync([], _notes.GetObsolete(now));
+        var obsolete = _notes.GetObsolete(now).FindAll(note => note.Audience.CircleId is null || _services.Records.CanWrite(note.Audience));
+        return WriteAsync(_writer.ForgetOverwritten(obsolete), obsolete);
     }
 
     private void Repair(DateTimeOffset now)
@@ -719,7 +721,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private sealed record PurgeDue;
 
-    private sealed record StoreEnded((UInt128 Text, MemoryScope Scope) Key);
+    private sealed record StoreEnded(object Key);
 
     /// <summary>A note search that is in progress.</summary>
     /// <param name="Query">The original query text.</param>
@@ -734,7 +736,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         /// The number of notes to retrieve with the keyword search. If the results will be reranked, this can be more than the number of notes that the caller
         /// requested.
         /// </summary>
-        public int CandidateCount => Math.Max(Limit, Vectors is null ? NoteVersions.MaxCompared : NoteSimilarity.CandidateCount);
+        public int CandidateCount => Math.Max(Limit, Vectors is null ? MinCandidates : NoteSimilarity.CandidateCount);
     }
 
     private sealed record Recalled(RecallQuery RecallQuery, NetworkRecall.Result Result);

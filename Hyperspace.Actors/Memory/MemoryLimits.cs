@@ -19,6 +19,12 @@ internal static class MemoryLimits
     /// <summary>The maximum length of a note, in characters. Store longer texts as several notes, which can then be found individually.</summary>
     public const int MaxContentLength = 64 * 1024;
 
+    /// <summary>The maximum length of a note's key, in characters.</summary>
+    public const int MaxKeyLength = 512;
+
+    /// <summary>The maximum number of notes that a peer searches by meaning. Further notes are found by their words, and doctor reports them.</summary>
+    public const int MaxEmbeddedNotes = VectorStore.MaxNotes;
+
     /// <summary>The maximum number of tags on a note.</summary>
     public const int MaxTags = 16;
 

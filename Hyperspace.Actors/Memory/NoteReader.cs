@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -14,12 +15,12 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
 
     /// <summary>Returns the first of each author's notes with the same text and audience.</summary>
     public static IEnumerable<MemoryNote> WithoutCopies(IEnumerable<MemoryNote> notes) =>
-        notes.DistinctBy(note => (note.Author, note.Audience, note.Content, note.Origin, note.HeldFor));
+        notes.DistinctBy(note => (note.Author, note.Audience, note.Key, note.Content, note.Origin, note.HeldFor));
 
     /// <summary>Reads a note of this peer or its circles by envelope ID. Returns null if there is no such note.</summary>
     public MemoryNote? ReadLocal(string id)
     {
-        if (view.Find(id) is not { } note || services.Find([id]) is not [ItemRecord item])
+        if (view.Find(id) is null || services.Find([id]) is not [ItemRecord item])
         {
             return null;
         }
@@ -29,14 +30,14 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             return null;
         }
 
-        return ToMemoryNote(item, content, view.GetReplacementId(note));
+        return ToMemoryNote(item, content);
     }
 
     /// <summary>
     /// Reads a shared note by any author. Returns null if the note is private, has expired, has a blocked author or was deleted by this peer. The deletion
     /// is checked here because the replica that returned the note may not have received it yet.
     /// </summary>
-    public MemoryNote? ReadShared(ItemRecord item, string? replacedBy)
+    public MemoryNote? ReadShared(ItemRecord item)
     {
         if (item.Item.Open is not { } content || item.IsExpired(services.Time.GetUtcNow()))
         {
@@ -48,7 +49,7 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             return null;
         }
 
-        return ToMemoryNote(item, content, replacedBy);
+        return ToMemoryNote(item, content);
     }
 
     /// <summary>
@@ -74,7 +75,7 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             var note = ReadLocal(candidate.Id);
             if (note is null && record is not null)
             {
-                note = ReadShared(record, candidate.ReplacedBy);
+                note = ReadShared(record);
             }
 
             if (note is not null)
@@ -86,6 +87,16 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
         return [.. WithoutCopies(notes).Take(limit).OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
     }
 
+    /// <summary>Counts the notes that a scope can search, those with an embedding, and those that will never get one.</summary>
+    public (int Searchable, int Indexed, int Unindexable) Count(ProjectScope scope)
+    {
+        var now = services.Time.GetUtcNow();
+        var ids = view.All.Where(note => note.IsReadable && note.IsReadableIn(scope) && !note.IsExpired(now)).Select(note => note.ApiId).ToList();
+        return services.Vectors?.Count(VectorKind.Note, ids) is var (embedded, pending)
+            ? (ids.Count, embedded, ids.Count - embedded - pending)
+            : (ids.Count, 0, 0);
+    }
+
     public MemoryNote? FindImported(MemoryCommands.Store store)
     {
         if (store.At?.ToUnixTimeMilliseconds() is not { } atMs)
@@ -93,7 +104,9 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             return null;
         }
 
-        var simultaneous = view.Mine.Where(note => (long)note.WallMs == atMs && store.Scope.OwnsText(note.TenantId));
+        var simultaneous = view.Mine.Where(note =>
+            (long)note.WallMs == atMs && (store.Key is null || note.Key is null || note.Key.Name == store.Key) && store.Scope.OwnsText(note.TenantId)
+        );
         var visible = simultaneous.Where(note => note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project));
         return visible.Select(note => ReadLocal(note.Id)).FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId);
     }
@@ -104,13 +117,13 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
     public Refusal? ExpandId(string? id, out string? expanded)
     {
         var matches = id is not null && NoteId.IsPrefix(id) ? view.All.Where(note => NoteId.HasPrefix(note, id)).ToList() : [];
-        expanded = matches is [var only] ? GetNoteId(only) : id;
+        expanded = matches is [var only] ? only.ApiId : id;
         return matches.Count > 1
             ? new Refusal(ErrorCodes.InvalidParams, $"The id '{id}' matches {matches.Count} notes. Pass the full id, as returned by memory.recall.")
             : null;
     }
 
-    private MemoryNote ToMemoryNote(ItemRecord item, MemoryContent content, string? replacedBy)
+    private MemoryNote ToMemoryNote(ItemRecord item, MemoryContent content)
     {
         var isTrusted = services.Directory.IsTrusted(item.Scope.Author, item.Audience);
         string Clean(string text) => isTrusted ? text : UntrustedText.Clean(text);
@@ -124,7 +137,6 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             DateTimeOffset.FromUnixTimeMilliseconds((long)item.Envelope.Time.WallMs),
             [.. content.Tags.Select(Clean)],
             item.Route == RecordRoute.Encrypted ? Audience.PrivateTo(content.Owner) : item.Audience,
-            replacedBy,
             item.Item.ExpiresMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)item.Item.ExpiresMs)
         )
         {
@@ -132,11 +144,11 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             AuthorName = services.Directory.GetDisplayName(item.Scope.Author),
             Project = content.Project.Length > 0 ? Clean(content.Project) : null,
             IsTrusted = isTrusted,
+            Key = content.Key.Length > 0 ? Clean(content.Key) : null,
+            IsFromTenant = content.TenantId.Length > 0,
             Origin = content.Origin,
             HeldFor = item.Route == RecordRoute.Encrypted && content.HasHeldFor ? new(content.HeldFor) : null,
             Replaces = content.Replaces.Length > 0 ? content.Replaces : null,
         };
     }
-
-    private static string GetNoteId(NoteInfo note) => NoteId.Format(note.Route, note.Scope, note.Id);
 }

@@ -23,8 +23,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     /// <summary>The envelope types of the view.</summary>
     public static readonly string[] Types = [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace, EnvelopeTypes.MemoryCursors];
 
-    // Indexes a replacement record by the newer note too.
-    private const string ReplacementPrefix = "by:";
+    private const int MaxPageEnds = 256;
 
     // Public notes have their own index, because their replicas also count them in a network search.
     private readonly MemoryIndex _published = new();
@@ -32,10 +31,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     private readonly Dictionary<string, NoteInfo> _notes = [];
     private readonly Dictionary<UInt128, List<NoteInfo>> _oldestFirstByText = [];
     private readonly Dictionary<string, (int Vnode, RecordInfo Info)> _placed = [];
-    private readonly Dictionary<string, MemoryRecord> _amendments = [];
-    private readonly Dictionary<string, List<MemoryRecord>> _amendmentsByTarget = [];
+    private readonly Dictionary<string, ForgetRecord> _amendments = [];
+    private readonly Dictionary<string, List<ForgetRecord>> _amendmentsByTarget = [];
     private readonly Dictionary<MemoryScope, ulong> _lastSeqs = [];
     private readonly Dictionary<string, MemoryCursors> _cursors = [];
+    private readonly Dictionary<NoteKey, List<NoteInfo>> _versions = [];
+    private readonly Queue<NoteInfo> _pageEnds = [];
 
     /// <summary>The notes of all authors, in no particular order.</summary>
     public IEnumerable<NoteInfo> All => _notes.Values.Where(note => !IsForgotten(note));
@@ -75,18 +76,27 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         }
     }
 
-    /// <summary>Returns the user's notes that a note currently replaces.</summary>
-    public IEnumerable<NoteInfo> GetReplacedBy(NoteInfo note)
+    /// <summary>Returns the stored versions of a key in all audiences, including overwritten versions and deletions.</summary>
+    public IEnumerable<NoteInfo> GetVersions(NoteKey? key) => key is null ? [] : _versions.GetValueOrDefault(key) ?? [];
+
+    /// <summary>Returns the stored versions of a note's key in the note's audience. A held note competes only with other held notes.</summary>
+    public IEnumerable<NoteInfo> GetVersions(NoteInfo note) =>
+        GetVersions(note.Key).Where(other => other.Audience == note.Audience && other.HeldFor == note.HeldFor);
+
+    /// <summary>Remembers the last note of a page, so that the list continues even if a member deletes that note.</summary>
+    public void KeepCursor(NoteInfo note)
     {
-        var id = NoteId.Format(note.Route, note.Scope, note.Id);
-        var marked = GetAmendments(ReplacementPrefix + id, note).OfType<ReplacementRecord>().Select(mark => Find(mark.ReplacedId));
-        return marked.OfType<NoteInfo>().Where(old => IsMine(old) && GetReplacementId(old) == id);
+        _pageEnds.Enqueue(note);
+        if (_pageEnds.Count > MaxPageEnds)
+        {
+            _pageEnds.Dequeue();
+        }
     }
 
     /// <summary>Returns a note's position in the list, even if it was removed since the previous page. Returns null if the ID is unknown.</summary>
     public (ulong WallMs, ulong Seq, string Id)? FindCursor(string? id)
     {
-        if (_notes.TryGetValue(id ?? "", out var note))
+        if ((_notes.GetValueOrDefault(id ?? "") ?? _pageEnds.FirstOrDefault(end => end.Id == id)) is { } note)
         {
             return GetOrder(note);
         }
@@ -111,32 +121,27 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
                 Seq = note.Seq,
             });
 
-    /// <summary>Returns the ID of a note's replacement, or null. A member's replacement counts only once it has passed review.</summary>
-    public string? GetReplacementId(NoteInfo note) =>
-        GetAmendments(note.Id, note)
-            .OfType<ReplacementRecord>()
-            .Where(mark => IsMine(note) || HasAcceptedReplacement(note, mark))
-            .MaxBy(mark => mark.Envelope.Time)
-            ?.ReplacementId;
+    /// <summary>Returns whether a note is deleted or overwritten. The note need not be in the view.</summary>
+    public bool IsForgotten(NoteInfo note) => note.IsDeletion || HasTombstone(note) || GetLaterVersions(note).Any();
 
-    /// <summary>Returns whether a note's author has forgotten it. The note need not be in the view.</summary>
-    public bool IsForgotten(NoteInfo note)
+    /// <summary>Returns whether a note's author has deleted it.</summary>
+    public bool HasTombstone(NoteInfo note)
     {
-        if (GetAmendments(note.Id, note).Any(amendment => amendment is ForgetRecord))
+        if (GetAmendments(note.Id, note).Length > 0)
         {
             return true;
         }
 
         var scopeForgets = GetAmendments(note.Scope.Key, note);
-        return scopeForgets.Length > 0 && scopeForgets.Cast<ForgetRecord>().Max(forget => forget.ThroughSeq) >= note.Seq;
+        return scopeForgets.Length > 0 && scopeForgets.Max(forget => forget.ThroughSeq) >= note.Seq;
     }
 
-    /// <summary>Returns this peer's notes that are still stored, although they were forgotten or expired long ago. Circle notes expire in the store.</summary>
+    /// <summary>Returns this peer's notes that are still stored, although they were deleted or overwritten, or expired long ago.</summary>
     public List<NoteInfo> GetObsolete(DateTimeOffset now) => [.. _notes.Values.Where(note => note.Scope.Author == self && IsObsolete(note, now))];
 
-    /// <summary>Returns the user's notes that match a filter, newest first.</summary>
+    /// <summary>Returns the readable notes that match a filter, newest first.</summary>
     public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong WallMs, ulong Seq, string Id)? before = null) =>
-        Mine.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()))
+        All.Where(note => note.IsReadable && note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()))
             .Where(note => before is null || GetOrder(note).CompareTo(before.Value) < 0)
             .OrderByDescending(GetOrder);
 
@@ -192,6 +197,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         var text = new MemoryContent
         {
             Text = content.Text,
+            Key = content.Key,
             Origin = content.Origin >= TextOrigin.Web ? content.Origin : default,
             HeldFor = content.HasHeldFor ? $"for {content.HeldFor}" : "",
             Replaces = content.Replaces,
@@ -199,36 +205,31 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         return NoteInfo.From(item, content) with { TextHash = BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(text.ToByteArray())) };
     }
 
-    private static IEnumerable<string> GetTargets(MemoryRecord amendment)
-    {
-        if (amendment is not ForgetRecord forget)
-        {
-            var mark = (ReplacementRecord)amendment;
-            return [mark.ReplacedId, ReplacementPrefix + mark.ReplacementId];
-        }
-
-        if (forget.ThroughSeq > 0)
-        {
-            return forget.Ids.Union([forget.Scope.Key]);
-        }
-
-        return forget.Ids.Distinct();
-    }
+    private static IEnumerable<string> GetTargets(ForgetRecord forget) => forget.ThroughSeq > 0 ? forget.Ids.Union([forget.Scope.Key]) : forget.Ids.Distinct();
 
     private bool IsAuthor(string peer, NoteInfo note) =>
         peer == note.Scope.Author || directory.GetPerson(peer, note.Audience) == directory.GetPerson(note.Scope.Author, note.Audience);
 
-    private bool HasAcceptedReplacement(NoteInfo note, ReplacementRecord mark) =>
-        Find(mark.ReplacementId) is { } newer && newer.Audience == note.Audience && IsAuthor(note.Scope.Author, newer);
+    private IEnumerable<NoteInfo> GetLaterVersions(NoteInfo note) =>
+        note.Key is null || (_versions.GetValueOrDefault(note.Key) is [var only] && only.Id == note.Id)
+            ? []
+            : GetVersions(note).Where(other => IsLater(other, note) && IsSameOwner(other, note));
 
+    private static bool IsLater(NoteInfo a, NoteInfo b) => a.Version == b.Version ? string.CompareOrdinal(a.Id, b.Id) > 0 : a.Version > b.Version;
+
+    private static bool IsSameOwner(NoteInfo a, NoteInfo b) => a.Route == RecordRoute.Circle || a.Scope.Author == b.Scope.Author;
+
+    // A deletion must outlast a later version that expires, because an absent member's earlier version would reappear.
     private bool IsObsolete(NoteInfo note, DateTimeOffset now) =>
-        IsForgotten(note) || (note.Route != RecordRoute.Circle && note.IsExpired(now - RecordLimits.ExpiredNoteLifetime));
+        HasTombstone(note)
+        || GetLaterVersions(note).Any(later => !note.IsDeletion || later.ExpiresMs == 0)
+        || (note.Route != RecordRoute.Circle && note.IsExpired(now - RecordLimits.ExpiredNoteLifetime));
 
     private MemoryIndex GetIndex(NoteInfo note) => note.Route == RecordRoute.Ring ? _published : _unpublished;
 
-    private MemoryRecord[] GetAmendments(string target, NoteInfo note) => _amendmentsByTarget.TryGetValue(target, out var all) ? Filter(all, note) : [];
+    private ForgetRecord[] GetAmendments(string target, NoteInfo note) => _amendmentsByTarget.TryGetValue(target, out var all) ? Filter(all, note) : [];
 
-    private MemoryRecord[] Filter(List<MemoryRecord> amendments, NoteInfo note) => [.. amendments.Where(amendment => MayAmend(amendment, note))];
+    private ForgetRecord[] Filter(List<ForgetRecord> amendments, NoteInfo note) => [.. amendments.Where(amendment => MayAmend(amendment, note))];
 
     private bool MayAmend(MemoryRecord amendment, NoteInfo note)
     {
@@ -265,12 +266,13 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
             return;
         }
 
-        _amendments[record.Id] = record;
-        foreach (var target in GetTargets(record))
+        var tombstone = (ForgetRecord)record;
+        _amendments[record.Id] = tombstone;
+        foreach (var target in GetTargets(tombstone))
         {
             ref var amendments = ref CollectionsMarshal.GetValueRefOrAddDefault(_amendmentsByTarget, target, out _);
             amendments ??= [];
-            amendments.Add(record);
+            amendments.Add(tombstone);
         }
     }
 
@@ -279,7 +281,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         var content = Read(item);
         var note = Describe(item, content);
         _notes[item.Id] = note;
-        if (content is null)
+        if (note.Key is { } key)
+        {
+            _versions[key] = [.. GetVersions(key), note];
+        }
+
+        if (content is null || note.IsDeletion)
         {
             return;
         }
@@ -303,6 +310,11 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
             if (copies is [])
             {
                 _oldestFirstByText.Remove(note.TextHash);
+            }
+
+            if (note.Key is { } key && _versions[key].Remove(note) && _versions[key].Count == 0)
+            {
+                _versions.Remove(key);
             }
 
             GetIndex(note).Remove(id);

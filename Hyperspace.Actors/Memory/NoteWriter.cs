@@ -17,8 +17,14 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
 internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refusal? Refusal = null, string? Redacted = null)
 {
-    /// <summary>The notes that the command forgets.</summary>
+    /// <summary>The versions that the command erases.</summary>
     public IReadOnlyList<NoteInfo> Forgotten { get; init; } = [];
+
+    /// <summary>The number of notes that the command deletes.</summary>
+    public int DeletedCount { get; init; }
+
+    /// <summary>The note to store, even if it is unnecessary, or null.</summary>
+    public ItemRecord? Note { get; init; }
 
     /// <summary>The stored note that makes a new note unnecessary, or null.</summary>
     public NoteInfo? Existing { get; init; }
@@ -28,8 +34,11 @@ internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refus
 }
 
 /// <summary>Validates the commands that store and forget notes, and signs their records. It stores nothing. This type is not thread-safe.</summary>
-internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption encryption, NoteView notes)
+internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption encryption, NoteView notes, Func<string, MemoryNote?> read)
 {
+    // An admin who reviews a deletion reads this beside the key.
+    private const string DeletionText = "Deletes the note with this key.";
+
     private readonly string _self = keys.PeerId.ToString();
 
     /// <summary>Signs a note. A private note is encrypted, and has a public envelope so that the ring can store it.</summary>
@@ -78,6 +87,20 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         }
 
         var audience = command.Scope.Confine(wanted);
+        var target = FindChangeable(command.Replaces, command.Scope);
+        var key = command.Key is null || command.Key == target?.Key?.Name ? target?.Key : new(command.Scope.TenantKey, command.Key);
+        var current = notes.GetVersions(key).Where(note => !notes.IsForgotten(note) && !note.IsExpired(now) && note.IsReadableIn(command.Scope)).ToList();
+        if (FindConflict(command, audience, target, current) is { } conflict)
+        {
+            return MemoryDecision.Refused(ErrorCodes.Conflict, conflict);
+        }
+
+        var previous = target ?? current.Find(note => note.HeldFor is null && IsSameAudience(note, audience, command.Scope));
+        if (previous is not null && read(previous.Id) is { } old)
+        {
+            command = command with { Tags = command.Tags ?? old.Tags, SessionId = command.SessionId.Length > 0 ? command.SessionId : old.SessionId.Value };
+        }
+
         var redactor = new Redactor(audience);
 
         // A private note is encrypted and cannot be shared later, so it may hold a credential.
@@ -93,16 +116,39 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
                 return MemoryDecision.Refused(tooLong.Code, $"After redaction: {tooLong.Message}");
             }
 
-            if (Redactor.Apply(command.SessionId, audience) != command.SessionId)
+            if (new[] { command.SessionId, key?.Name ?? "" }.Any(name => Redactor.Apply(name, audience) != name))
             {
-                return MemoryDecision.Refused(ErrorCodes.InvalidParams, "sessionId contains data that the note's audience may not see. Pass another ID.");
+                return MemoryDecision.Refused(
+                    ErrorCodes.InvalidParams,
+                    "The key or sessionId contains data that the note's audience may not see. Pass another."
+                );
             }
         }
 
-        return new MemoryDecision(SignRecords(command, audience, now), Redacted: redactor.Report);
+        return Upsert(Sign(command, audience, key, target, now), command, target, now) with
+        {
+            Redacted = redactor.Report,
+        };
     }
 
-    private IReadOnlyList<MemoryRecord> SignRecords(MemoryCommands.Store command, Audience audience, DateTimeOffset now)
+    // The audience is never inherited. Otherwise a member could take a key, and receive the private text that is stored under it.
+    private static string? FindConflict(MemoryCommands.Store command, Audience audience, NoteInfo? target, List<NoteInfo> current)
+    {
+        if (target is { Audience.IsPrivate: false } && target.Audience != audience)
+        {
+            return "The note in 'replaces' is shared, and the update has another audience. Nothing was stored. Pass 'shared' or the note's 'audience'.";
+        }
+
+        return command.Audience is null && target is null && current.Exists(note => !note.Audience.IsPrivate)
+            ? "A shared note has this key. Nothing was stored. To overwrite it, pass 'shared' or its 'audience'. For a second note, set 'audience' to private."
+            : null;
+    }
+
+    // A private note keeps its key after its project joins a circle.
+    private static bool IsSameAudience(NoteInfo note, Audience audience, ProjectScope scope) =>
+        note.Audience == audience || (audience == scope.Private && note.Audience.IsPrivate && !scope.IsUnrestricted && note.IsChangeableIn(scope));
+
+    private ItemRecord Sign(MemoryCommands.Store command, Audience audience, NoteKey? key, NoteInfo? target, DateTimeOffset now)
     {
         var content = new MemoryContent
         {
@@ -111,7 +157,9 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             Tags = { command.Tags ?? [] },
             Project = command.Project ?? "",
             Origin = GetOrigin(command),
-            TenantId = command.Scope.TenantId,
+            TenantId = key is not null && key == target?.Key ? target.TenantId : command.Scope.TenantId,
+            Key = key?.Name ?? "",
+            KeySpace = key?.Space ?? "",
             Dated = command.At is not null,
         };
         var limited = command.Scope.Limit(audience, content.Origin);
@@ -120,79 +168,104 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             content.HeldFor = audience.Value;
             content.Replaces = command.Replaces ?? "";
             audience = limited;
-            command = command with { Replaces = null };
         }
+
+        // The version in between is for a deletion that accompanies the note.
+        content.Version = key is null ? 0 : GetNextVersion(key, audience, now) + 1;
 
         // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
         var seq = notes.ReserveSeq(GetScope(_self, encryption, content, audience), (ulong)now.ToUnixTimeMilliseconds());
         var time = command.At is { } at ? new HybridTime((ulong)at.ToUnixTimeMilliseconds(), 0) : clock.Next();
         var expiresMs = (ulong)(command.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
-        var note = SignNote(keys, encryption, content, audience, seq, expiresMs, time);
-        return FindMine(command.Replaces, command.Scope) is { } old ? [note, MarkReplaced(old, note.NoteId)] : [note];
+        return SignNote(keys, encryption, content, audience, seq, expiresMs, time);
     }
 
-    /// <summary>
-    /// Turns the decision to store a note into an upsert. A copy in the same session and project is kept if nothing changes, and is otherwise deleted.
-    /// </summary>
-    public MemoryDecision Deduplicate(MemoryDecision decision, NoteInfo note, MemoryCommands.Store command)
+    // A write follows every version that its writer has seen, whatever the clocks show.
+    private ulong GetNextVersion(NoteKey key, Audience audience, DateTimeOffset now)
     {
-        var copies = notes
-            .GetCopies(note)
-            .Where(copy => copy.Session == note.Session && copy.Project == note.Project && (command.At is null || copy.WallMs == note.WallMs))
-            .ToList();
-        var target = notes.Find(decision.Records.OfType<ReplacementRecord>().FirstOrDefault()?.ReplacedId);
-        List<NoteInfo> replaced = target is null ? [] : [target];
-        if (copies.Find(copy => IsUnchanged(copy, note, target)) is { } existing)
+        var highest = notes.GetVersions(key).Where(note => note.Audience == audience).Select(note => note.Version).DefaultIfEmpty().Max();
+        return Math.Max(Math.Min(highest, ulong.MaxValue - 2) + 1, (ulong)now.ToUnixTimeMilliseconds());
+    }
+
+    private MemoryDecision Upsert(ItemRecord item, MemoryCommands.Store command, NoteInfo? target, DateTimeOffset now)
+    {
+        var note = notes.Describe(item);
+        var earlier = FindEarlier(note, command);
+        var existing = earlier.Find(old => !notes.IsForgotten(old) && !old.IsExpired(now) && MakesRedundant(old, note));
+
+        // A held note changes nothing until it is approved. Its approval replaces both itself and the note that it corrects.
+        var corrected = target?.HeldFor is null ? null : FindChangeable(read(target.Id)?.Replaces, command.Scope);
+        List<NoteInfo> named = note.HeldFor is null ? [.. new[] { target, corrected }.OfType<NoteInfo>().Except(earlier)] : [];
+        var deletions = Delete(named, now);
+        if (existing is not null)
         {
-            var id = NoteId.Format(existing.Route, existing.Scope, existing.Id);
-            return decision with
-            {
-                Records = [.. replaced.Except([.. copies, .. notes.GetReplacedBy(existing)]).Select(old => MarkReplaced(old, id))],
-                Existing = existing,
-            };
+            return deletions with { Note = item, Existing = existing };
         }
 
-        var item = (ItemRecord)decision.Records[0];
-        var outdated = copies.FindAll(copy => copy.IsChangeableIn(command.Scope) && (command.At is not null || !copy.IsDated));
-        var marks = replaced.Except(outdated).Union(outdated.SelectMany(notes.GetReplacedBy)).Select(old => MarkReplaced(old, item.NoteId));
-        if (copies is [var newest, ..] && notes.GetReplacementId(newest) is { } correction && !IsRestored(newest, target))
+        var own = earlier.FindAll(old =>
+            note.Key is null ? old.IsChangeableIn(command.Scope) && (note.IsDated || !old.IsDated || old == target) : IsSigner(old)
+        );
+        var needsDeletion = note is { Key: not null, ExpiresMs: > 0, Audience.CircleId: not null } && earlier.Count > 0;
+        List<MemoryRecord> added = needsDeletion ? [item, SignDeletion(note, note.Version - 1)] : [item];
+        return new([.. added, .. Forget(own, isWholeScope: false), .. deletions.Records]) { Note = item, Forgotten = [.. own, .. deletions.Forgotten] };
+    }
+
+    private List<NoteInfo> FindEarlier(NoteInfo note, MemoryCommands.Store command)
+    {
+        if (note.Key is null)
         {
-            marks = marks.Append(MarkReplaced(note, correction));
+            return
+            [
+                .. notes
+                    .GetCopies(note)
+                    .Where(old => old.Session == note.Session && old.Project == note.Project && (command.At is null || old.WallMs == note.WallMs)),
+            ];
         }
 
-        return decision with
-        {
-            Records = [item, .. marks, .. Forget(outdated, isWholeScope: false)],
-            Forgotten = outdated,
-        };
+        // Approving an earlier held version must not undo this write.
+        return
+        [
+            .. notes
+                .GetVersions(note.Key)
+                .Where(old => old.HeldFor == note.Audience || (old.HeldFor == note.HeldFor && IsSameAudience(old, note.Audience, command.Scope))),
+        ];
     }
 
-    private bool IsUnchanged(NoteInfo copy, NoteInfo note, NoteInfo? target) =>
-        !IsRestored(copy, target) && copy.ExpiresMs == note.ExpiresMs && copy.Tags.ToHashSet().SetEquals(note.Tags);
+    // An import of an older export does not undo an update.
+    private static bool MakesRedundant(NoteInfo old, NoteInfo note) =>
+        (note is { Key: not null, IsDated: true } && old.HeldFor == note.HeldFor && old.WallMs > note.WallMs)
+        || ((old.TextHash, old.Session, old.ExpiresMs) == (note.TextHash, note.Session, note.ExpiresMs) && old.Tags.ToHashSet().SetEquals(note.Tags));
 
-    // A repeated import must not undo a correction. A replaced text becomes current again only by replacing another note, or once its replacement is deleted.
-    private bool IsRestored(NoteInfo copy, NoteInfo? target)
+    // Only an author can erase its record. Until an absent author does, the deletion hides its version.
+    private ItemRecord SignDeletion(NoteInfo note, ulong version)
     {
-        var isRepeat = target is null || notes.GetReplacedBy(copy).Contains(target);
-        return notes.GetReplacementId(copy) is { } newer && (!isRepeat || notes.Find(NoteId.GetEnvelopeId(newer)) is null);
+        var content = new MemoryContent
+        {
+            Text = DeletionText,
+            Key = note.Key!.Name,
+            KeySpace = note.Key.Space,
+            Version = version,
+            Deleted = true,
+        };
+        return SignNote(keys, encryption, content, note.Audience, seq: 1, expiresMs: 0, clock.Next());
     }
 
-    private MemoryRecord MarkReplaced(NoteInfo old, string noteId)
+    private MemoryDecision Delete(List<NoteInfo> selected, DateTimeOffset now, Func<MemoryScope, bool>? isWhole = null)
     {
-        var mark = new MemoryReplace
-        {
-            Scope = ToBytes(old.Scope.Key),
-            Id = ToBytes(old.Id),
-            By = noteId,
-            Published = old.Route == RecordRoute.Ring,
-        };
-        return Amend(old, EnvelopeTypes.MemoryReplace, mark);
+        var erased = selected.SelectMany(note => note.Key is null ? [note] : notes.GetVersions(note).Where(IsSigner)).ToList();
+        var tombstones = erased.GroupBy(note => note.Scope).SelectMany(scope => Forget([.. scope], isWhole?.Invoke(scope.Key) == true));
+        var deletions = selected.Where(BelongsToCircle).Select(note => SignDeletion(note, GetNextVersion(note.Key!, note.Audience, now)));
+        return new([.. tombstones, .. deletions]) { Forgotten = erased, DeletedCount = selected.Count };
     }
+
+    private static bool BelongsToCircle(NoteInfo note) => note is { Key: not null, Audience.CircleId: not null };
+
+    private bool IsSigner(NoteInfo note) => note.Scope.Author == _self;
 
     // An agent's edit of an unapproved note stays unapproved.
     private TextOrigin GetOrigin(MemoryCommands.Store command)
     {
-        if (command.Scope.Origin == TextOrigin.Agent && FindMine(command.Replaces, command.Scope) is { IsUnapproved: true } edited)
+        if (command.Scope.Origin == TextOrigin.Agent && FindChangeable(command.Replaces, command.Scope) is { IsUnapproved: true } edited)
         {
             return edited.Audience.IsPrivate ? TextOrigin.Stranger : TextOrigin.Web;
         }
@@ -201,30 +274,48 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
     }
 
     /// <summary>Validates a command to delete notes, and returns the records to write.</summary>
-    public MemoryDecision Decide(MemoryCommands.Forget command)
+    public MemoryDecision Decide(MemoryCommands.Forget command, DateTimeOffset now)
     {
-        bool[] selectors = [command.Id is not null, command.SessionId is not null, command.All];
+        bool[] selectors = [command.Id is not null, command.Key is not null, command.SessionId is not null, command.All];
         if (selectors.Count(isGiven => isGiven) != 1)
         {
-            return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of these: id, sessionId, or all: true.");
+            return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of these: id, key, sessionId, or all: true.");
         }
 
-        bool IsInScope(NoteInfo note) => note.IsChangeableIn(command.Scope);
-
-        if (command.Id is not null)
+        var scope = command.Scope;
+        var found = Select(command).ToLookup(note => MayChange(note, scope) && note.Audience == (command.Audience ?? note.Audience));
+        if (command.Id is not null && !found[true].Any())
         {
-            return FindMine(command.Id, command.Scope) is { } note
-                ? new MemoryDecision([.. Forget([note], isWholeScope: false)]) { Forgotten = [note] }
-                : MemoryDecision.Refused(
-                    ErrorCodes.NotFound,
-                    "This peer has no note with this id. Only a note's author can forget it. Call memory.list to list your notes."
-                );
+            return MemoryDecision.Refused(
+                ErrorCodes.NotFound,
+                "This peer has no note with this id. Only its author can forget a note without a key. Call memory.list to list the notes."
+            );
         }
 
+        if (found[true].Any(note => !notes.IsMine(note) && scope.Limit(note.Audience, scope.Origin) != note.Audience))
+        {
+            var reason = scope.IsConfined ? scope.ExplainConfinement() : "The caller has read a stranger's text. A program can name the circle in 'audience'.";
+            return MemoryDecision.Refused(ErrorCodes.OperationDenied, $"Nothing was deleted, because another member wrote a selected note. {reason}");
+        }
+
+        var whole = found[true].Select(note => note.Scope).Except(found[false].Select(note => note.Scope)).ToHashSet();
+        return Delete([.. found[true]], now, command is { Id: null, Key: null } ? whole.Contains : null);
+    }
+
+    /// <summary>Returns the tombstones that replicas need for overwritten notes. A restored backup can leave two versions of a key.</summary>
+    public IEnumerable<MemoryRecord> ForgetOverwritten(List<NoteInfo> obsolete) =>
+        Forget(obsolete.FindAll(note => notes.IsForgotten(note) && !notes.HasTombstone(note)), isWholeScope: false);
+
+    private IEnumerable<NoteInfo> Select(MemoryCommands.Forget command)
+    {
         var session = NoteFilter.HashName(command.SessionId ?? "");
-        var selected = (command.All ? notes.All.Where(notes.IsMine) : notes.Mine.Where(note => note.Session == session)).ToList();
-        var records = selected.GroupBy(note => note.Scope).SelectMany(scope => Forget([.. scope.Where(IsInScope)], scope.All(IsInScope)));
-        return new MemoryDecision([.. records]) { Forgotten = selected.FindAll(IsInScope) };
+        return command switch
+        {
+            { Id: { } id } => notes.Find(NoteId.GetEnvelopeId(id)) is { } note ? [note] : [],
+            { Key: { } key } => notes.GetVersions(new NoteKey(command.Scope.TenantKey, key)).Where(note => !notes.IsForgotten(note)),
+            { All: true } => notes.All.Where(notes.IsMine),
+            _ => notes.All.Where(note => note.IsReadable && note.Session == session && (command.SessionId != "" || notes.IsMine(note))),
+        };
     }
 
     private Refusal? Validate(MemoryCommands.Store command, DateTimeOffset now)
@@ -242,22 +333,28 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
                 ErrorCodes.InvalidParams,
                 $"sessionId exceeds the maximum of {MemoryLimits.MaxNameLength} characters."
             ),
+            { Key.Length: 0 or > MemoryLimits.MaxKeyLength } => new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid key: expected 1 to {MemoryLimits.MaxKeyLength} characters."
+            ),
             _ when tags.Count > MemoryLimits.MaxTags || tags.Any(tag => tag.Length is 0 or > MemoryLimits.MaxNameLength) => new Refusal(
                 ErrorCodes.InvalidParams,
                 $"Invalid tags: expected at most {MemoryLimits.MaxTags} tags of 1 to {MemoryLimits.MaxNameLength} characters each."
             ),
             { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
             { At: { } at } when at > now || at < DateTimeOffset.UnixEpoch => new Refusal(ErrorCodes.InvalidParams, "at must be between 1970 and now."),
-            { Replaces: { } old } when FindMine(old, command.Scope) is null => new Refusal(
+            { Replaces: { } old } when FindChangeable(old, command.Scope) is null => new Refusal(
                 ErrorCodes.NotFound,
-                "Invalid value for 'replaces': expected the id of one of this peer's notes. Call memory.list to list them."
+                "Invalid value for 'replaces': expected the id of a current note that is yours or has a key. Call memory.list to list them."
             ),
             _ => null,
         };
     }
 
-    private NoteInfo? FindMine(string? id, ProjectScope scope) =>
-        notes.Find(NoteId.GetEnvelopeId(id)) is { } note && notes.IsMine(note) && note.IsChangeableIn(scope) ? note : null;
+    private NoteInfo? FindChangeable(string? id, ProjectScope scope) =>
+        notes.Find(NoteId.GetEnvelopeId(id)) is { } note && MayChange(note, scope) ? note : null;
+
+    private bool MayChange(NoteInfo note, ProjectScope scope) => (BelongsToCircle(note) || notes.IsMine(note)) && note.IsChangeableIn(scope);
 
     // This peer's circle notes need no such record, because the store deletes them. A linked device deletes its note when it receives the record.
     private IEnumerable<MemoryRecord> Forget(List<NoteInfo> scope, bool isWholeScope)

@@ -6,8 +6,8 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>
 /// Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns after two other peers have
-/// written the note to disk. If fewer than two other peers are available, waits only for the available ones. Storing the same content again, for the same
-/// audience, session and project, returns the existing note. If the tags or the expiry differ, a note with a new ID takes its place.
+/// written the note to disk. If fewer than two other peers are available, waits only for the available ones. A note overwrites the one with its key, and gets a
+/// new ID unless nothing changes. Without a key, the content, audience, session and project identify it.
 /// </summary>
 /// <param name="Content">The content of the note. A value that is not a string is stored as JSON text.</param>
 /// <param name="SessionId">The ID of the session to associate with the note.</param>
@@ -17,8 +17,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Tags">Tags to filter by in memory.recall.</param>
 /// <param name="ExpiresAt">The time at which the note is deleted automatically. If omitted, the note does not expire.</param>
 /// <param name="Replaces">
-/// The ID of one of your older notes that this note supersedes. A prefix of at least 8 characters is enough. The older note is retained, and its replacedBy
-/// field refers to the new note.
+/// The ID of a note to overwrite, or its first 8 or more characters. The note must be yours or have a key. Its key, tags and session are the defaults.
 /// </param>
 /// <param name="Audience">The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared".</param>
 /// <param name="Preview">Whether to return the data that would leave this peer, and the recipients, without storing anything.</param>
@@ -30,6 +29,10 @@ namespace Hyperspace.Client.Api;
 /// again.
 /// </param>
 /// <param name="Owner">The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token.</param>
+/// <param name="Key">
+/// A name such as "handbook.md#3", unique in the note's audience and tenant. Any writer of a circle can overwrite or delete the circle's keys. An update keeps
+/// the tags and session if you omit them. It fails with CONFLICT if the key is shared and you pass neither "shared" nor "audience".
+/// </param>
 [Method("memory.store", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MemoryStore(
     [MaxLength(1024 * 1024)] JsonElement Content,
@@ -42,10 +45,11 @@ public sealed record MemoryStore(
     bool Preview = false,
     [MaxLength(4096)] string? Folder = null,
     DateTimeOffset? At = null,
-    [MaxLength(64)] string? Owner = null
+    [MaxLength(64)] string? Owner = null,
+    [MaxLength(512)] string? Key = null
 ) : IRequest<StoredMemory>;
 
-/// <summary>Searches notes by content and returns the best matches first. A replaced note is listed after the note that replaces it.</summary>
+/// <summary>Searches notes by content and returns the best matches first.</summary>
 /// <param name="Query">The natural-language search query.</param>
 /// <param name="Scope">
 /// The notes to search. "circles" searches your notes and the notes of your circles. "mine" searches your notes, and "session" those from one session.
@@ -72,20 +76,33 @@ public sealed record MemoryRecall(
 [Method("memory.get", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record MemoryGet([MaxLength(67)] string Id) : IRequest<KeptMemory>;
 
-/// <summary>Lists your notes, newest first.</summary>
+/// <summary>Lists your notes and those of your circles, newest first.</summary>
 /// <param name="SessionId">Returns only notes from this session.</param>
 /// <param name="Before">The pagination cursor: the ID of the last note on the previous page.</param>
 /// <param name="Limit">The maximum number of notes to return.</param>
+/// <param name="Mine">Whether to list only your own notes.</param>
 [Method("memory.list", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
-public sealed record MemoryList([MaxLength(128)] string? SessionId = null, [MaxLength(67)] string? Before = null, [Range(1, 100)] int Limit = 100)
-    : IRequest<IReadOnlyList<KeptMemory>>;
+public sealed record MemoryList(
+    [MaxLength(128)] string? SessionId = null,
+    [MaxLength(67)] string? Before = null,
+    [Range(1, 100)] int Limit = 100,
+    bool Mine = false
+) : IRequest<IReadOnlyList<KeptMemory>>;
 
-/// <summary>Permanently deletes your notes from all peers. Pass exactly one of the parameters "id", "sessionId" and "all".</summary>
+/// <summary>Permanently deletes notes from all peers: yours, or a member's that have a key. Pass exactly one of "id", "key", "sessionId" and "all".</summary>
 /// <param name="Id">The ID of the note to delete, or its first 8 or more characters.</param>
 /// <param name="SessionId">The ID of the session whose notes to delete.</param>
 /// <param name="All">Whether to delete all of your notes.</param>
+/// <param name="Key">The key of the note to delete.</param>
+/// <param name="Audience">Deletes only notes with this audience: "private", "public" or a circle's name.</param>
 [Method("memory.forget", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
-public sealed record MemoryForget([MaxLength(67)] string? Id = null, [MaxLength(128)] string? SessionId = null, bool All = false) : IRequest<ForgottenMemories>;
+public sealed record MemoryForget(
+    [MaxLength(67)] string? Id = null,
+    [MaxLength(128)] string? SessionId = null,
+    bool All = false,
+    [MaxLength(512)] string? Key = null,
+    [MaxLength(64)] string? Audience = null
+) : IRequest<ForgottenMemories>;
 
 /// <summary>Exports your notes, newest first. The export can also include the encryption key for your private notes.</summary>
 /// <param name="Before">The pagination cursor: the ID of the last note on the previous page.</param>
@@ -151,7 +168,7 @@ public sealed record NotePreview(string Content, string? SessionId, IReadOnlyLis
 /// <param name="At">The time at which the note was written, by the author's clock.</param>
 /// <param name="Audience">The peers that can read the note: "private", "public" or a circle's name.</param>
 /// <param name="Trusted">False if the author is a stranger.</param>
-/// <param name="ReplacedBy">The ID of the note that supersedes this note, if any.</param>
+/// <param name="Key">The note's key, or null if it has none.</param>
 /// <param name="AuthorName">The author's display name, or null if the author is not a circle member.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 public sealed record RecalledMemory(
@@ -163,7 +180,7 @@ public sealed record RecalledMemory(
     DateTimeOffset At,
     string Audience,
     bool Trusted,
-    string? ReplacedBy = null,
+    string? Key = null,
     string? AuthorName = null,
     string Origin = "agent"
 );
@@ -177,7 +194,7 @@ public sealed record RecalledMemory(
 /// <param name="Shared">Whether other peers can read the note.</param>
 /// <param name="Audience">The peers that can read the note: "private", "public" or a circle's name.</param>
 /// <param name="Tags">The tags of the note.</param>
-/// <param name="ReplacedBy">The ID of the note that supersedes this note, if any.</param>
+/// <param name="Key">The note's key, or null if it has none.</param>
 /// <param name="ExpiresAt">The time at which the note is deleted automatically, or null if it does not expire.</param>
 /// <param name="AuthorName">The author's display name, or null if the author is not a circle member.</param>
 /// <param name="Owner">In an export of all circles, the ID of the circle or project to which the note belongs. Otherwise null.</param>
@@ -191,7 +208,7 @@ public sealed record KeptMemory(
     bool Shared,
     string Audience,
     IReadOnlyList<string> Tags,
-    string? ReplacedBy = null,
+    string? Key = null,
     DateTimeOffset? ExpiresAt = null,
     string? AuthorName = null,
     string? Owner = null,
@@ -216,4 +233,6 @@ public sealed record RestoredMemories(int Restored);
 /// <param name="Held">The number of records that this peer stores as a replica, not counting circle notes.</param>
 /// <param name="Vnodes">The number of vnodes (partitions) for which this peer stores records, out of 750.</param>
 /// <param name="Holders">The number of storage peers in this peer's replica ring, at most 8.</param>
-public sealed record MemoryState(int Own, int Held, int Vnodes, int Holders);
+/// <param name="Searchable">The number of notes that you can search and list, including those of your circles.</param>
+/// <param name="Indexed">The number of searchable notes that are indexed by meaning. The others are found by their words.</param>
+public sealed record MemoryState(int Own, int Held, int Vnodes, int Holders, int Searchable, int Indexed);

@@ -12,10 +12,10 @@ public static class MemoryCommands
     /// </summary>
     /// <param name="SessionId">The ID of the session to associate with the note, or an empty string for no session.</param>
     /// <param name="Content">The content of the note.</param>
-    /// <param name="Audience">The peers that can read the note, or null for a private note.</param>
+    /// <param name="Audience">The peers that can read the note, or null for a private note whose key no shared note has.</param>
     /// <param name="Tags">Tags to filter by in searches.</param>
     /// <param name="ExpiresAt">The time at which the note is deleted, or null if it does not expire.</param>
-    /// <param name="Replaces">The ID of an older note of this peer that this note supersedes.</param>
+    /// <param name="Replaces">The ID of a note to overwrite.</param>
     /// <param name="Project">The name of the repository that the note is about, or null if it is unknown.</param>
     /// <param name="At">
     /// The time at which an imported note was originally written. The note is skipped if one with the same time, session and content already exists.
@@ -29,7 +29,11 @@ public static class MemoryCommands
         string? Replaces = null,
         string? Project = null,
         DateTimeOffset? At = null
-    ) : ScopedCommand;
+    ) : ScopedCommand
+    {
+        /// <summary>The name under which the note overwrites another in its audience and tenant, or null. Omitted tags and the session stay.</summary>
+        public string? Key { get; init; }
+    }
 
     /// <summary>Validates a note like <see cref="Store"/>, but stores nothing. Replies with <see cref="MemoryPreview"/>.</summary>
     public sealed record Preview(Store Note);
@@ -66,7 +70,11 @@ public static class MemoryCommands
     /// <param name="Tags">Returns only notes that have all of these tags.</param>
     /// <param name="IsUnapproved">Returns only held notes, and shared notes with an outside origin.</param>
     public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100, IReadOnlyList<string>? Tags = null, bool IsUnapproved = false)
-        : ScopedCommand;
+        : ScopedCommand
+    {
+        /// <summary>Whether the notes of circle members are listed too.</summary>
+        public bool IncludesMembers { get; init; }
+    }
 
     /// <summary>
     /// Permanently deletes this peer's notes from all replicas. Set exactly one of the parameters that select the notes. Replies with
@@ -75,7 +83,14 @@ public static class MemoryCommands
     /// <param name="Id">The ID of the note to delete.</param>
     /// <param name="SessionId">The ID of the session whose notes to delete.</param>
     /// <param name="All">Whether to delete all of this peer's notes.</param>
-    public sealed record Forget(string? Id = null, string? SessionId = null, bool All = false) : ScopedCommand;
+    public sealed record Forget(string? Id = null, string? SessionId = null, bool All = false) : ScopedCommand
+    {
+        /// <summary>The key of the note to delete. Any writer of a circle can delete the circle's notes that have a key.</summary>
+        public string? Key { get; init; }
+
+        /// <summary>The only audience whose notes are deleted, or null for all in the scope.</summary>
+        public Audience? Audience { get; init; }
+    }
 
     /// <summary>Restores this peer's notes from their replicas after local data loss. Replies with <see cref="MemoriesRestored"/>.</summary>
     /// <param name="Key">The encryption key for private notes as 64 hex digits, or null to use this peer's current key.</param>
@@ -97,7 +112,7 @@ public static class MemoryCommands
     public sealed record GetKey;
 
     /// <summary>Gets storage and replica statistics. Replies with <see cref="MemoryStatus"/>.</summary>
-    public sealed record GetStatus;
+    public sealed record GetStatus : ScopedCommand;
 }
 
 /// <summary>The set of notes that a query searches.</summary>
@@ -149,7 +164,6 @@ public sealed record MemoryPreview(string Content, IReadOnlyList<string> Tags);
 /// <param name="At">The time at which the note was written, by the author's clock.</param>
 /// <param name="Tags">The tags of the note.</param>
 /// <param name="Audience">The peers that can read the note.</param>
-/// <param name="ReplacedBy">The ID of the note that supersedes this note, or null if it has not been superseded.</param>
 /// <param name="ExpiresAt">The time at which the note is deleted, or null if it does not expire.</param>
 public sealed record MemoryNote(
     string Id,
@@ -160,10 +174,15 @@ public sealed record MemoryNote(
     DateTimeOffset At,
     IReadOnlyList<string> Tags,
     Audience Audience,
-    string? ReplacedBy,
     DateTimeOffset? ExpiresAt
 )
 {
+    /// <summary>The note's key, or null if it has none.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>Whether a token wrote the note, so that its key belongs to a tenant.</summary>
+    public bool IsFromTenant { get; init; }
+
     /// <summary>The name of the audience: <c>private</c>, <c>public</c> or a circle's name.</summary>
     public string AudienceName { get; init; } = "";
 
@@ -211,4 +230,16 @@ public sealed record MemoryKey(string Key)
 /// <param name="Vnodes">The number of vnodes that this peer stores.</param>
 /// <param name="ReplicaPeers">The number of peers in the hash ring that stores this peer's notes.</param>
 /// <param name="UnreadableNotes">The number of this peer's private notes that were encrypted with another key.</param>
-public sealed record MemoryStatus(int LocalNotes, int StoredRecords, int Vnodes, int ReplicaPeers, int UnreadableNotes);
+/// <param name="Searchable">The number of notes that the scope can search, including those of circle members.</param>
+/// <param name="Indexed">The number of searchable notes that have an embedding.</param>
+/// <param name="Unindexable">The number of searchable notes that the embedding model will never index, or 0 without a model.</param>
+public sealed record MemoryStatus(
+    int LocalNotes,
+    int StoredRecords,
+    int Vnodes,
+    int ReplicaPeers,
+    int UnreadableNotes,
+    int Searchable,
+    int Indexed,
+    int Unindexable
+);

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Network;
 
@@ -35,14 +36,9 @@ public sealed class RepeatedImportTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Import_with_other_tags_keeps_corrections_and_dated_notes()
+    public async Task Import_with_other_tags_keeps_dated_notes()
     {
         var peer = await Network.StartAsync("alice");
-        var monday = await StoreAsync(peer, Monday with { Replaces = await StoreAsync(peer, Sunday) });
-        var sunday = await StoreAsync(peer, Sunday with { Tags = ["ops"] });
-        var listed = await peer.CallAsync(new MemoryList());
-        Assert.Equal([(sunday, monday), (monday, null)], listed.Select(note => (note.Id, note.ReplacedBy)));
-
         var entry = Sunday with { SessionId = "diary" };
         await StoreAsync(peer, entry with { At = DateTimeOffset.UnixEpoch.AddYears(30) });
         await StoreAsync(peer, entry with { At = Network.Time.GetUtcNow().AddSeconds(-1) });
@@ -51,24 +47,119 @@ public sealed class RepeatedImportTests : VirtualTimeTest
         Assert.Equal(3, (await peer.CallAsync(new MemoryList(SessionId: "diary"))).Count);
     }
 
-    [Fact]
-    public async Task Correction_survives_a_repeated_import_and_an_update_until_it_is_reverted_or_deleted()
+    [Theory]
+    [InlineData("private", 1)]
+    [InlineData("public", 2)]
+    [InlineData(TestNetwork.CircleName, 1)]
+    public async Task Key_is_overwritten_within_its_audience_and_keeps_its_tags(string audience, int visibleToBob)
     {
-        var peer = await Network.StartAsync("alice");
-        var sunday = await StoreAsync(peer, Sunday);
-        var monday = await StoreAsync(peer, Monday with { Replaces = sunday });
-        Assert.Equal((sunday, monday), (await StoreAsync(peer, Sunday), await StoreAsync(peer, Monday with { Replaces = sunday })));
-        monday = await StoreAsync(peer, Monday with { Tags = ["ops"] });
-        Assert.Equal([(monday, null), (sunday, monday)], await ListAsync());
+        var (alice, bob) = await StartTeamAsync();
+        var (old, update) = (Sunday with { Key = "k", Audience = audience, Tags = ["ops"] }, Monday with { Key = "k", Audience = audience, SessionId = null });
+        await StoreAsync(bob, old with { Content = JsonSerializer.SerializeToElement("Staging belongs to Bob.") });
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(i => StoreAsync(alice, old with { Content = JsonSerializer.SerializeToElement($"Staging {i}") })));
+        var id = await StoreAsync(alice, update);
+        await alice.RestartAsync();
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
 
-        sunday = await StoreAsync(peer, Sunday with { Replaces = monday });
-        Assert.Equal([(sunday, null), (monday, sunday)], await ListAsync());
+        Assert.Equal(id, await StoreAsync(alice, update));
+        Assert.Equal(id, Assert.Single(await alice.CallAsync(new MemoryRecall("staging", SessionId: "manual", Tags: ["ops"]))).Id);
+        Assert.Equal(visibleToBob, (await bob.CallAsync(new MemoryRecall("staging", "network"))).Count);
+        Assert.Equal(1, (await alice.CallAsync(new MemoryForget(Key: "k"))).Forgotten);
+        Assert.Empty(await alice.CallAsync(new MemoryList()));
+    }
 
-        await peer.CallAsync(new MemoryForget(sunday));
-        monday = await StoreAsync(peer, Monday with { Tags = ["ops"] });
-        Assert.Equal([(monday, null)], await ListAsync());
+    [Fact]
+    public async Task Update_without_an_audience_is_refused_if_the_note_is_shared()
+    {
+        var (alice, bob) = await StartTeamAsync();
+        var id = await StoreAsync(bob, Keyed(Sunday));
+        await ExpectAsync(alice, id);
+        foreach (var update in new[] { Monday with { Key = "k" }, Monday with { Replaces = id } })
+        {
+            Assert.Contains("'shared'", (await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, update))).Message, StringComparison.Ordinal);
+        }
 
-        async Task<List<(string, string?)>> ListAsync() => [.. (await peer.CallAsync(new MemoryList())).Select(note => (note.Id, note.ReplacedBy))];
+        await StoreAsync(alice, Monday with { Key = "k", Audience = "private" });
+        Assert.True(await alice.CallAsync(new MemoryGetStatus()) is { Own: 1, Searchable: 2 });
+        Assert.Single(await alice.CallAsync(new MemoryList(Mine: true)));
+    }
+
+    [Fact]
+    public async Task Concurrent_writes_converge_and_a_later_write_wins_despite_a_slow_clock()
+    {
+        var (alice, bob) = await StartTeamAsync();
+        bob.Clock.Skew = TimeSpan.FromSeconds(50);
+        Network.Partition(bob);
+        await StoreAsync(alice, Keyed(Monday));
+        var winner = await StoreAsync(bob, Keyed(Sunday));
+        Network.Heal();
+        await ExpectAsync(alice, winner);
+        await ExpectAsync(bob, winner);
+
+        await ExpectAsync(alice, await StoreAsync(bob, Keyed(Monday)));
+        await ExpectAsync(bob, await StoreAsync(alice, Keyed(Sunday)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Absent_members_version_does_not_return_after_a_deletion_or_an_expiry(bool expires)
+    {
+        var (alice, bob) = await StartTeamAsync();
+        await ExpectAsync(alice, await StoreAsync(bob, Keyed(Sunday) with { Content = JsonSerializer.SerializeToElement("Ferry zebra1x") }));
+        await bob.StopAsync();
+        await StoreAsync(alice, Keyed(Monday) with { ExpiresAt = expires ? Network.Time.GetUtcNow().AddMinutes(1) : null });
+        if (!expires)
+        {
+            Assert.Equal(1, (await alice.CallAsync(new MemoryForget(SessionId: "manual"))).Forgotten);
+        }
+
+        await Network.PassAsync(TimeSpan.FromMinutes(10));
+        await alice.RestartAsync();
+        Assert.Empty(await alice.CallAsync(new MemoryList()));
+        await bob.StartAsync();
+        await ExpectAsync(bob);
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        await alice.RestartAsync();
+        Assert.DoesNotContain(Memory.ErasureTests.FindWords(alice), found => found.Word == "zebra1x");
+        await ExpectAsync(alice, await StoreAsync(bob, Keyed(Sunday)));
+    }
+
+    [Fact]
+    public async Task Unreviewed_update_or_deletion_changes_nothing_for_others()
+    {
+        var (alice, bob) = await StartTeamAsync();
+        await alice.CallAsync(new CircleConfigure(TestNetwork.CircleName, ReviewLessons: true));
+        var id = await StoreAsync(alice, Keyed(Sunday));
+        await ExpectAsync(bob, id);
+        await StoreAsync(bob, Keyed(Monday));
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        await bob.CallAsync(new MemoryForget(Key: "k"));
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        await ExpectAsync(alice, id);
+
+        await alice.CallAsPersonAsync(new LessonsReview([Assert.Single((await alice.CallAsPersonAsync(new LessonsPending())).Records).Id], "approve"));
+        await ExpectAsync(alice);
+    }
+
+    [Fact]
+    public async Task Program_that_read_a_strangers_text_is_told_that_its_update_is_held()
+    {
+        var (alice, bob) = await StartTeamAsync();
+        var id = await StoreAsync(bob, Keyed(Sunday));
+        var stranger = await Network.StartAsync("stranger");
+        await alice.ConnectAsync(stranger);
+        await StoreAsync(stranger, Sunday with { Audience = "public" });
+        await Network.PollAsync(() => alice.CallAsync(new MemoryRecall("staging", "network")), notes => notes.Count == 2);
+
+        await Assert.ThrowsAsync<CommandException>(() => alice.CallAsync(new MemoryForget(Key: "k")));
+        Assert.Matches("stranger's text.*'audience'", (await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, Keyed(Monday)))).Message);
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        await ExpectAsync(bob, id);
+
+        await alice.CallAsPersonAsync(new LessonsReview([Assert.Single((await alice.CallAsPersonAsync(new LessonsPending())).Records).Id], "approve"));
+        await ExpectAsync(bob, Assert.Single(await alice.CallAsync(new MemoryList(Mine: true))).Id);
+        await ExpectAsync(bob, await StoreAsync(alice, Keyed(Sunday) with { Audience = TestNetwork.CircleName }));
     }
 
     [Fact]
@@ -83,6 +174,18 @@ public sealed class RepeatedImportTests : VirtualTimeTest
         Assert.Single(await peer.CallAsync(new MemoryRecall("staging", SessionId: "import0")));
         Assert.NotEqual(await StoreAsync(peer, Monday), await StoreAsync(peer, Monday with { Audience = "public" }));
     }
+
+    private static MemoryStore Keyed(MemoryStore note) => note with { Key = "k", Shared = true };
+
+    private async Task<(TestPeer Alice, TestPeer Bob)> StartTeamAsync()
+    {
+        var (alice, bob) = (await Network.StartAsync("alice"), await Network.StartAsync("bob"));
+        await Network.CreateCircleAsync([alice, bob]);
+        return (alice, bob);
+    }
+
+    private async Task ExpectAsync(TestPeer peer, params string[] ids) =>
+        await Network.PollAsync(() => peer.CallAsync(new MemoryList()), notes => notes.Select(note => note.Id).SequenceEqual(ids));
 
     private static async Task<string> StoreAsync(TestPeer peer, MemoryStore note) => (await peer.CallAsync(note)).Id;
 }

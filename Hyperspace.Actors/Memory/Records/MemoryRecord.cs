@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Memory.Records;
 internal enum RecordRoute
 {
     /// <summary>
-    /// A public note, or its deletion or replacement. The replicas on the ring announce and synchronize the record, and serve it to every peer.
+    /// A public note, or its deletion. The replicas on the ring announce and synchronize the record, and serve it to every peer.
     /// </summary>
     Ring,
 
@@ -19,15 +19,15 @@ internal enum RecordRoute
     /// </summary>
     Encrypted,
 
-    /// <summary>The deletion or replacement of an encrypted note. It goes to every trusted peer that may have the note.</summary>
+    /// <summary>The deletion of an encrypted note. It goes to every trusted peer that may have the note.</summary>
     Amendment,
 
-    /// <summary>A circle note, or its deletion or replacement. The record store sends it, for as long as the circle accepts it.</summary>
+    /// <summary>A circle note, or its deletion. The record store sends it, for as long as the circle accepts it.</summary>
     Circle,
 }
 
 /// <summary>
-/// A verified record in the note store that is distributed across peers. A record contains a note, deletes notes, or marks a note as replaced.
+/// A verified record in the note store that is distributed across peers. A record contains a note or deletes notes.
 /// </summary>
 /// <param name="Envelope">The signed envelope.</param>
 /// <param name="Scope">The scope that the record belongs to.</param>
@@ -112,18 +112,17 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         };
     }
 
-    private static ReplacementRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace)
-    {
-        if (replace.Scope.Length != MemoryScope.KeyBytes || replace.Id.Length != IdBytes || NoteId.GetEnvelopeId(replace.By) is null)
-        {
-            return null;
-        }
-
-        return new ReplacementRecord(envelope, GetScope(envelope, replace.Scope), Hex(replace.Id), replace.By)
-        {
-            Route = GetRoute(envelope, replace.Published, RecordRoute.Amendment),
-        };
-    }
+    // Earlier releases kept an overwritten note, and marked it with this record.
+    private static ForgetRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace) =>
+        ReadForget(
+            envelope,
+            new MemoryForget
+            {
+                Scope = replace.Scope,
+                Ids = { replace.Id },
+                Published = replace.Published,
+            }
+        );
 
     private static bool IsValid(MemoryItem item) =>
         item.Scope.Length == MemoryScope.KeyBytes && item.ExpiresMs <= MaxMilliseconds && item.Seq > 0 && (item.Open is null || IsValid(item.Open));
@@ -133,6 +132,8 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         && content.Text.Length is > 0 and <= MemoryLimits.MaxContentLength
         && content.SessionId.Length <= MemoryLimits.MaxNameLength
         && content.Project.Length <= MemoryLimits.MaxNameLength
+        && content.Key.Length <= MemoryLimits.MaxKeyLength
+        && content.KeySpace.Length <= MemoryLimits.MaxNameLength
         && content.Tags.Count <= MemoryLimits.MaxTags
         && content.Tags.All(tag => tag.Length <= MemoryLimits.MaxNameLength);
 
@@ -175,10 +176,3 @@ internal sealed record ItemRecord(SignedEnvelope Envelope, MemoryScope Scope, Me
 /// <param name="Ids">The envelope ids of the deleted notes.</param>
 /// <param name="ThroughSeq">The sequence number up to which all notes in the scope are also deleted.</param>
 internal sealed record ForgetRecord(SignedEnvelope Envelope, MemoryScope Scope, IReadOnlyList<string> Ids, ulong ThroughSeq) : MemoryRecord(Envelope, Scope);
-
-/// <summary>A record that marks a note as replaced by a newer note.</summary>
-/// <param name="Envelope">The signed envelope.</param>
-/// <param name="Scope">The scope of the old note.</param>
-/// <param name="ReplacedId">The envelope id of the old note.</param>
-/// <param name="ReplacementId">The new note's id.</param>
-internal sealed record ReplacementRecord(SignedEnvelope Envelope, MemoryScope Scope, string ReplacedId, string ReplacementId) : MemoryRecord(Envelope, Scope);

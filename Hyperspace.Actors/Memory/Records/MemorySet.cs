@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -18,14 +17,9 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="index">The full-text index, which may be shared with other sets.</param>
 internal sealed class MemorySet(MemoryIndex index)
 {
-    private static readonly Comparer<Replacement> OldestFirst = Comparer<Replacement>.Create(
-        (a, b) => a.Time == b.Time ? string.CompareOrdinal(a.RecordId, b.RecordId) : a.Time.CompareTo(b.Time)
-    );
-
     private readonly Lock _gate = new();
     private readonly Dictionary<string, StoredRecord> _records = new(StringComparer.Ordinal);
     private readonly Dictionary<MemoryScope, ScopeTombstones> _tombstones = [];
-    private readonly Dictionary<(string Author, string Old), SortedSet<Replacement>> _replaced = [];
     private readonly Dictionary<string, (ulong Published, ulong Unpublished)> _authors = new(StringComparer.Ordinal);
 
     /// <summary>The number of records.</summary>
@@ -92,15 +86,6 @@ internal sealed class MemorySet(MemoryIndex index)
     /// <summary>Returns a note, or null if it does not exist or was deleted.</summary>
     public NoteInfo? Find(string id) => _records.GetValueOrDefault(id)?.Note;
 
-    /// <summary>Returns the id of the newer note that replaces the given note, or null if there is none. This method is thread-safe.</summary>
-    public string? GetReplacementId(NoteInfo note)
-    {
-        lock (_gate)
-        {
-            return _replaced.GetValueOrDefault((note.Scope.Author, note.Id))?.Max?.NewId;
-        }
-    }
-
     /// <summary>Returns whether a note was deleted.</summary>
     public bool HasForgotten(ItemRecord item) => _tombstones.GetValueOrDefault(item.Scope)?.IsDeleted(item) ?? false;
 
@@ -155,9 +140,6 @@ internal sealed class MemorySet(MemoryIndex index)
             case ForgetRecord forget:
                 AddTombstone(forget);
                 return true;
-            case ReplacementRecord replacement:
-                AddReplacement(replacement);
-                return true;
             default:
                 throw new ArgumentOutOfRangeException(nameof(record));
         }
@@ -181,15 +163,6 @@ internal sealed class MemorySet(MemoryIndex index)
         return true;
     }
 
-    private void AddReplacement(ReplacementRecord record)
-    {
-        var replacement = new Replacement(record.Id, record.Envelope.Time, record.ReplacedId, record.ReplacementId);
-        var key = (record.Scope.Author, record.ReplacedId);
-        _replaced.TryAdd(key, new SortedSet<Replacement>(OldestFirst));
-        _replaced[key].Add(replacement);
-        Store(record, null, replacement);
-    }
-
     private void AddTombstone(ForgetRecord forget)
     {
         var tombstones = GetTombstones(forget.Scope);
@@ -210,16 +183,6 @@ internal sealed class MemorySet(MemoryIndex index)
             return false;
         }
 
-        if (removed.Replacement is { } replacement)
-        {
-            var key = (removed.Info.Author, replacement.OldId);
-            _replaced[key].Remove(replacement);
-            if (_replaced[key].Count == 0)
-            {
-                _replaced.Remove(key);
-            }
-        }
-
         if (removed.TombstoneScope is { } scope)
         {
             _tombstones[scope].RecordCount--;
@@ -234,10 +197,10 @@ internal sealed class MemorySet(MemoryIndex index)
         return true;
     }
 
-    private void Store(MemoryRecord record, NoteInfo? note, Replacement? replacement = null)
+    private void Store(MemoryRecord record, NoteInfo? note)
     {
         var info = RecordInfo.From(record);
-        _records.Add(record.Id, new StoredRecord(note, info, replacement, (record as ForgetRecord)?.Scope));
+        _records.Add(record.Id, new StoredRecord(note, info, (record as ForgetRecord)?.Scope));
         AddToFingerprints(info, info.FingerprintPart);
     }
 
@@ -272,9 +235,7 @@ internal sealed class MemorySet(MemoryIndex index)
         return known;
     }
 
-    private sealed record StoredRecord(NoteInfo? Note, RecordInfo Info, Replacement? Replacement, MemoryScope? TombstoneScope);
-
-    private sealed record Replacement(string RecordId, HybridTime Time, string OldId, string NewId);
+    private sealed record StoredRecord(NoteInfo? Note, RecordInfo Info, MemoryScope? TombstoneScope);
 
     private sealed class ScopeTombstones
     {
@@ -293,7 +254,7 @@ internal sealed class MemorySet(MemoryIndex index)
 /// <param name="Author">The author's peer id.</param>
 /// <param name="Bytes">The envelope's size.</param>
 /// <param name="Route">The way in which the record reaches other peers.</param>
-/// <param name="IsNote">Whether the record is a note, and not a deletion or replacement.</param>
+/// <param name="IsNote">Whether the record is a note, and not a deletion.</param>
 internal readonly record struct RecordInfo(string Id, string Author, int Bytes, RecordRoute Route, bool IsNote)
 {
     /// <summary>The first 8 bytes of the id, big-endian.</summary>
@@ -305,6 +266,11 @@ internal readonly record struct RecordInfo(string Id, string Author, int Bytes, 
     /// <summary>Returns the sum of the records' fingerprint parts. Equal sets have equal fingerprints.</summary>
     public static ulong GetFingerprint(IEnumerable<RecordInfo> records) => records.Aggregate(0UL, (sum, record) => sum + record.FingerprintPart);
 }
+
+/// <summary>The name under which a note is overwritten. Each audience has its own keys.</summary>
+/// <param name="Space">The <see cref="ProjectScope.TenantKey"/> of the key's owner.</param>
+/// <param name="Name">The key that the caller chose.</param>
+internal sealed record NoteKey(string Space, string Name);
 
 /// <summary>The in-memory metadata of a note. The note's text stays on disk.</summary>
 internal sealed record NoteInfo
@@ -351,7 +317,22 @@ internal sealed record NoteInfo
     /// <summary>The hashes of the note's tags.</summary>
     public IReadOnlyList<ulong> Tags { get; init; } = [];
 
-    /// <summary>The hash of the note's text and approval state. Only <see cref="NoteView"/> sets it.</summary>
+    /// <summary>The note's key, or null if its text identifies it.</summary>
+    public NoteKey? Key { get; init; }
+
+    /// <summary>The note's position among the writes of its key.</summary>
+    public ulong Version { get; init; }
+
+    /// <summary>Whether this version only marks its key as deleted.</summary>
+    public bool IsDeletion { get; init; }
+
+    /// <inheritdoc cref="Contracts.Memory.MemoryNote.HeldFor"/>
+    public Audience? HeldFor { get; init; }
+
+    /// <summary>The ID that users see.</summary>
+    public string ApiId => NoteId.Format(Route, Scope, Id);
+
+    /// <summary>The hash of the note's key, text and approval state. Only <see cref="NoteView"/> sets it.</summary>
     public UInt128 TextHash { get; init; }
 
     /// <summary>Creates the metadata for a note.</summary>
@@ -363,6 +344,10 @@ internal sealed record NoteInfo
             Id = record.Id,
             Scope = record.Scope,
             Seq = record.Item.Seq,
+            Key = content is { Key.Length: > 0 } ? new(content.KeySpace, content.Key) : null,
+            Version = content?.Version ?? 0,
+            IsDeletion = content?.Deleted == true,
+            HeldFor = record.Route == RecordRoute.Encrypted && content is { HasHeldFor: true } ? new(content.HeldFor) : null,
 
             // Older notes lack the flag, but a sequence number is about the time of writing.
             IsDated = content?.Dated == true || record.Envelope.Time.WallMs + TimeSpan.MillisecondsPerMinute < record.Item.Seq,

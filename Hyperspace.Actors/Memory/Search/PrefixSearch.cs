@@ -35,7 +35,7 @@ internal static class PrefixSearch
         var filter = new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs);
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
         var index = new MemoryIndex();
-        var notes = new Dictionary<string, (SignedEnvelope Envelope, string ReplacedBy)>(StringComparer.Ordinal);
+        var notes = new Dictionary<string, SignedEnvelope>(StringComparer.Ordinal);
         var bytes = 0;
         foreach (var candidate in received.Candidates.Take(MaxNotes))
         {
@@ -54,7 +54,7 @@ internal static class PrefixSearch
             var words = SearchTokenizer.CountWords(content.Text);
             if (request.Terms.Any(words.Terms.ContainsKey) && !notes.ContainsKey(item.Id))
             {
-                notes.Add(item.Id, (envelope, candidate.ReplacedBy));
+                notes.Add(item.Id, envelope);
                 index.Add(NoteInfo.From(item, content), words);
             }
         }
@@ -64,10 +64,7 @@ internal static class PrefixSearch
         {
             Items = RecallWire.Write(result.Items),
             Scopes = RecallWire.Write(result.Scopes),
-            Candidates =
-            {
-                result.Candidates.Select(found => RecallWire.Write(found with { ReplacedBy = notes[found.Id].ReplacedBy }, notes[found.Id].Envelope)),
-            },
+            Candidates = { result.Candidates.Select(found => RecallWire.Write(found, notes[found.Id])) },
         };
     }
 }

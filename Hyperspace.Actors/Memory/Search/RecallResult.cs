@@ -12,9 +12,6 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <param name="IsQuestion">Whether the note is itself a question.</param>
 internal sealed record Candidate(string Id, float[] Frequencies, int Length, float[] ScopeFrequencies, int ScopeLength, bool IsQuestion)
 {
-    /// <summary>The id of the note that replaces this note, or null if it was not replaced.</summary>
-    public string? ReplacedBy { get; init; }
-
     /// <summary>The note's metadata, or null if another peer found the note.</summary>
     public NoteInfo? Note { get; init; }
 }

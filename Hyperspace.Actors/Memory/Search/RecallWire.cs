@@ -34,7 +34,6 @@ internal static class RecallWire
             Length = (uint)candidate.Length,
             ScopeFrequencies = { candidate.ScopeFrequencies.Select(count => (uint)count) },
             ScopeLength = (uint)candidate.ScopeLength,
-            ReplacedBy = candidate.ReplacedBy ?? "",
             Id = ByteString.CopyFrom(Convert.FromHexString(candidate.Id)),
             Asks = candidate.IsQuestion,
         };
@@ -73,9 +72,6 @@ internal static class RecallWire
             [.. candidate.ScopeFrequencies.Select(count => (float)count)],
             (int)Math.Min(candidate.ScopeLength, int.MaxValue),
             candidate.Asks
-        )
-        {
-            ReplacedBy = Records.NoteId.Parse(candidate.ReplacedBy) is null ? null : candidate.ReplacedBy,
-        };
+        );
     }
 }

@@ -121,9 +121,7 @@ internal sealed class LocalReplicas(NoteStore store, TimeProvider time)
             .ToDictionary(record => record.Id);
         foreach (var candidate in result.Candidates.Where((candidate, i) => i >= enclosed || envelopes.ContainsKey(candidate.Id)))
         {
-            reply.Candidates.Add(
-                RecallWire.Write(candidate with { ReplacedBy = GetReplacementId(candidate.Note!) }, envelopes.GetValueOrDefault(candidate.Id))
-            );
+            reply.Candidates.Add(RecallWire.Write(candidate, envelopes.GetValueOrDefault(candidate.Id)));
         }
 
         return reply;
@@ -138,10 +136,7 @@ internal sealed class LocalReplicas(NoteStore store, TimeProvider time)
             {
                 Id = ByteString.CopyFrom(Convert.FromHexString(note.Id)),
                 Envelope = UnsafeByteOperations.UnsafeWrap(envelopes[note.Id].Bytes),
-                ReplacedBy = GetReplacementId(note) ?? "",
             });
         return new MemoryRecallReply { Candidates = { candidates } };
     }
-
-    private string? GetReplacementId(NoteInfo note) => Find(note.Scope.Vnode)?.GetReplacementId(note);
 }

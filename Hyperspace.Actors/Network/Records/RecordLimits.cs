@@ -6,7 +6,7 @@ internal static class RecordLimits
     /// <summary>
     /// The maximum size of one author's records for one audience, in bytes, history excluded. Further writes are refused, and nothing is evicted.
     /// </summary>
-    public const long MaxAuthorBytes = 128L * 1024 * 1024;
+    public const long MaxAuthorBytes = 256L * 1024 * 1024;
 
     /// <summary>
     /// The maximum size of the history (runs, ratings and settlements) for one audience, in bytes. The largest author's oldest history is evicted.

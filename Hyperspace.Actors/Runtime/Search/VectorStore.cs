@@ -1,4 +1,3 @@
-using System.Numerics.Tensors;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
@@ -28,8 +27,10 @@ internal enum VectorKind
 /// </summary>
 public sealed class VectorStore : IDisposable
 {
-    /// <summary>The maximum number of items of one kind that have embeddings.</summary>
-    public const int MaxItems = 20_000;
+    /// <summary>The maximum number of notes that have embeddings.</summary>
+    public const int MaxNotes = 200_000;
+
+    private const int MaxOtherItems = 20_000;
 
     private const string FileName = "vectors.db";
     private const string Schema = "CREATE TABLE IF NOT EXISTS vectors (key TEXT PRIMARY KEY, digest BLOB, width INTEGER, data BLOB);";
@@ -101,7 +102,7 @@ public sealed class VectorStore : IDisposable
 
             Remove(kind, id);
 
-            if (_items[kind].Count >= MaxItems || !MayEmbed(kind, audience, isFromStranger))
+            if (_items[kind].Count >= (kind == VectorKind.Note ? MaxNotes : MaxOtherItems) || !MayEmbed(kind, audience, isFromStranger))
             {
                 return;
             }
@@ -147,7 +148,7 @@ public sealed class VectorStore : IDisposable
         }
     }
 
-    /// <summary>Embeds a query for <see cref="Compare"/>, unless no item of the kinds exists. Waits only briefly, and never fails.</summary>
+    /// <summary>Embeds a query for comparisons, unless no item of the kinds exists. Waits only briefly, and never fails.</summary>
     internal async Task PrepareAsync(string query, ProjectScope scope, params VectorKind[] kinds)
     {
         Task ready;
@@ -182,53 +183,53 @@ public sealed class VectorStore : IDisposable
     }
 
     /// <summary>Returns the highest cosine between a prepared query and the texts of each embedded item, from 0 to 1. Empty for any other query.</summary>
-    internal Dictionary<string, double> Compare(VectorKind kind, string query)
+    internal Dictionary<string, double> Compare(VectorKind kind, string query) => Compare(kind, query, [], minCosine: 0);
+
+    /// <summary>Compares a prepared query with the given items, and with all others that reach <paramref name="minCosine"/> if it is set.</summary>
+    internal Dictionary<string, double> Compare(VectorKind kind, string query, IEnumerable<string> ids, double? minCosine = null)
     {
         var cosines = new Dictionary<string, double>();
+        var (count, sum, best) = (0, 0.0, 0.0);
         lock (_gate)
         {
-            if (_queries.TryGetValue(query, out var prepared) && prepared is { IsCompletedSuccessfully: true, Result: [var wanted] })
+            if (!_queries.TryGetValue(query, out var prepared) || prepared is not { IsCompletedSuccessfully: true, Result: [var vector] })
             {
-                foreach (var (id, item) in _items[kind])
+                return cosines;
+            }
+
+            var wanted = QuantizedVectors.From([vector]);
+            var items = _items[kind];
+            foreach (var id in ids.Where(id => items.GetValueOrDefault(id)?.Vectors.Width > 0))
+            {
+                cosines[id] = items[id].Vectors.GetBestCosine(wanted);
+            }
+
+            foreach (var (id, item) in minCosine is null && Model.IsDefault ? [] : items)
+            {
+                if (item.Vectors.Width > 0)
                 {
-                    foreach (var vector in item.Vectors)
+                    var cosine = item.Vectors.GetBestCosine(wanted);
+                    (count, sum, best) = (count + 1, sum + cosine, Math.Max(best, cosine));
+                    if (cosine >= minCosine)
                     {
-                        cosines[id] = Math.Max(cosines.GetValueOrDefault(id), vector.Length == wanted.Length ? TensorPrimitives.Dot(wanted, vector) : 0);
+                        cosines[id] = cosine;
                     }
                 }
             }
         }
 
-        if (Model.IsDefault || cosines.Count < 2)
-        {
-            return cosines;
-        }
-
         // Thresholds are set for the default model, which gives unrelated texts a cosine near 0. Other models give more, so their mean is subtracted.
-        var meanWithoutBest = (cosines.Values.Sum() - cosines.Values.Max()) / (cosines.Count - 1);
-        var baseline = Math.Min(MaxUnrelatedCosine, meanWithoutBest);
+        var baseline = Model.IsDefault || count < 2 ? 0 : Math.Min(MaxUnrelatedCosine, (sum - best) / (count - 1));
         return baseline == 0 ? cosines : cosines.ToDictionary(item => item.Key, item => Math.Max(0, item.Value - baseline) / (1 - baseline));
     }
 
-    /// <summary>
-    /// Returns the mean cosine between each part of an item and the closest part of another item. Returns null if an embedding is missing, or if the model is
-    /// not the default one, for which thresholds are set.
-    /// </summary>
-    internal double? CompareItems(VectorKind kind, string id, string otherId)
+    /// <summary>Counts the given items that have embeddings, and those that wait for the model. The others will get none.</summary>
+    internal (int Embedded, int Pending) Count(VectorKind kind, IEnumerable<string> ids)
     {
         lock (_gate)
         {
-            var items = _items[kind];
-            if (
-                !Model.IsDefault
-                || items.GetValueOrDefault(id)?.Vectors is not [_, ..] parts
-                || items.GetValueOrDefault(otherId)?.Vectors is not [_, ..] others
-            )
-            {
-                return null;
-            }
-
-            return parts.Average(part => others.Max(other => part.Length == other.Length ? TensorPrimitives.Dot(part, other) : 0));
+            var items = ids.Select(_items[kind].GetValueOrDefault).OfType<Item>().ToList();
+            return (items.Count(item => item.Vectors.Width > 0), items.Count(item => item.Node!.List is not null));
         }
     }
 
@@ -316,13 +317,14 @@ public sealed class VectorStore : IDisposable
             }
 
             var stored = Read(item);
-            var vectors = stored ?? await EmbedAsync(item.Texts, item.Audience, scope).ConfigureAwait(false);
+            var vectors = stored
+                ?? (await EmbedAsync(item.Texts, item.Audience, scope).ConfigureAwait(false) is { } exact ? QuantizedVectors.From(exact) : null);
             hasFailed = vectors is null;
             Complete(item, vectors, isNew: stored is null);
         }
     }
 
-    private void Complete(Item item, float[][]? vectors, bool isNew)
+    private void Complete(Item item, QuantizedVectors? result, bool isNew)
     {
         lock (_gate)
         {
@@ -333,7 +335,7 @@ public sealed class VectorStore : IDisposable
             }
 
             _pending.Remove(item.Node);
-            if (vectors is null)
+            if (result is not { } vectors)
             {
                 _pending.AddLast(item.Node);
                 return;
@@ -341,10 +343,10 @@ public sealed class VectorStore : IDisposable
 
             item.Vectors = vectors;
             item.Texts = [];
-            if (isNew && item.Key is not null && vectors.Length > 0)
+            if (isNew && item.Key is not null && vectors.Width > 0)
             {
-                var data = MemoryMarshal.AsBytes<float>([.. vectors.SelectMany(vector => vector)]).ToArray();
-                Write(file => file.Execute("INSERT OR REPLACE INTO vectors VALUES ($0, $1, $2, $3)", item.Key, item.Digest, vectors[0].Length, data));
+                var data = vectors.ToBytes();
+                Write(file => file.Execute("INSERT OR REPLACE INTO vectors VALUES ($0, $1, $2, $3)", item.Key, item.Digest, -vectors.Width, data));
             }
         }
     }
@@ -370,11 +372,11 @@ public sealed class VectorStore : IDisposable
         }
     }
 
-    private float[][]? Read(Item item)
+    private QuantizedVectors? Read(Item item)
     {
         try
         {
-            const string Sql = "SELECT width, data FROM vectors WHERE key = $0 AND digest = $1 AND width > 0";
+            const string Sql = "SELECT width, data FROM vectors WHERE key = $0 AND digest = $1 AND width <> 0";
             return _database.Read(file => file.Query(Sql, Parse, item.Key, item.Digest)).FirstOrDefault();
         }
         catch (Exception e) when (e is SqliteException or IOException or ObjectDisposedException)
@@ -383,7 +385,11 @@ public sealed class VectorStore : IDisposable
             return null;
         }
 
-        static float[][] Parse(SqliteDataReader row) => [.. MemoryMarshal.Cast<byte, float>((byte[])row[1]).ToArray().Chunk(row.GetInt32(0))];
+        // A negative width marks bytes. Earlier releases stored floats.
+        static QuantizedVectors? Parse(SqliteDataReader row) =>
+            row.GetInt32(0) < 0
+                ? new(MemoryMarshal.Cast<byte, sbyte>((byte[])row[1]).ToArray(), -row.GetInt32(0))
+                : QuantizedVectors.From([.. MemoryMarshal.Cast<byte, float>((byte[])row[1]).ToArray().Chunk(row.GetInt32(0))]);
     }
 
     // Writes are queued under the lock, so that an erasure cannot overtake its row.
@@ -432,7 +438,7 @@ public sealed class VectorStore : IDisposable
     private sealed record Item(string? Key, byte[] Digest, Audience Audience)
     {
         public required IReadOnlyList<string> Texts { get; set; }
-        public float[][] Vectors { get; set; } = [];
+        public QuantizedVectors Vectors { get; set; }
         public LinkedListNode<Item>? Node { get; set; }
     }
 }

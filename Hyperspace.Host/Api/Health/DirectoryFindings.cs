@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -134,6 +135,16 @@ internal static class DirectoryFindings
                 $"memory.key cannot decrypt {count} of this peer's private notes, so they are hidden.",
                 "Run 'hyperspace notes restore --key KEY' with their key. If the key is lost, export the other notes, "
                     + "run 'hyperspace notes delete --all' and import them again."
+            );
+
+    /// <summary>Returns a finding if some notes will never be found by their meaning, or null otherwise.</summary>
+    public static Finding? CheckUnindexableNotes(int count) =>
+        count == 0
+            ? null
+            : Findings.Warning(
+                "notes",
+                $"The search model will never index {count} of the notes, so only their words find them.",
+                $"Keep at most {VectorStore.MaxNotes} notes, and set 'embedder' to a local model that knows their language. The default knows only English."
             );
 
     /// <summary>Returns the unusable databases and the notices of lost data. Large files are read only if the peer is stopped.</summary>

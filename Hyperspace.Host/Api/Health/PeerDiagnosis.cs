@@ -103,7 +103,7 @@ internal sealed class PeerDiagnosis(
                 .. DirectoryFindings.CheckSettingsPermissions(options.DataDirectory),
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
                 .. DirectoryFindings.CheckDatabases(options.DataDirectory, stores, isStopped: false),
-                await notes,
+                .. await notes,
                 await hasCopy ? Findings.Broken("keys", IdentityProbe.Problem, IdentityProbe.Remedy) : null,
                 CheckBuild(),
                 .. failing.Select(found => ToFinding(found.Component, found.Fault, isStoreFailing)),
@@ -224,17 +224,17 @@ internal sealed class PeerDiagnosis(
         }
     }
 
-    private async Task<Finding?> CheckNotesAsync(CancellationToken cancellationToken)
+    private async Task<Finding?[]> CheckNotesAsync(CancellationToken cancellationToken)
     {
         try
         {
             var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), CheckTimeout, cancellationToken);
-            return DirectoryFindings.CheckUnreadableNotes(status.UnreadableNotes);
+            return [DirectoryFindings.CheckUnreadableNotes(status.UnreadableNotes), DirectoryFindings.CheckUnindexableNotes(status.Unindexable)];
         }
         catch (JsonRpcException)
         {
             // The check of the components reports that the memory is not responding.
-            return null;
+            return [];
         }
     }
 

@@ -52,7 +52,7 @@ internal sealed class SharingFindings(PeerActors actors, LessonInventory invento
         {
             var list = new MemoryCommands.List(Limit: int.MaxValue, IsUnapproved: true);
             var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, AskTimeout, cancellationToken, ProjectScope.Unrestricted);
-            count += found.Notes.Count(note => note is { HeldFor: not null, ReplacedBy: null });
+            count += found.Notes.Count(note => note.HeldFor is not null);
         }
         catch (JsonRpcException)
         {

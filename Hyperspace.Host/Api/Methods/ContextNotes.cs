@@ -44,7 +44,7 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
         var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken);
         var notes = new List<Dto.RecalledMemory>();
         var tokens = 0;
-        foreach (var note in found.Notes.Where(note => note.IsTrusted && note.Score >= MinScore && note.ReplacedBy is null).Take(MaxNotes))
+        foreach (var note in found.Notes.Where(note => note.IsTrusted && note.Score >= MinScore).Take(MaxNotes))
         {
             var size = TokenCounter.Count(note.Content);
             if (request.TokenBudget is not { } budget || tokens + size <= budget / BudgetDivisor)

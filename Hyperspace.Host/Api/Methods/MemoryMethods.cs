@@ -1,9 +1,11 @@
 using System.Text.Json;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -12,6 +14,8 @@ namespace Hyperspace.Host.Api.Methods;
 internal static class MemoryMethods
 {
     private const string DuplicateNotice = "The note already exists, so nothing was stored.";
+    private const string HeldRemedy =
+        "A search result that lists a stranger counts as such text. To share the note yourself, pass the circle's name in 'audience'.";
     private const string WaitingNotice = "The note is waiting: no other member has received it yet. It is sent when a member is online.";
 
     // Each unresponsive replica adds a wait of a few seconds.
@@ -23,7 +27,7 @@ internal static class MemoryMethods
             ApiMethod.Create((Dto.MemoryRecall request, CancellationToken ct) => RecallAsync(actors, request, ct)),
             ApiMethod.Create((Dto.MemoryGet request, CancellationToken ct) => GetAsync(actors, request, ct)),
             ApiMethod.Create((Dto.MemoryList request, CancellationToken ct) => ListAsync(actors, request, ct)),
-            ApiMethod.Create((Dto.MemoryForget request, CancellationToken ct) => ForgetAsync(actors, request, ct)),
+            ApiMethod.Create((Dto.MemoryForget request, CancellationToken ct) => ForgetAsync(actors, directory, request, ct)),
             ApiMethod.Create((Dto.MemoryExport request, CancellationToken ct) => ExportAsync(actors, request, ct)),
             ApiMethod.Create((Dto.MemoryRestore request, CancellationToken ct) => RestoreAsync(actors, request, ct)),
             ApiMethod.Create((Dto.MemoryGetStatus _, CancellationToken ct) => GetStatusAsync(actors, ct)),
@@ -40,7 +44,7 @@ internal static class MemoryMethods
             note.At,
             note.AudienceName,
             note.IsTrusted,
-            note.ReplacedBy,
+            note.Key,
             note.AuthorName,
             OutsideText.GetName(note.Origin)
         );
@@ -65,15 +69,19 @@ internal static class MemoryMethods
 
     private static async Task<IReadOnlyList<Dto.KeptMemory>> ListAsync(PeerActors actors, Dto.MemoryList request, CancellationToken ct)
     {
-        var list = new MemoryCommands.List(request.SessionId, request.Before, request.Limit);
+        var list = new MemoryCommands.List(request.SessionId, request.Before, request.Limit) { IncludesMembers = !request.Mine };
         var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, cancellationToken: ct);
         return ApiResults.MapAll(found.Notes, ToApi);
     }
 
-    private static async Task<Dto.ForgottenMemories> ForgetAsync(PeerActors actors, Dto.MemoryForget request, CancellationToken ct)
+    private static async Task<Dto.ForgottenMemories> ForgetAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryForget request, CancellationToken ct)
     {
-        var forget = new MemoryCommands.Forget(request.Id, request.SessionId, request.All);
-        var forgotten = await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(forget, Timeout, ct);
+        var forget = new MemoryCommands.Forget(request.Id, request.SessionId, request.All)
+        {
+            Key = request.Key,
+            Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),
+        };
+        var forgotten = await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(forget, Timeout, ct, actors.GetWritingScope(request.Audience));
         return new Dto.ForgottenMemories(forgotten.Count);
     }
 
@@ -82,8 +90,16 @@ internal static class MemoryMethods
         var list = new MemoryCommands.List(Before: request.Before, Limit: request.Limit);
         var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, Timeout, ct);
         var key = request.WithKey ? await actors.AskAsync<ActorKeys.Memory, MemoryKey>(new MemoryCommands.GetKey(), cancellationToken: ct) : null;
+
+        // An import has no tenant, so tenants' equal keys would overwrite each other.
         return new Dto.ExportedMemories(
-            ApiResults.MapAll(notes.Notes, note => ToApi(note) with { Owner = actors.Scope.IsUnrestricted ? note.Audience.Owner : null }),
+            ApiResults.MapAll(notes.Notes, note =>
+                ToApi(note) with
+                {
+                    Owner = actors.Scope.IsUnrestricted ? note.Audience.Owner : null,
+                    Key = note.IsFromTenant ? null : note.Key,
+                }
+            ),
             key?.Key
         );
     }
@@ -97,7 +113,7 @@ internal static class MemoryMethods
     private static async Task<Dto.MemoryState> GetStatusAsync(PeerActors actors, CancellationToken ct)
     {
         var status = await actors.AskAsync<ActorKeys.Memory, MemoryStatus>(new MemoryCommands.GetStatus(), cancellationToken: ct);
-        return new Dto.MemoryState(status.LocalNotes, status.StoredRecords, status.Vnodes, status.ReplicaPeers);
+        return new Dto.MemoryState(status.LocalNotes, status.StoredRecords, status.Vnodes, status.ReplicaPeers, status.Searchable, status.Indexed);
     }
 
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
@@ -116,13 +132,16 @@ internal static class MemoryMethods
         var command = new MemoryCommands.Store(
             request.SessionId ?? "",
             content,
-            audience,
+            request is { Shared: false, Audience: null, Owner: null } ? null : audience,
             request.Tags,
             request.ExpiresAt,
             request.Replaces,
             project,
             request.At
-        );
+        )
+        {
+            Key = request.Key,
+        };
         var scope = actors.GetWritingScope(request.Audience);
         var limited = scope.Limit(audience, scope.Origin);
         if (limited != audience)
@@ -140,6 +159,12 @@ internal static class MemoryMethods
         }
 
         var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(command, Timeout, ct, scope);
+        if (notice == OutsideText.HeldNotice && RequestScope.Caller.Kind == CallerKind.Program)
+        {
+            // A program rarely reads a notice.
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, $"Note {stored.Id} was saved, but not shared. {notice} {HeldRemedy}"));
+        }
+
         return new Dto.StoredMemory(
             stored.Id,
             stored.ReplicaCount,
@@ -182,7 +207,7 @@ internal static class MemoryMethods
             !note.Audience.IsPrivate,
             note.AudienceName,
             note.Tags,
-            note.ReplacedBy,
+            note.Key,
             note.ExpiresAt,
             note.AuthorName,
             Origin: OutsideText.GetName(note.Origin)

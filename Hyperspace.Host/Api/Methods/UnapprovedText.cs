@@ -28,7 +28,7 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
             items.Add((Describe(entry.Lesson), () => ApproveAsync(entry)));
         }
 
-        foreach (var note in notes.Notes.Where(note => note.ReplacedBy is null))
+        foreach (var note in notes.Notes)
         {
             items.Add((Describe(note), () => ApproveAsync(note)));
         }
@@ -59,7 +59,7 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
 
     private Dto.PendingRecord Describe(MemoryNote note)
     {
-        var text = string.Join(" | ", note.Tags.Prepend(note.Content));
+        var text = string.Join(" | ", note.Tags.Prepend(note.Content).Concat(note.Key is null ? [] : [$"key: {note.Key}"]));
         return Describe(note.Id, "note", text, note.Author, note.HeldFor ?? note.Audience, note.Origin);
     }
 
@@ -80,15 +80,10 @@ internal sealed class UnapprovedText(PeerActors actors, LessonInventory inventor
             note.HeldFor ?? note.Audience,
             note.Tags,
             note.ExpiresAt,
-            note.Replaces,
+            Replaces: note.Id,
             note.Project
         );
         var stored = await actors.AskAsync<ActorKeys.Memory, MemoryStored>(copy);
-        if (stored.Id != note.Id)
-        {
-            await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(new MemoryCommands.Forget(note.Id));
-        }
-
         return stored is { ReplicaCount: 1, DuplicateAudience: null };
     }
 }

@@ -16,16 +16,18 @@ internal static class NotesCommand
         {
             new ApiCommand<MemoryStore>("add", "Store a note. It is private unless you share it.")
                 .Argument(r => r.Content, "TEXT", "The text of the note.")
-                .With(r => r.Shared, r => r.Audience, r => r.Preview, r => r.SessionId, r => r.Tags)
+                .With(r => r.Key, r => r.Shared, r => r.Audience, r => r.Preview, r => r.SessionId, r => r.Tags)
                 .Runs((cli, r) => cli.ShowAsync(r, stored => PrintStored(cli.Parsed, stored))),
             new ApiCommand<MemoryRecall>("search", "Search notes, best match first.") { network, mine }
                 .With(r => r.SessionId, r => r.Tags)
                 .Runs((cli, r) => cli.ShowAsync(r with { Scope = GetScope(cli) ?? r.Scope }, PrintMatches)),
-            new ApiCommand<MemoryList>("list", "List your notes, newest first.").With(r => r.SessionId).Shows(PrintNotes),
+            new ApiCommand<MemoryList>("list", "List your notes and those of your circles, newest first.")
+                .With(r => r.SessionId, r => r.Mine)
+                .Shows(PrintNotes),
             new ApiCommand<MemoryGet>("show", "Show a note's whole text.").Shows(PrintNote),
-            new ApiCommand<MemoryForget>("delete", "Permanently delete your notes from all peers. Specify one of ID, --session or --all.") { yes }
+            new ApiCommand<MemoryForget>("delete", "Permanently delete notes from all peers. Specify one of ID, --key, --session or --all.") { yes }
                 .Argument(r => r.Id)
-                .With(r => r.SessionId, r => r.All)
+                .With(r => r.Key, r => r.SessionId, r => r.All, r => r.Audience)
                 .Runs((cli, r) => DeleteAsync(cli, r, cli.Get(yes))),
             new ApiCommand<MemoryExport>("export", "Export your notes as JSON Lines, newest first.")
                 .Option(r => r.WithKey, "--key", "Print only the encryption key of your private notes. Keep this key secret.")
@@ -47,7 +49,13 @@ internal static class NotesCommand
     }
 
     private static void PrintStatus(MemoryState state) =>
-        Print.Rows([new("your notes", state.Own), new("replicas stored here", state.Held), new("peers that store replicas", state.Holders)]);
+        Print.Rows([
+            new("searchable notes", state.Searchable),
+            new("indexed by meaning", state.Indexed),
+            new("your notes", state.Own),
+            new("replicas stored here", state.Held),
+            new("peers that store replicas", state.Holders),
+        ]);
 
     private static void PrintStored(ParseResult parsed, StoredMemory stored)
     {
@@ -64,9 +72,11 @@ internal static class NotesCommand
     private static void PrintNotes(IReadOnlyList<KeptMemory> notes) =>
         new Table<KeptMemory>("You have no notes. To store one, run 'hyperspace notes add TEXT'.")
             .Label("ID", note => ShortIds.ForNote(note.Id))
-            .Text("NOTE", note => MarkIfReplaced(note.Content, note.ReplacedBy))
+            .Text("NOTE", note => note.Content)
             .Label("AUDIENCE", note => note.Audience)
             .Label("WHEN", note => note.At)
+            .Optional("FROM", note => PeerNames.Replace(note.Author))
+            .Optional("KEY", note => note.Key)
             .Optional("SESSION", note => note.SessionId)
             .Print(notes);
 
@@ -74,13 +84,11 @@ internal static class NotesCommand
     private static void PrintMatches(IReadOnlyList<RecalledMemory> notes) =>
         new Table<RecalledMemory>("No notes match.")
             .Label("ID", note => note.Audience == "public" ? note.Id : ShortIds.ForNote(note.Id))
-            .Text("NOTE", note => MarkIfReplaced(note.Content, note.ReplacedBy))
+            .Text("NOTE", note => note.Content)
             .Label("FROM", note => note.Trusted ? PeerNames.Replace(note.Author) : "stranger")
             .Label("WHEN", note => note.At)
             .Optional("AUDIENCE", note => note.Audience)
             .Print(notes);
-
-    private static string MarkIfReplaced(string text, string? replacedBy) => replacedBy is null ? text : $"(replaced) {text}";
 
     private static void PrintNote(KeptMemory note) =>
         Print.Rows([
@@ -91,7 +99,7 @@ internal static class NotesCommand
             new("stored", note.At),
             new("expires", note.ExpiresAt),
             new("session", note.SessionId),
-            new("replaced by", note.ReplacedBy),
+            new("key", note.Key),
             new("ID", note.Id),
         ]);
 

@@ -62,13 +62,13 @@ internal static class NotesImportCommand
 
     private static async Task ImportAsync(CommandContext cli, List<(int Line, ExportedNote Note)> notes, bool keepsAudience)
     {
-        // Notes get new IDs. This maps the exported ID of a replacement to the new ID of the note that it replaces.
-        var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
         var imported = 0;
         var existing = 0;
         var expired = 0;
         var madePrivate = new HashSet<string>();
-        foreach (var (line, note) in notes)
+
+        // An earlier release also exported overwritten notes.
+        foreach (var (line, note) in notes.Where(entry => entry.Note.ReplacedBy is null))
         {
             if (note.ExpiresAt <= RealTime.Clock.GetUtcNow())
             {
@@ -80,7 +80,7 @@ internal static class NotesImportCommand
             {
                 Owner = note.Owner,
                 Audience = keepsAudience ? note.Audience : "private",
-                Replaces = replaced.GetValueOrDefault(note.Id),
+                Key = keepsAudience || note.Audience == "private" ? note.Key : null,
             };
             StoredMemory stored;
             try
@@ -109,11 +109,6 @@ internal static class NotesImportCommand
             {
                 madePrivate.Add(stored.Id);
             }
-
-            if (note.ReplacedBy is { } replacement)
-            {
-                replaced[replacement] = stored.Id;
-            }
         }
 
         await cli.ReportAsync(
@@ -138,7 +133,7 @@ internal static class NotesImportCommand
     private sealed record ExportedNote(
         string Content,
         DateTimeOffset At,
-        string Id = "",
+        string? Key = null,
         string Audience = "private",
         string? SessionId = null,
         IReadOnlyList<string>? Tags = null,

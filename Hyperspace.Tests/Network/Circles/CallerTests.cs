@@ -64,7 +64,7 @@ public sealed class CallerTests : VirtualTimeTest, IDisposable
         Assert.DoesNotContain((await _ada.CallAsync(new NodeDiagnose())).Findings, finding => finding.Part == "held");
 
         Assert.Equal("private", await WriteAsync(program));
-        Assert.Equal("private", (await program.CallAsync(CreateNote(null))).Audience);
+        Assert.Contains("saved, but not shared", (await Assert.ThrowsAsync<CommandException>(() => program.CallAsync(CreateNote(null)))).Message);
         Assert.Equal("public", (await program.CallAsync(CreateNote("public"))).Audience);
         Assert.True(await program.CallAsync(new LessonsAdd("Dates are UTC.", Audience: "team")) is { Audience: "team", Origin: "stranger" });
         Assert.Matches("^2 lessons or notes", Assert.Single((await _ada.CallAsync(new NodeDiagnose())).Findings, finding => finding.Part == "held").Problem);

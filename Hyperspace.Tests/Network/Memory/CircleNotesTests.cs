@@ -100,7 +100,7 @@ public class CircleNotesTests : VirtualTimeTest
                 }
             )
         )!["id"]!.GetValue<string>();
-        await Network.PollAsync(() => member.CallAsync("memory.get", new { id }), note => (string?)note!["replacedBy"] == newer);
+        await Network.PollAsync(() => member.CallAsync("memory.list"), notes => notes.AsArray() is [var only] && (string?)only!["id"] == newer);
         await author.CallAsync("memory.forget", new { all = true });
         await Network.PollAsync(() => member.RecallAsync("harbour", "circles"), found => found.Count == 0);
     }

@@ -19,11 +19,7 @@ public class MemoryEndToEndTests : VirtualTimeTest
         Assert.Equal(["The cat sleeps on the keyboard."], await peer.RecallAsync("cats", "network"));
         Assert.Empty(await peer.RecallAsync("cats", "session", "ses_1"));
 
-        var newer = (await peer.CallAsync("memory.store", new { content = "Market analysis: bearish trend", replaces = id }))!["id"]!.GetValue<string>();
-        Assert.Equal(newer, (await peer.CallAsync("memory.get", new { id }))!["replacedBy"]!.GetValue<string>());
-        Assert.Equal(3, (await peer.CallAsync("memory.list"))!.AsArray().Count);
-
-        Assert.Equal(1, (await peer.CallAsync("memory.forget", new { id }))!["forgotten"]!.GetValue<int>());
+        await peer.CallAsync("memory.store", new { content = "Market analysis: bearish trend", replaces = id });
         Assert.Equal(["Market analysis: bearish trend"], await peer.RecallAsync("trend"));
         Assert.Equal(2, (await peer.CallAsync("memory.forget", new { all = true }))!["forgotten"]!.GetValue<int>());
         Assert.Empty((await peer.CallAsync("memory.list"))!.AsArray());

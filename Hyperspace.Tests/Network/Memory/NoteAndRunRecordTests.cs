@@ -122,13 +122,12 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
     [Fact]
     public async Task Unreviewed_text_reaches_no_agent_by_any_path()
     {
-        var old = await WriteAsync(_member, "zebra1x");
+        await WriteAsync(_member, "zebra1x");
         await _admin.CallAsync(new CircleConfigure(Team, ReviewLessons: true));
-        var pending = await WriteAsync(_member, "zebra2x", replaces: old.Note.Id);
+        var pending = await WriteAsync(_member, "zebra2x");
         await _member.StoreAsync("Ferry zebra3x", "public");
 
         await ExpectAsync(_admin, "zebra1x team");
-        Assert.Null((await _admin.CallAsync(new MemoryGet(old.Note.Id))).ReplacedBy);
         await Assert.ThrowsAsync<CommandException>(() => _admin.CallAsync(new MemoryGet(pending.Note.Id)));
         Assert.Empty(await _admin.CallAsync(new RunsList(Id: pending.Run.TrajectoryId)));
         var found = await _admin.CallAsync(new MemoryRecall("ferry", "network"));
@@ -136,7 +135,6 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
 
         await Network.RunAsync(_admin.Get<CircleModeration>().ApproveAsync(CircleId, [pending.Note.Id, pending.Run.TrajectoryId]));
         await ExpectAsync(_admin, "zebra1x team", "zebra2x team");
-        Assert.Equal(pending.Note.Id, (await _admin.CallAsync(new MemoryGet(old.Note.Id))).ReplacedBy);
     }
 
     [Fact]
@@ -163,12 +161,10 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
         var phone = await Network.StartAsync("phone");
         await phone.CallAsync(new CircleJoin((string)(await _admin.CallAsync("circle.invite", new { name = Team, deviceOf = _member.Id }))["ticket"]!));
         var id = await _member.StoreAsync("Ferry zebra1x", Team);
-        await Network.PollAsync(() => phone.CallAsync(new MemoryList()), notes => notes.Count == 1);
+        await Network.PollAsync(() => phone.CallAsync(new MemoryList(Mine: true)), notes => notes.Count == 1);
         await Assert.ThrowsAsync<CommandException>(() => _admin.CallAsync(new MemoryForget(id)));
 
-        var newer = await WriteAsync(phone, "zebra2x", replaces: id);
-        await Network.PollAsync(() => _admin.CallAsync(new MemoryGet(id)), note => note.ReplacedBy == newer.Note.Id);
-        await phone.CallAsync(new MemoryForget(id));
+        await WriteAsync(phone, "zebra2x", replaces: id);
         await ExpectAsync(_admin, "zebra2x team");
         await Network.PassAsync(TimeSpan.FromMinutes(1));
         await ExpectErasedAsync(_admin, "zebra1x");

@@ -118,11 +118,11 @@ public class StorageQuotaTests : VirtualTimeTest
             IReadOnlyList<MemoryRecord> batch;
             do
             {
-                batch = [.. Enumerable.Range(0, notesPerRequest).Select(_ => writer.Decide(store, MemoryPeer.Now).Records[0])];
+                batch = [.. Enumerable.Range(0, notesPerRequest).Select(_ => writer.Decide(store, MemoryPeer.Now).Note!)];
                 notes.Add(batch);
             } while (await PutAsync(sender, replica, batch));
 
-            return writer.Decide(new MemoryCommands.Forget(All: true)).Records;
+            return writer.Decide(new MemoryCommands.Forget(All: true), MemoryPeer.Now).Records;
         }
     }
 

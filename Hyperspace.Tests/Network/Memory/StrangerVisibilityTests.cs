@@ -69,7 +69,7 @@ public class StrangerVisibilityTests : VirtualTimeTest
         var (notes, writer) = MemoryPeer.Notes();
         var records = writer.Decide(new MemoryCommands.Store("marker-session", "marker-text", Tags: ["marker-tag"]), MemoryPeer.Now).Records;
         notes.Add(records);
-        Assert.All([.. records, .. writer.Decide(new MemoryCommands.Forget(SessionId: "marker-session")).Records], (MemoryRecord record) =>
+        Assert.All([.. records, .. writer.Decide(new MemoryCommands.Forget(SessionId: "marker-session"), MemoryPeer.Now).Records], (MemoryRecord record) =>
         {
             Assert.Equal(-1, record.Envelope.Bytes.Span.IndexOf("marker"u8));
             Assert.NotEqual(MemoryPeer.Key(8).GetScope(record.Scope.Author, new("marker-session")), record.Scope);

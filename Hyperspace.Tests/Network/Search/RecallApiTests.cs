@@ -81,7 +81,7 @@ public class RecallApiTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Replaced_note_never_precedes_its_replacement_and_short_ids_are_accepted()
+    public async Task Replaced_note_is_gone_and_short_ids_are_accepted()
     {
         var peer = await Network.StartAsync("ada");
         async Task<string> StoreAsync(string content, string sessionId, string? replaces = null) =>
@@ -101,14 +101,9 @@ public class RecallApiTests : VirtualTimeTest
             )[..8];
 
         var oldest = await StoreAsync("Ada works at Initech", "1");
-        var newest = await StoreAsync("She has since joined Hooli", "3", await StoreAsync("Ada moved to Globex in May", "2", oldest));
+        var newest = await StoreAsync("Ada works at Hooli", "3", await StoreAsync("Ada moved to Globex in May", "2", oldest));
         const string Query = "Where does Ada work?";
-        Assert.Equal(
-            ["She has since joined Hooli", "Ada moved to Globex in May", "Ada works at Initech"],
-            await GetAsync(peer, "memory.recall", new { query = Query }, "content")
-        );
-        Assert.Equal(["She has since joined Hooli"], await GetAsync(peer, "memory.recall", new { query = Query, limit = 1 }, "content"));
-        Assert.Equal(["Ada works at Initech"], await GetAsync(peer, "memory.recall", new { query = Query, sessionId = "1" }, "content"));
+        Assert.Equal(["Ada works at Hooli"], await GetAsync(peer, "memory.recall", new { query = Query }, "content"));
         Assert.Equal([newest], await GetAsync(peer, "learning.recall", new { query = Query }, "shortId"));
 
         Assert.Equal(1, (int)(await peer.CallAsync("memory.forget", new { id = newest }))["forgotten"]!);

@@ -12,12 +12,12 @@ namespace Hyperspace.Tests.Memory;
 public sealed class NoteRecoveryTests : RealTimeTest
 {
     [Fact]
-    public async Task Exported_notes_are_imported_once_with_their_times_tags_and_replacements()
+    public async Task Exported_notes_are_imported_once_with_their_times_tags_and_keys()
     {
         var source = await Network.StartAsync("source");
         var target = await Network.StartAsync("target");
         var expiresAt = DateTimeOffset.UtcNow.AddDays(1);
-        var old = await source.CallAsync(
+        await source.CallAsync(
             "memory.store",
             new
             {
@@ -32,7 +32,7 @@ public sealed class NoteRecoveryTests : RealTimeTest
             new
             {
                 content = "Port 443.\nÜber TLS.",
-                replaces = (string)old["id"]!,
+                key = "k",
                 audience = "public",
                 expiresAt,
             }
@@ -56,13 +56,13 @@ public sealed class NoteRecoveryTests : RealTimeTest
         var id = (string)imported[0]!["id"]!;
         Assert.Equal($$"""{"imported":2,"existing":1,"expired":1,"madePrivate":["{{id}}"]}""", counts);
         Assert.Equal(exported.Select(Describe), imported.Select(Describe));
-        Assert.Equal((string?)imported[0]!["id"], (string?)imported[1]!["replacedBy"]);
         Assert.All(imported, note => Assert.Equal("private", (string?)note!["audience"]));
 
         string[] retry = ["notes", "import", file, "--keep-audience", "--data", target.DataDirectory];
         Assert.Matches($"private on this peer: {id}\\s+.*notes delete ID", (await Cli.RunAsync(null, retry)).Errors);
         await target.CallAsync("memory.forget", new { id });
         Assert.Equal("", (await Cli.RunAsync(null, retry)).Errors);
+        Assert.Equal("k", (string?)(await target.CallAsync("memory.list"))[0]!["key"]);
         Assert.Equal(["public", "private"], (await target.CallAsync("memory.list")).AsArray().Select(note => (string?)note!["audience"]));
 
         Task<CliResult> ImportAsync() => Cli.RunAsync(null, "notes", "import", file, "--json", "--data", target.DataDirectory);

@@ -95,5 +95,5 @@ public class NoteSimilarityTests : RealTimeTest
     }
 
     private static MemoryNote Note(string id, string content, double score) =>
-        new(id, content, score, "author", new(id), DateTimeOffset.UnixEpoch, [], Audience.Private, null, null);
+        new(id, content, score, "author", new(id), DateTimeOffset.UnixEpoch, [], Audience.Private, null);
 }

@@ -1,11 +1,15 @@
 using FsCheck.Xunit;
+using Google.Protobuf;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -37,46 +41,25 @@ public class NoteViewTests
     }
 
     [Fact]
-    public void Storing_the_same_text_twice_creates_two_notes()
+    public void Replacement_record_of_an_earlier_release_deletes_the_old_note()
     {
         var (notes, writer) = MemoryPeer.Notes();
-        var first = Store(notes, writer, "Buy milk.");
-        var second = Store(notes, writer, "Buy milk.");
-        Assert.NotEqual(first, second);
-        Assert.Equal(2, notes.Mine.Count());
-    }
+        var old = writer.Decide(new MemoryCommands.Store("", "The shop opens at nine.", Audience.Public), MemoryPeer.Now).Note!;
+        var mark = new MemoryReplace
+        {
+            Scope = old.Item.Scope,
+            Id = ByteString.CopyFrom(Convert.FromHexString(old.Id)),
+            Published = true,
+        };
+        var envelope = SignedEnvelope.Seal(GoldenKeys.CreateIdentity(1).Keys, EnvelopeTypes.MemoryReplace, mark.ToByteArray(), old.Envelope.Time);
+        MemoryRecord[] records = [old, MemoryRecord.Read(envelope, out _)!];
+        notes.Add(records);
+        Assert.Empty(notes.All);
 
-    [Fact]
-    public void Replaced_note_is_retained_and_references_its_replacement()
-    {
-        var (notes, writer) = MemoryPeer.Notes();
-        var old = Store(notes, writer, "The shop opens at nine.");
-        var by = Store(notes, writer, "The shop opens at ten.", old);
-        Assert.Equal(by, notes.GetReplacementId(notes.Find(NoteId.GetEnvelopeId(old))!));
-        Assert.Equal(2, notes.Mine.Count());
-        Assert.Equal(ErrorCodes.NotFound, writer.Decide(new MemoryCommands.Store("", "x", Replaces: new string('0', 67)), MemoryPeer.Now).Refusal!.Code);
-    }
-
-    [Fact]
-    public void Replica_uses_the_newest_replacement_and_retains_nothing_of_removed_records()
-    {
-        var (notes, writer) = MemoryPeer.Notes();
-        var store = new MemoryCommands.Store("", "The shop opens at nine.", Audience.Public);
-        var old = (ItemRecord)writer.Decide(store, MemoryPeer.Now).Records[0];
-        notes.Add([old]);
-        var first = (ReplacementRecord)writer.Decide(store with { Replaces = old.NoteId }, MemoryPeer.Now).Records[1];
-        var second = (ReplacementRecord)writer.Decide(store with { Replaces = old.NoteId }, MemoryPeer.Now).Records[1];
-        var forget = writer.Decide(new MemoryCommands.Forget(old.NoteId)).Records[0];
-        var note = NoteInfo.From(old, null);
         var set = MemoryPeer.Set();
-        set.Load([second, first, forget]);
-        Assert.Equal(second.ReplacementId, set.GetReplacementId(note));
+        set.Load(records);
         Assert.True(set.HasForgotten(old));
-
-        set.Remove(first.Id);
-        set.Remove(second.Id);
-        set.Remove(forget.Id);
-        Assert.Null(set.GetReplacementId(note));
+        set.Remove(envelope.Id);
         Assert.False(set.HasForgotten(old));
     }
 
@@ -86,13 +69,13 @@ public class NoteViewTests
         var (notes, writer) = MemoryPeer.Notes();
         var note = writer.Decide(new MemoryCommands.Store("s", "A red balloon."), MemoryPeer.Now).Records;
         notes.Add(note);
-        var forget = writer.Decide(new MemoryCommands.Forget(Id: ((ItemRecord)note[0]).NoteId));
+        var forget = writer.Decide(new MemoryCommands.Forget(Id: ((ItemRecord)note[0]).NoteId), MemoryPeer.Now);
         notes.Add(forget.Records);
         notes.Add(note);
         Assert.Equal(note[0].Id, Assert.Single(notes.GetObsolete(MemoryPeer.Now)).Id);
         Assert.Empty(notes.Search(SearchTokenizer.GetQueryTerms("balloons"), NoteFilter.All, MemoryPeer.Now, 10, false).Private.Candidates);
-        Assert.Equal(ErrorCodes.InvalidParams, writer.Decide(new MemoryCommands.Forget()).Refusal!.Code);
-        Assert.Equal(ErrorCodes.InvalidParams, writer.Decide(new MemoryCommands.Forget("x", All: true)).Refusal!.Code);
+        Assert.Equal(ErrorCodes.InvalidParams, writer.Decide(new MemoryCommands.Forget(), MemoryPeer.Now).Refusal!.Code);
+        Assert.Equal(ErrorCodes.InvalidParams, writer.Decide(new MemoryCommands.Forget("x", All: true), MemoryPeer.Now).Refusal!.Code);
     }
 
     [Fact]
@@ -100,7 +83,7 @@ public class NoteViewTests
     {
         var ((notes, writer), (again, restarted), replica) = (MemoryPeer.Notes(), MemoryPeer.Notes(), MemoryPeer.Set());
         notes.Add(writer.Decide(new MemoryCommands.Store("s", "The first.", Audience.Public), MemoryPeer.Now).Records);
-        var forget = writer.Decide(new MemoryCommands.Forget(All: true)).Records;
+        var forget = writer.Decide(new MemoryCommands.Forget(All: true), MemoryPeer.Now).Records;
         again.Add(forget);
 
         // This must hold even if the clock moved backward in the meantime.
@@ -121,8 +104,8 @@ public class NoteViewTests
         {
             var decision = random.Next(4) switch
             {
-                0 when ids.Count > 0 => writer.Decide(new MemoryCommands.Forget(Id: ids[random.Next(ids.Count)])),
-                1 when random.Next(4) == 0 => writer.Decide(new MemoryCommands.Forget(SessionId: $"s{random.Next(2)}")),
+                0 when ids.Count > 0 => writer.Decide(new MemoryCommands.Forget(Id: ids[random.Next(ids.Count)]), MemoryPeer.Now),
+                1 when random.Next(4) == 0 => writer.Decide(new MemoryCommands.Forget(SessionId: $"s{random.Next(2)}"), MemoryPeer.Now),
                 _ => writer.Decide(new MemoryCommands.Store($"s{random.Next(2)}", $"Note {i}", Audience.Public), MemoryPeer.Now),
             };
             notes.Add(decision.Records);
@@ -145,11 +128,4 @@ public class NoteViewTests
 
     private static IEnumerable<string> Found(MemoryIndex index) =>
         index.Search(SearchTokenizer.GetQueryTerms("Which note has a 7?"), _ => true, 100).Rank(100).Select(found => found.Candidate.Id);
-
-    private static string Store(NoteView notes, NoteWriter writer, string content, string? replaces = null)
-    {
-        var records = writer.Decide(new MemoryCommands.Store("", content, Replaces: replaces), MemoryPeer.Now).Records;
-        notes.Add(records);
-        return ((ItemRecord)records[0]).NoteId;
-    }
 }

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
+using System.Numerics.Tensors;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts.Circles;
@@ -11,6 +11,8 @@ namespace Hyperspace.Tests.Search;
 
 public sealed class VectorStoreTests : IAsyncLifetime
 {
+    private static readonly float[] Secret = [6, 5, -4, 3, 3, -2, 1, 0];
+
     private readonly string _directory = Directory.CreateTempSubdirectory("hyperspace-test-").FullName;
     private readonly FakeTimeProvider _time = new();
     private readonly ConcurrentQueue<string> _embedded = [];
@@ -22,7 +24,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
         {
             _embedded.Enqueue(text);
             (text == "slow" ? _release.Task : Task.CompletedTask).Wait();
-            return text == "secret" ? [3, 4] : [1, 0];
+            return text == "secret" ? Secret : [1, 0, 0, 0, 0, 0, 0, 0];
         });
 
     public async Task DisposeAsync()
@@ -43,7 +45,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
             using var store = Open();
             store.Put(VectorKind.Lesson, "a", ["secret"], Audience.Private);
             await store.PrepareAsync("query", ProjectScope.Unrestricted, VectorKind.Lesson);
-            Assert.Equal(0.6, store.Compare(VectorKind.Lesson, "query")["a"], 3);
+            Assert.Equal(0.6, store.Compare(VectorKind.Lesson, "query")["a"], 2);
         }
 
         Assert.Single(_embedded, "secret");
@@ -64,6 +66,16 @@ public sealed class VectorStoreTests : IAsyncLifetime
         }
 
         Assert.False(IsSecretOnDisk());
+    }
+
+    [Fact]
+    public void Quantized_cosine_is_close_to_the_exact_one()
+    {
+        var random = new Random(1);
+        float[] a = [.. Enumerable.Range(0, 389).Select(_ => random.NextSingle() - 0.5f)];
+        var b = Array.ConvertAll(a, value => value + random.NextSingle() - 0.5f);
+        var item = QuantizedVectors.From([Array.ConvertAll(b, value => -value), b]);
+        Assert.Equal(TensorPrimitives.CosineSimilarity(a, b), item.GetBestCosine(QuantizedVectors.From([a])), tolerance: 0.002);
     }
 
     [Fact]
@@ -157,7 +169,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
     }
 
     private bool IsSecretOnDisk() =>
-        Directory.GetFiles(_directory).Any(file => File.ReadAllBytes(file).AsSpan().IndexOf(MemoryMarshal.AsBytes<float>([0.6f, 0.8f])) >= 0);
+        Directory.GetFiles(_directory).Any(file => File.ReadAllBytes(file).AsSpan().IndexOf(QuantizedVectors.From([Secret]).ToBytes()) >= 0);
 
     private VectorStore Open() =>
         new(new TextEmbedder(new ModelEndpoint(ModelWire.Ollama, _model.Url, "stub", null), _time), _directory, _time, NullLogger.Instance);

@@ -19,7 +19,7 @@ internal static class MemoryPeer
     {
         var keys = (author ?? GoldenKeys.CreateIdentity(1)).Keys;
         var view = new NoteView(keys.PeerId.ToString(), Key(key), new FakePeerDirectory(keys.PeerId.ToString()));
-        return (view, new NoteWriter(keys, new HybridClock(new FakeTimeProvider(Now)), Key(key), view));
+        return (view, new NoteWriter(keys, new HybridClock(new FakeTimeProvider(Now)), Key(key), view, _ => null));
     }
 
     public static void Add(this NoteView view, IEnumerable<MemoryRecord> records) =>

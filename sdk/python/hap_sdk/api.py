@@ -1157,7 +1157,7 @@ class Hit(Record):
     type: str
     """The capability type: "tool", "skill" or "agent"."""
     score: float
-    """The relevance to the query, from 0 to 1."""
+    """The relevance to the query, from 0 to 1, on the same scale for every query."""
     why: str
     """An explanation of why the capability matched."""
     description: str
@@ -1253,8 +1253,8 @@ class KeptMemory(Record):
     """The peers that can read the note: "private", "public" or a circle's name."""
     tags: List[str]
     """The tags of the note."""
-    replaced_by: Optional[str]
-    """The ID of the note that supersedes this note, if any."""
+    key: Optional[str]
+    """The note's key, or null if it has none."""
     expires_at: Optional[str]
     """The time at which the note is deleted automatically, or null if it does not expire."""
     author_name: Optional[str]
@@ -1510,6 +1510,10 @@ class MemoryState(Record):
     """The number of vnodes (partitions) for which this peer stores records, out of 750."""
     holders: int
     """The number of storage peers in this peer's replica ring, at most 8."""
+    searchable: int
+    """The number of notes that you can search and list, including those of your circles."""
+    indexed: int
+    """The number of searchable notes that are indexed by meaning. The others are found by their words."""
 
 
 class ModelCatalog(Record):
@@ -2012,8 +2016,8 @@ class RecalledMemory(Record):
     """The peers that can read the note: "private", "public" or a circle's name."""
     trusted: bool
     """False if the author is a stranger."""
-    replaced_by: Optional[str]
-    """The ID of the note that supersedes this note, if any."""
+    key: Optional[str]
+    """The note's key, or null if it has none."""
     author_name: Optional[str]
     """The author's display name, or null if the author is not a circle member."""
     origin: Optional[str]

@@ -383,19 +383,19 @@ export interface Api {
   memory: {
     /** Exports your notes, newest first. The export can also include the encryption key for your private notes. */
     export(params?: MemoryExportParams, options?: CallOptions): Promise<ExportedMemories>
-    /** Permanently deletes your notes from all peers. Pass exactly one of the parameters "id", "sessionId" and "all". */
+    /** Permanently deletes notes from all peers: yours, or a member's that have a key. Pass exactly one of "id", "key", "sessionId" and "all". */
     forget(params?: MemoryForgetParams, options?: CallOptions): Promise<ForgottenMemories>
     /** Returns one of your notes, a note of your circles or a public note, by ID. */
     get(params: MemoryGetParams, options?: CallOptions): Promise<KeptMemory>
-    /** Lists your notes, newest first. */
+    /** Lists your notes and those of your circles, newest first. */
     list(params?: MemoryListParams, options?: CallOptions): Promise<KeptMemory[]>
-    /** Searches notes by content and returns the best matches first. A replaced note is listed after the note that replaces it. */
+    /** Searches notes by content and returns the best matches first. */
     recall(params: MemoryRecallParams, options?: CallOptions): Promise<RecalledMemory[]>
     /** Restores your notes from the copies that other peers store, after this peer has lost its data. This peer must still use its original identity. Restoring private notes also requires their encryption key. */
     restore(params?: MemoryRestoreParams, options?: CallOptions): Promise<RestoredMemories>
     /** Returns statistics about the notes and replicas that this peer stores. */
     status(params?: Record<string, never>, options?: CallOptions): Promise<MemoryState>
-    /** Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available ones. Storing the same content again, for the same audience, session and project, returns the existing note. If the tags or the expiry differ, a note with a new ID takes its place. */
+    /** Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available ones. A note overwrites the one with its key, and gets a new ID unless nothing changes. Without a key, the content, audience, session and project identify it. */
     store(params: MemoryStoreParams, options?: CallOptions): Promise<StoredMemory>
   }
   micropayments: {
@@ -473,7 +473,7 @@ export interface Api {
     get(params: RecursiveGetParams, options?: CallOptions): Promise<TaskResult>
     /** Lists this peer's tasks, newest first. */
     list(params?: RecursiveListParams, options?: CallOptions): Promise<ListedTask[]>
-    /** Creates a plan that divides a task among the known workers. A language model writes the plan. Select that model with the --planner option of hyperspace start. Nothing is executed or paid. Review the plan, then pass it to recursive.run. */
+    /** Creates a plan that divides a task among the trusted tools and workers that match it. The model of the --planner setting writes the plan. Fails with NOT_FOUND, and names what is missing, if they cannot do the task. Nothing is executed or paid. Review the plan, then pass it to recursive.run. */
     plan(params: RecursivePlanParams, options?: CallOptions): Promise<TaskPlan>
     /** Reports progress on a task assigned to you. */
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
@@ -1312,6 +1312,10 @@ export interface MemoryForgetParams {
   sessionId?: string | null | undefined
   /** Whether to delete all of your notes. Default: false. */
   all?: boolean | null | undefined
+  /** The key of the note to delete. */
+  key?: string | null | undefined
+  /** Deletes only notes with this audience: "private", "public" or a circle's name. */
+  audience?: string | null | undefined
 }
 
 /** The parameters of memory.get. */
@@ -1328,6 +1332,8 @@ export interface MemoryListParams {
   before?: string | null | undefined
   /** The maximum number of notes to return. Default: 100. */
   limit?: number | null | undefined
+  /** Whether to list only your own notes. Default: false. */
+  mine?: boolean | null | undefined
 }
 
 /** The parameters of memory.recall. */
@@ -1366,7 +1372,7 @@ export interface MemoryStoreParams {
   tags?: string[] | null | undefined
   /** The time at which the note is deleted automatically. If omitted, the note does not expire. */
   expiresAt?: string | null | undefined
-  /** The ID of one of your older notes that this note supersedes. A prefix of at least 8 characters is enough. The older note is retained, and its replacedBy field refers to the new note. */
+  /** The ID of a note to overwrite, or its first 8 or more characters. The note must be yours or have a key. Its key, tags and session are the defaults. */
   replaces?: string | null | undefined
   /** The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared". */
   audience?: string | null | undefined
@@ -1378,6 +1384,8 @@ export interface MemoryStoreParams {
   at?: string | null | undefined
   /** The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token. */
   owner?: string | null | undefined
+  /** A name such as "handbook.md#3", unique in the note's audience and tenant. Any writer of a circle can overwrite or delete the circle's keys. An update keeps the tags and session if you omit them. It fails with CONFLICT if the key is shared and you pass neither "shared" nor "audience". */
+  key?: string | null | undefined
 }
 
 /** The parameters of micropayments.channel.close. */
@@ -1596,7 +1604,7 @@ export interface RecursiveListParams {
 export interface RecursivePlanParams {
   /** The task, as a string or structured data. */
   task: unknown
-  /** The peers that may receive the task if the planner is a mesh model: "private", a circle's name, or "public" for any permitted seller. Defaults to the default circle, or to "private" if there is none. */
+  /** The peers whose tools, workers and mesh model may be used: "private", a circle's name, or "public" for any permitted model seller. Defaults to the default circle, or to "private" if there is none. */
   audience?: string | null | undefined
   /** The absolute path of the caller's working directory, which selects the default circle. */
   folder?: string | null | undefined
@@ -1638,7 +1646,7 @@ export interface RecursiveResumeParams {
 export interface RecursiveRunParams {
   /** The task, as a string or structured data. */
   task: unknown
-  /** The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used. */
+  /** The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used. A paid agent must match the task. */
   taskType?: string | null | undefined
   /** The plan that divides the task into steps. */
   plan?: TaskPlan | null | undefined
@@ -3220,7 +3228,7 @@ export interface Hit {
   name: string
   /** The capability type: "tool", "skill" or "agent". */
   type: string
-  /** The relevance to the query, from 0 to 1. */
+  /** The relevance to the query, from 0 to 1, on the same scale for every query. */
   score: number
   /** An explanation of why the capability matched. */
   why: string
@@ -3312,8 +3320,8 @@ export interface KeptMemory {
   audience: string
   /** The tags of the note. */
   tags: string[]
-  /** The ID of the note that supersedes this note, if any. */
-  replacedBy?: string | null
+  /** The note's key, or null if it has none. */
+  key?: string | null
   /** The time at which the note is deleted automatically, or null if it does not expire. */
   expiresAt?: string | null
   /** The author's display name, or null if the author is not a circle member. */
@@ -3552,6 +3560,10 @@ export interface MemoryState {
   vnodes: number
   /** The number of storage peers in this peer's replica ring, at most 8. */
   holders: number
+  /** The number of notes that you can search and list, including those of your circles. */
+  searchable: number
+  /** The number of searchable notes that are indexed by meaning. The others are found by their words. */
+  indexed: number
 }
 
 /** The models that a peer sells and can use. */
@@ -4018,8 +4030,8 @@ export interface RecalledMemory {
   audience: string
   /** False if the author is a stranger. */
   trusted: boolean
-  /** The ID of the note that supersedes this note, if any. */
-  replacedBy?: string | null
+  /** The note's key, or null if it has none. */
+  key?: string | null
   /** The author's display name, or null if the author is not a circle member. */
   authorName?: string | null
   /** "person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger". */

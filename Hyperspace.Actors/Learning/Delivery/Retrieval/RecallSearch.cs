@@ -70,7 +70,7 @@ public sealed class RecallSearch
         lock (_gate)
         {
             ApplyChanges();
-            var hits = FindEntries(request).Concat(PreferNewer([.. ScoreNotes(request, notes)], request.Query));
+            var hits = FindEntries(request).Concat(ScoreNotes(request, notes));
             return LimitByKind(RecallRanking.Rank(hits, options, _time.GetUtcNow()), options);
         }
     }
@@ -177,37 +177,19 @@ public sealed class RecallSearch
         return [.. hits.OrderByDescending(hit => hit.Score).DistinctBy(hit => hit.Id)];
     }
 
-    // With equal scores, the ranking puts the newer note first.
-    private IEnumerable<RecallHit> PreferNewer(List<RecallHit> hits, SearchQuery query)
-    {
-        var ranked = hits.OrderByDescending(hit => hit.Score).Select(hit => hit.Note! with { Score = hit.Score }).ToList();
-        var ordered = NoteVersions.PutNewerFirst(ranked, query.Terms, _vectors);
-        return from note in ordered join hit in hits on note.Id equals hit.Id select hit with { Score = note.Score };
-    }
-
-    /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the better of the two matches.</summary>
     private IEnumerable<RecallHit> ScoreNotes(Request request, IReadOnlyList<MemoryNote> notes)
     {
-        var cosines = notes.Count > 0 ? _vectors?.Compare(VectorKind.Note, request.Summary) : null;
-        var inherited = new Dictionary<string, TextMatch>();
+        var cosines = notes.Count > 0 ? _vectors?.Compare(VectorKind.Note, request.Summary, notes.Select(note => note.Id)) : null;
         var passages = Passages.FindBest(request.Query, notes.Select(note => note.Content));
-        foreach (var (note, (passage, words)) in notes.Zip(passages).Reverse())
+        foreach (var (note, (passage, words)) in notes.Zip(passages))
         {
-            var match = GetBetter(words.With(cosines, note.Id), note.Id);
-            if (note.ReplacedBy is { } id)
-            {
-                inherited[id] = GetBetter(match, id);
-                continue;
-            }
-
+            var match = words.With(cosines, note.Id);
             var significance = RecallGate.GetSignificance(RecallMode.Recall, request.Query, match, 0, notes.Count);
             if (note.IsTrusted && significance >= 1)
             {
                 yield return new RecallHit(null, note, passage) { Score = match.Score, Significance = significance };
             }
         }
-
-        TextMatch GetBetter(TextMatch match, string id) => inherited.TryGetValue(id, out var old) && old.Score > match.Score ? old : match;
     }
 
     private bool IsVisible(CatalogEntry entry, RecallOptions options) =>

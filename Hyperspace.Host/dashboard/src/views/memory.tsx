@@ -10,7 +10,7 @@ interface Note {
   at: string
   audience: string
   trusted?: boolean
-  replacedBy?: string | null
+  key?: string | null
 }
 
 export function Memory() {
@@ -26,7 +26,7 @@ export function Memory() {
     setQuery(input.trim())
   }
   return (
-    <Card title={query ? `Results for “${query}”` : 'Your recent notes'}>
+    <Card title={query ? `Results for “${query}”` : 'Recent notes'}>
       <form class="search" role="search" onSubmit={submit}>
         <input type="search" aria-label="Search notes" placeholder="Search notes" value={input} onInput={e => setInput(e.currentTarget.value)} />
         <select aria-label="Search scope" value={scope} onChange={e => setScope(e.currentTarget.value as typeof scope)}>
@@ -50,7 +50,7 @@ export function Memory() {
                     <small>
                       <Audience of={note.audience} />
                       {note.trusted === false && <span class="status warn">stranger</span>}
-                      {note.replacedBy && <span class="status">replaced</span>}
+                      {note.key && <code>{note.key}</code>}
                       <Peer id={note.author} />
                       <When at={note.at} />
                     </small>

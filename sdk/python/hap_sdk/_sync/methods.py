@@ -1198,14 +1198,19 @@ class MemoryMethods(Methods):
         id: Optional[str] = None,
         session_id: Optional[str] = None,
         all: Optional[bool] = None,
+        key: Optional[str] = None,
+        audience: Optional[str] = None,
     ) -> api.ForgottenMemories:
-        """Permanently deletes your notes from all peers. Pass exactly one of the parameters "id", "session_id" and "all".
+        """Permanently deletes notes from all peers: yours, or a member's that have a key. Pass exactly one of "id", "key", "session_id"
+        and "all".
 
         id: The ID of the note to delete, or its first 8 or more characters.
         session_id: The ID of the session whose notes to delete.
         all: Whether to delete all of your notes. Default: False.
+        key: The key of the note to delete.
+        audience: Deletes only notes with this audience: "private", "public" or a circle's name.
         """
-        params = {"id": id, "sessionId": session_id, "all": all}
+        params = {"id": id, "sessionId": session_id, "all": all, "key": key, "audience": audience}
         return self._caller.call("memory.forget", params, api.ForgottenMemories)
 
     def get(self, id: str) -> api.KeptMemory:
@@ -1222,14 +1227,16 @@ class MemoryMethods(Methods):
         session_id: Optional[str] = None,
         before: Optional[str] = None,
         limit: Optional[int] = None,
+        mine: Optional[bool] = None,
     ) -> List[api.KeptMemory]:
-        """Lists your notes, newest first.
+        """Lists your notes and those of your circles, newest first.
 
         session_id: Returns only notes from this session.
         before: The pagination cursor: the ID of the last note on the previous page.
         limit: The maximum number of notes to return. Default: 100.
+        mine: Whether to list only your own notes. Default: False.
         """
-        params = {"sessionId": session_id, "before": before, "limit": limit}
+        params = {"sessionId": session_id, "before": before, "limit": limit, "mine": mine}
         return self._caller.call("memory.list", params, api.KeptMemory)
 
     def recall(
@@ -1243,7 +1250,7 @@ class MemoryMethods(Methods):
         until: Optional[str] = None,
         limit: Optional[int] = None,
     ) -> List[api.RecalledMemory]:
-        """Searches notes by content and returns the best matches first. A replaced note is listed after the note that replaces it.
+        """Searches notes by content and returns the best matches first.
 
         query: The natural-language search query.
         scope: The notes to search. "circles" searches your notes and the notes of your circles. "mine" searches your notes, and
@@ -1285,11 +1292,12 @@ class MemoryMethods(Methods):
         folder: Optional[str] = None,
         at: Optional[str] = None,
         owner: Optional[str] = None,
+        key: Optional[str] = None,
     ) -> api.StoredMemory:
         """Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns
         after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available
-        ones. Storing the same content again, for the same audience, session and project, returns the existing note. If the tags or
-        the expiry differ, a note with a new ID takes its place.
+        ones. A note overwrites the one with its key, and gets a new ID unless nothing changes. Without a key, the content, audience,
+        session and project identify it.
 
         content: The content of the note. A value that is not a string is stored as JSON text.
         session_id: The ID of the session to associate with the note.
@@ -1297,8 +1305,8 @@ class MemoryMethods(Methods):
             notes that are not private. Default: False.
         tags: Tags to filter by in memory.recall.
         expires_at: The time at which the note is deleted automatically. If omitted, the note does not expire.
-        replaces: The ID of one of your older notes that this note supersedes. A prefix of at least 8 characters is enough. The older
-            note is retained, and its replaced_by field refers to the new note.
+        replaces: The ID of a note to overwrite, or its first 8 or more characters. The note must be yours or have a key. Its key, tags
+            and session are the defaults.
         audience: The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared".
         preview: Whether to return the data that would leave this peer, and the recipients, without storing anything. Default: False.
         folder: The absolute path of the agent's working directory, which selects the default circle and names the note's project. A
@@ -1306,6 +1314,9 @@ class MemoryMethods(Methods):
         at: The time at which the note was written. Set this when importing a note from memory.export. A note with the same time,
             session and content is not stored again.
         owner: The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token.
+        key: A name such as "handbook.md#3", unique in the note's audience and tenant. Any writer of a circle can overwrite or delete
+            the circle's keys. An update keeps the tags and session if you omit them. It fails with CONFLICT if the key is shared and
+            you pass neither "shared" nor "audience".
         """
         params = {
             "content": content,
@@ -1319,6 +1330,7 @@ class MemoryMethods(Methods):
             "folder": folder,
             "at": at,
             "owner": owner,
+            "key": key,
         }
         return self._caller.call("memory.store", params, api.StoredMemory)
 
@@ -1713,12 +1725,13 @@ class RecursiveMethods(ServeMixin, Methods):
         return self._caller.call("recursive.list", params, api.ListedTask)
 
     def plan(self, task: Any, *, audience: Optional[str] = None, folder: Optional[str] = None) -> api.TaskPlan:
-        """Creates a plan that divides a task among the known workers. A language model writes the plan. Select that model with the
-        --planner option of hyperspace start. Nothing is executed or paid. Review the plan, then pass it to recursive.run.
+        """Creates a plan that divides a task among the trusted tools and workers that match it. The model of the --planner setting
+        writes the plan. Fails with NOT_FOUND, and names what is missing, if they cannot do the task. Nothing is executed or paid.
+        Review the plan, then pass it to recursive.run.
 
         task: The task, as a string or structured data.
-        audience: The peers that may receive the task if the planner is a mesh model: "private", a circle's name, or "public" for any
-            permitted seller. Defaults to the default circle, or to "private" if there is none.
+        audience: The peers whose tools, workers and mesh model may be used: "private", a circle's name, or "public" for any permitted
+            model seller. Defaults to the default circle, or to "private" if there is none.
         folder: The absolute path of the caller's working directory, which selects the default circle.
         """
         params = {"task": task, "audience": audience, "folder": folder}
@@ -1794,7 +1807,7 @@ class RecursiveMethods(ServeMixin, Methods):
 
         task: The task, as a string or structured data.
         task_type: The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the
-            best-matching description is used.
+            best-matching description is used. A paid agent must match the task.
         plan: The plan that divides the task into steps.
         session_id: The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.
         budget: The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the
