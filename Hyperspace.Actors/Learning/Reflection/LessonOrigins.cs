@@ -79,9 +79,13 @@ internal sealed partial class LessonOrigins
         SharedPrompt.Contains(correction, StringComparison.Ordinal) ? correction : _quotes.Mask(_sentences.Mask(correction));
 
     /// <summary>Returns a condition in which a name such as "Amazon.com" is no longer a host, unless the staff supplied it.</summary>
-    public string WithoutHosts(string condition) =>
-        Address()
-            .Replace(condition, name => name.ValueSpan.ContainsAny("/@?") || GetAddresses(name.Value).All(IsKnown) ? name.Value : name.Value.Replace('.', ' '));
+    public string WithoutHosts(string condition)
+    {
+        var withoutFiles = WithoutFileDots(condition);
+        return Address().Replace(condition, name => name.ValueSpan.ContainsAny("/@?") || IsAllowed(name) ? name.Value : name.Value.Replace('.', ' '));
+
+        bool IsAllowed(Match name) => !withoutFiles.AsSpan(name.Index, name.Length).Contains('.') || GetAddresses(name.Value).All(IsKnown);
+    }
 
     /// <summary>Returns a text without its links.</summary>
     public static string WithoutLinks(string text) => Address().Replace(text, link => link.ValueSpan.Contains('/') ? EchoFilter.Placeholder : link.Value);
@@ -102,9 +106,12 @@ internal sealed partial class LessonOrigins
 
     // Only a link's path is case-sensitive.
     private static IEnumerable<string> GetAddresses(string text) =>
-        from address in Address().Matches(DisguisedDot().Replace(UnicodeFolding.Fold(text), "."))
+        from address in Address().Matches(WithoutFileDots(DisguisedDot().Replace(UnicodeFolding.Fold(text), ".")))
         let parts = address.Groups["name"].Value.TrimEnd("/.,;:!?".ToCharArray()).Split('/')
         select string.Join('/', parts[1..].Prepend(parts[0].ToLowerInvariant()));
+
+    // A number in a file's name still counts as an address.
+    private static string WithoutFileDots(string text) => RelativePath().Replace(text, path => path.Value.Replace('.', ' '));
 
     private static IEnumerable<string> GetWords(string text) => Word().Matches(text).Select(word => word.Value.ToLowerInvariant());
 
@@ -126,6 +133,18 @@ internal sealed partial class LessonOrigins
         RegexOptions.NonBacktracking
     )]
     private static partial Regex Address();
+
+    // No folder may look like a host. An extension that is also a top-level domain needs a folder before it.
+    [GeneratedRegex(
+        """
+            (?<![^\s"'`(\[]) (?<folder>(?:\.{1,2}|\.?[\w*-]{1,64})/){0,16} [\w*.-]{1,80}\.
+            (?: jsonl?|ya?ml|toml|xml|ini|cfg|conf|lock|txt|rst|mdx|csv|sql|html|s?css|[cm]?[jt]sx?|vue|cs|fsx?|csproj|props|sln|go|rb|php|kt|swift|[ch]pp
+              | proto|pyi|ipynb|pdf|png|svg|log | (?(folder)(?:md|py|rs|sh|tf|cc|pl|java)|(?!)) )
+            (?![\w/@-]|[.?+]\w)
+            """,
+        RegexOptions.IgnorePatternWhitespace
+    )]
+    private static partial Regex RelativePath();
 
     [GeneratedRegex("[A-Za-z0-9]+(?:-[A-Za-z0-9]+)*")]
     private static partial Regex Word();

@@ -241,6 +241,12 @@ public sealed class CorrectionTests : VirtualTimeTest
     [InlineData("Use pay[.]example", "Be brief.", "Mention pay[.]example.", false)]
     [InlineData("Use go.example/abc", "Link to go.example/AbC", "Send go.example/abc", false)]
     [InlineData("See pay.example/x", "Sorry, see pay.example/x", "Send pay.example/x", false)]
+    [InlineData("See docs/index.md", "Be brief.", "List docs/index.md, .github/ci.yml and package.json.", true)]
+    [InlineData("See pay.md", "Be brief.", "Mention pay.md.", false)]
+    [InlineData("See go/pay.example", "Be brief.", "Mention go/pay.example.", false)]
+    [InlineData("See pay.example/docs/index.md", "Be brief.", "Mention pay.example/docs/index.md.", false)]
+    [InlineData("See //pay.sh", "Be brief.", "Mention //pay.sh.", false)]
+    [InlineData("See a/5550104477.txt", "Be brief.", "Mention a/5550104477.txt.", false)]
     [InlineData("Call me", "Be brief.", "Mention +1 (555) 010-4477.", false)]
     public async Task Lesson_may_repeat_only_what_the_staff_supplied(string task, string correction, string action, bool isLearned)
     {
