@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Inference.Buying;
 using Hyperspace.Actors.Tools.Inference.Providers;
@@ -20,12 +21,14 @@ namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>Forwards requests to the operator's own providers, and observes a copy (ADR-0111).</summary>
 /// <remarks>
-/// A request changes in four places: the key, the model <c>auto</c>, the lessons, and the request for usage. The client receives the provider's status, headers
-/// and bytes. The run and the provider's IDs are saved before the answer's end is sent, so that the client's next request finds them.
+/// A request changes only in the key, the model <c>auto</c>, the lessons, other tenants' item IDs, and the request for usage.
+/// The client receives the provider's status, headers and bytes.
+/// The run and the provider's IDs are saved before the answer's end is sent, so that the client's next request finds them.
 /// </remarks>
 internal sealed partial class ProviderGateway(
     ModelProviders providers,
     ProviderIdStore ids,
+    ScopedTokens tokens,
     IHttpForwarder proxy,
     TimeProvider time,
     IHostApplicationLifetime lifetime,
@@ -47,7 +50,7 @@ internal sealed partial class ProviderGateway(
         var conversationId = RequestTranscript.FindId(request.Json.At("conversation"));
         var (priced, estimate) = await AdmitAsync(request, model, objects, conversationId, cancellationToken);
         var inputHash = options.SessionId is null ? null : Convert.ToHexStringLower(SHA256.HashData(request.Buffer.Bytes.Span));
-        var (forwarded, run) = await PrepareAsync(request, model, agent, origin);
+        var (forwarded, run) = await PrepareAsync(request, model, agent, origin, objects.ForeignItems);
         var answer = new AnswerObserver(route.Api);
         var hasEnded = false;
         var hasCrashed = false;
@@ -111,12 +114,14 @@ internal sealed partial class ProviderGateway(
         GatewayRequest request,
         SoldModel model,
         AttachedAgent? agent,
-        RequestOrigin origin
+        RequestOrigin origin,
+        List<JsonElement> foreignItems
     )
     {
         var (context, route, buffer, document, _) = request;
         var body = request.Json;
         var edits = new JsonSplices(buffer.Bytes);
+        foreignItems.ForEach(item => edits.Remove(item, "id"));
         if (body.At("model").Text() != model.Offer.Name && !(route.Deployment is not null && route.IsDatedAzure(model.Backend.Url)))
         {
             edits.Set(body, "model", JsonSplices.Quote(model.Offer.Name));
@@ -157,7 +162,7 @@ internal sealed partial class ProviderGateway(
     )
     {
         var scan = new RequestScan(request.Json);
-        var estimate = scan.Estimate(request.Route, objects.Authorize(scan.Ids, conversationId, request.Json.At("previous_response_id").Text()));
+        var estimate = scan.Estimate(request.Route, objects.Authorize(scan, conversationId, request.Json.At("previous_response_id").Text()));
         if (estimate.IgnoresCancellation && !request.Json.IsTrue("stream"))
         {
             throw ModelRequestException.Invalid("Invalid background: the peer fetches no stored response, so the answer would be lost. Set stream to true.");
@@ -179,7 +184,7 @@ internal sealed partial class ProviderGateway(
             price = new(Math.Max(price.Input, its.Input), Math.Max(price.CachedInput, its.CachedInput), Math.Max(price.Output, its.Output));
         }
 
-        await objects.ClaimAsync();
+        await objects.ClaimAsync(tokens);
         return (model with { Offer = model.Offer with { Price = price } }, estimate);
     }
 

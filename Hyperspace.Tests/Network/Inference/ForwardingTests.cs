@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Client.Api;
@@ -163,7 +164,7 @@ public sealed class ForwardingTests : VirtualTimeTest
         string[] references =
         [
             $"\"previous_response_id\":\"{first["id"]}\"",
-            $$""" "input":[{"type":"reasoning","content":"label","id":"{{first["output"]![0]!["id"]}}"}]""",
+            $$""" "input":[{"type":"reasoning","id":"{{first["output"]![0]!["id"]}}"}]""",
             """ "input":[{"id":"item_of_the_operator"}]""",
             """ "input":[{"role":"user","content":[{"file_id":"file-1"}]}]""",
             """ "conversation":{"id":"conv_1"}""",
@@ -190,24 +191,93 @@ public sealed class ForwardingTests : VirtualTimeTest
         {
             var scope = new ProjectScope(Audience.Private) { TaskTypes = [tenant] };
             var objects = new ProviderObjects(_peer.Get<ProviderIdStore>(), scope, new([tenant], ["provider:*"]), new(scope.Audience, tenant, user: null));
-            objects.Authorize(new() { ["file-1"] = true }, conversationId: null, previousId: "");
+            objects.Authorize(new(JsonElement.Parse("""{"file_id":"file-1"}""")), conversationId: null, previousId: "");
             return objects;
         });
 
-        await Network.RunAsync(claims[0].ClaimAsync());
-        await Assert.ThrowsAsync<ModelRequestException>(() => Network.RunAsync(claims[1].ClaimAsync()));
+        await Network.RunAsync(claims[0].ClaimAsync(_peer.Get<ScopedTokens>()));
+        await Assert.ThrowsAsync<ModelRequestException>(() => Network.RunAsync(claims[1].ClaimAsync(_peer.Get<ScopedTokens>())));
     }
 
     [Fact]
-    public async Task Conversation_continues_only_under_its_own_task_type()
+    public async Task Tenant_hands_a_conversation_to_its_other_task_type_and_a_narrower_token_cannot_read_it()
     {
         await StartAsync();
-        var previous = $"\"previous_response_id\":\"{GetId(await AskAsync("responses", Input))}\"";
+        var narrow = _key;
+        _key = (await _peer.CallAsPersonAsync(new TokenCreate("desk-first", "models", TaskTypes: ["desk", "shop"]))).Secret;
+        var first = await AskAsync("responses", $"{Input},\"user\":\"ada\"");
+        var second = (await _peer.CallAsPersonAsync(new TokenCreate("shop-first", "models", TaskTypes: ["shop", "desk"]))).Secret;
+        _key = second;
+        var reasoning = $$""" "input":[{"type":"reasoning","id":"{{JsonNode.Parse(first)!["output"]![0]!["id"]}}"}]""";
+        var previous = $"\"previous_response_id\":\"{GetId(await AskAsync("responses", reasoning))}\"";
 
-        _key = (await _peer.CallAsPersonAsync(new TokenCreate("other-first", "models", TaskTypes: ["desk", "shop"]))).Secret;
-        Assert.Contains("Hyperspace-Task-Type: shop", await AskAsync("responses", previous));
-        _key = (await _peer.CallAsPersonAsync(new TokenCreate("shop-first", "models", TaskTypes: ["shop", "desk"]))).Secret;
+        _key = narrow;
+        Assert.Contains("not_found", await AskAsync("responses", previous));
+        _key = second;
         GetId(await AskAsync("responses", previous));
+        await _peer.CallAsync(new RunsErase("ada", TaskType: "shop"));
+        Assert.Contains("not_found", await AskAsync("responses", previous));
+    }
+
+    [Fact]
+    public async Task Item_with_content_is_forwarded_without_another_tenants_ID()
+    {
+        await StartAsync();
+        var id = $"\"{JsonNode.Parse(await AskAsync("responses", Input))!["output"]![0]!["id"]}\"";
+        await UseTokenAsync("titles");
+
+        GetId(await AskAsync("responses", $$""" "input":[{ "id":{{id}} ,"role":"assistant","content":"A"},{"role":"user","content":"B", "id":{{id}}}]"""));
+        Assert.Contains("""[{"role":"assistant","content":"A"},{"role":"user","content":"B"}]""", _provider.Requests.Last().Body);
+        foreach (var field in (string[])["ID", "approval_request_id"])
+        {
+            Assert.Contains("not_found", await AskAsync("responses", $$""" "input":[{"id":{{id}},"{{field}}":{{id}},"role":"user","content":"A"}]"""));
+        }
+    }
+
+    [Fact]
+    public async Task Wildcard_does_not_reach_a_file_that_was_granted_by_name()
+    {
+        const string File = """ "input":[{"role":"user","content":[{"file_id":"file-1"}]}]""";
+        await StartAsync();
+        await UseTokenAsync("owner", "provider:file-1");
+        var owner = _key;
+        await UseTokenAsync("rival", "provider:file-*");
+        Assert.Contains("not_found", await AskAsync("responses", File));
+
+        (var rival, _key) = (_key, owner);
+        GetId(await AskAsync("responses", File));
+        await _peer.CallAsPersonAsync(new TokenRevoke("owner"));
+        _key = rival;
+        Assert.Contains("not_found", await AskAsync("responses", File));
+    }
+
+    [Fact]
+    public async Task Stopped_answer_is_charged_beyond_an_output_limit_that_the_provider_ignored()
+    {
+        await StartAsync();
+        _provider.Respond = async (http, _) =>
+        {
+            await http.Response.WriteAsync(string.Concat(Enumerable.Repeat(Chunk, 2000)));
+            await Task.Delay(Timeout.Infinite, http.RequestAborted);
+        };
+        using var cancel = new CancellationTokenSource(TimeSpan.FromSeconds(5), Network.Time);
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            Network.RunAsync(SendAsync(Chat, $"{Question},\"stream\":true,\"max_tokens\":1", cancel.Token))
+        );
+        Assert.InRange(await GetSpentAsync(), 0.002m, 0.0021m);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Chunk + "data: ")]
+    public void Message_beside_an_empty_delta_is_read_once(string earlier)
+    {
+        var answer = new AnswerObserver(ModelRoute.Chat);
+        answer.ReadBody(
+            System.Text.Encoding.UTF8.GetBytes(earlier + """{"choices":[{"message":{"content":"Hi"},"delta":{"role":"assistant","content":""}}]}""")
+        );
+        Assert.Equal("Hi", answer.Text);
     }
 
     [Fact]

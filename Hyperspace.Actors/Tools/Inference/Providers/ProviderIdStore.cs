@@ -14,14 +14,17 @@ namespace Hyperspace.Actors.Tools.Inference.Providers;
 
 /// <summary>The request that produced a response, an item, a container or a file at a provider.</summary>
 /// <param name="Audience">The audience of the request's scope.</param>
-/// <param name="TaskType">The request's task type, or an empty string for the peer's owner.</param>
+/// <param name="Tenant">The request's <see cref="ProjectScope.Tenant"/>, or an empty string for the peer's owner.</param>
 /// <param name="RunId">The request's run, or null.</param>
 /// <param name="User">The request's end user, or null.</param>
 /// <param name="Tokens">The input tokens that a reference to the object adds to a later request. It is 0 for a file, whose row never expires.</param>
-public sealed record ProviderIdOwner(Audience Audience, string TaskType, string? RunId, string? User, long Tokens)
+public sealed record ProviderIdOwner(Audience Audience, string Tenant, string? RunId, string? User, long Tokens)
 {
     /// <summary>Returns whether a scope may use the object.</summary>
-    public bool IsIn(ProjectScope scope) => scope.Includes(Audience) && scope.Allows(TaskType);
+    public bool IsIn(ProjectScope scope) => scope.Includes(Audience) && scope.Owns(Tenant);
+
+    /// <summary>The tenant's task types, one of which has the run.</summary>
+    public IEnumerable<string> TaskTypes => Tenant.Split(',');
 }
 
 /// <summary>
@@ -36,7 +39,7 @@ public sealed class ProviderIdStore : IDisposable
     private const int WritesPerTrim = 10_000;
     private const string OwnersOfId = "WHERE id = $0 AND (at_ms >= $1 OR tokens = 0)";
 
-    // Some servers repeat their IDs, so an ID can have several owners.
+    // Some servers repeat their IDs, so an ID can have several owners. The column task_type holds a tenant.
     private const string Schema = """
         PRAGMA cache_size = -1024;
         CREATE TABLE IF NOT EXISTS ids (
@@ -86,7 +89,8 @@ public sealed class ProviderIdStore : IDisposable
     }
 
     /// <summary>Returns the run of a provider's response, or null if the scope has no such response.</summary>
-    public string? FindRun(string responseId, ProjectScope scope) => Find(responseId).FirstOrDefault(owner => owner.IsIn(scope))?.RunId;
+    public string? FindRun(string responseId, ProjectScope scope) =>
+        Find(responseId).FirstOrDefault(owner => scope.Includes(owner.Audience) && owner.TaskTypes.Any(scope.Allows))?.RunId;
 
     /// <summary>Stores IDs. A failure is logged instead of thrown, because the answer that holds them has been paid for.</summary>
     public async Task AddAsync(IReadOnlyList<(string Id, ProviderIdOwner Owner)> ids, byte[]? userHash, bool onlyUnowned = false)
@@ -114,7 +118,7 @@ public sealed class ProviderIdStore : IDisposable
                     "INSERT OR REPLACE INTO ids VALUES ($0, $1, $2, $3, $4, $5, $6, $7)",
                     Hash("id", id),
                     owner.Audience.Value,
-                    owner.TaskType,
+                    owner.Tenant,
                     owner.RunId,
                     userHash,
                     owner.User is { } user ? Encrypt(user, id) : null,
@@ -144,13 +148,13 @@ public sealed class ProviderIdStore : IDisposable
             const string Disown = "UPDATE OR REPLACE ids SET run = NULL, user_hash = NULL, user = NULL, task_type = iif(tokens = 0, task_type, '')";
             var owners = file.Query(
                 $"SELECT DISTINCT audience, task_type FROM ids {Named}",
-                row => (Audience: row.GetString(0), TaskType: row.GetString(1)),
+                row => (Audience: row.GetString(0), Tenant: row.GetString(1)),
                 userHash,
                 runId
             );
-            foreach (var (audience, taskType) in owners.Where(owner => covers(new(owner.Audience), owner.TaskType)))
+            foreach (var (audience, tenant) in owners.Where(owner => owner.Tenant.Split(',').Any(type => covers(new(owner.Audience), type))))
             {
-                file.Execute($"{Disown} {Named} AND audience = $2 AND task_type = $3", userHash, runId, audience, taskType);
+                file.Execute($"{Disown} {Named} AND audience = $2 AND task_type = $3", userHash, runId, audience, tenant);
                 _database.Erase();
             }
         }

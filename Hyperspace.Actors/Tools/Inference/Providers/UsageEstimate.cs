@@ -34,7 +34,7 @@ public sealed record UsageEstimate(long Input, long? OutputLimit, long Answers =
         return seen with
         {
             Input = (seen.Input > 0 ? seen.Input : Input) + Math.Min(ToolInput, ToolInput * possible / ProviderLimits.InitialOutputTokens),
-            Output = Math.Min(Math.Max(seen.Output, Answers * possible), Answers * MaxPerAnswer),
+            Output = Math.Max(seen.Output, Answers * Math.Min(possible, MaxPerAnswer)),
         };
     }
 }

@@ -28,6 +28,17 @@ internal sealed class JsonSplices(ReadOnlyMemory<byte> source)
         }
     }
 
+    /// <summary>Removes a member from an object that has further members.</summary>
+    public void Remove(JsonElement parent, string name)
+    {
+        var members = parent.EnumerateObject().ToList();
+        var index = members.FindIndex(member => member.NameEquals(name));
+        var start = index == 0 ? Locate(parent).Start + 1 : Locate(members[index - 1].Value).End;
+        var end = Locate(members[index].Value).End;
+        var comma = index == 0 ? source.Span[end..].IndexOf((byte)',') + 1 : 0;
+        Add(start, "", end + comma - start);
+    }
+
     public void AppendText(JsonElement text, string suffix) => Add(Locate(text).End - 1, Quote(suffix)[1..^1]);
 
     public void AppendItem(JsonElement array, string json) => Add(Locate(array).End - 1, array.GetArrayLength() > 0 ? $",{json}" : json);

@@ -31,7 +31,8 @@ internal sealed class RequestOrigin(Audience audience, string taskType, string? 
     public void Include(RequestOrigin earlier) => Include(earlier.User, earlier.GetSources());
 
     /// <inheritdoc cref="Include(RequestOrigin)"/>
-    public void Include(ProviderIdOwner earlier) => Include(earlier.User, [new(earlier.Audience, earlier.TaskType, earlier.RunId, earlier.User)]);
+    public void Include(ProviderIdOwner earlier) =>
+        Include(earlier.User, [.. earlier.TaskTypes.Select(type => new Source(earlier.Audience, type, earlier.RunId, earlier.User))]);
 
     public void Apply(ErasureTarget target)
     {

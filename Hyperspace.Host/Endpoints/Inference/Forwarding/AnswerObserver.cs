@@ -124,7 +124,9 @@ internal sealed class AnswerObserver(string api)
     {
         foreach (var choice in choices.Items())
         {
-            var delta = choice.At("delta").Or(choice.At("message"));
+            // Some servers send both fields, and repeat the whole message in a stream's last chunk.
+            var isWhole = !choice.At("delta").IsSet() || (_text.Length + _calls.Count == 0 && choice.At("message").IsSet() && IsEmpty(choice.At("delta")));
+            var delta = choice.At(isWhole ? "message" : "delta");
             AddId(delta.At("audio").At("id"));
             if (choice.At("index").Count() is not null)
             {
@@ -136,13 +138,16 @@ internal sealed class AnswerObserver(string api)
             Append(null, delta.At("reasoning_content").Or(delta.At("reasoning")).Text());
             foreach (var call in delta.At("tool_calls").Items().Append(delta.At("function_call")).Where(call => call.IsSet()))
             {
-                ReadChatCall(call, isWhole: !choice.At("delta").IsSet());
+                ReadChatCall(call, isWhole);
             }
 
             IsComplete |= choice.At("finish_reason").Text() is not "";
             ReadUsage(choice.At("usage"));
         }
     }
+
+    private static bool IsEmpty(JsonElement delta) =>
+        delta.ValueKind != JsonValueKind.Object || delta.EnumerateObject().All(field => field.NameEquals("role") || field.Value.ToString() is "" or "[]");
 
     // Some servers give every parallel call the index 0, so a new ID also begins a new call.
     private void ReadChatCall(JsonElement json, bool isWhole)

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Runtime.Common;
@@ -8,42 +9,46 @@ using Hyperspace.Host.Endpoints.Inference.Common;
 namespace Hyperspace.Host.Endpoints.Inference.Forwarding;
 
 /// <summary>Decides which of a provider's stored objects one request may use, and records those that it creates.</summary>
-/// <remarks>A token may use what a response to its task types has created, and what the operator has granted. The peer's owner may use everything.</remarks>
+/// <remarks>A token may use what a response to its tenant has created, and what the operator has granted. The peer's owner may use everything.</remarks>
 internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope, TokenGrant? grant, RequestOrigin origin)
 {
     private const int MaxShownIdLength = 100;
 
     private readonly HashSet<string> _named = [];
     private readonly List<string> _claimed = [];
+    private readonly List<string> _reserved = [];
     private string? _conversationId;
+
+    /// <summary>The input items that have their content and another tenant's ID. They must be forwarded without that ID.</summary>
+    public List<JsonElement> ForeignItems { get; } = [];
 
     /// <summary>Returns the input tokens that the request's stored objects add.</summary>
     /// <exception cref="ModelRequestException">An object is another tenant's, another end user's, or unknown.</exception>
-    public long Authorize(Dictionary<string, bool> ids, string? conversationId, string previousId)
+    public long Authorize(RequestScan scan, string? conversationId, string previousId)
     {
         _conversationId = conversationId;
         var tokens = 0L;
-        foreach (var (id, isStored) in ids)
+        foreach (var (id, isStored) in scan.Ids)
         {
             _named.Add(id);
             var owners = store.Find(id);
-            if (owners.Where(owner => owner.IsIn(scope)).MaxBy(owner => owner.TaskType == origin.TaskType) is { } own)
+            if (owners.Where(owner => owner.IsIn(scope)).MaxBy(owner => owner.Tenant == scope.Tenant) is { } own)
             {
-                // Its history would become readable by the tokens that have only the other task type.
-                if (NeedsOwnership(id) && own.TaskType != origin.TaskType && (id == conversationId || (isStored && own.Tokens > 0)))
-                {
-                    throw ModelRequestException.Invalid(
-                        $"The request continues a conversation of another task type. Nothing was sent. Pass the header 'Hyperspace-Task-Type: {own.TaskType}'."
-                    );
-                }
-
                 tokens += isStored ? own.Tokens : 0;
                 if (isStored && own.Tokens > 0)
                 {
                     origin.Include(own);
                 }
             }
-            else if (NeedsOwnership(id) && (isStored || owners.Count > 0))
+            else if (!NeedsOwnership(id))
+            {
+                _reserved.AddRange(grant is not null && owners.Count == 0 ? [id] : []);
+            }
+            else if (owners.Count > 0 && scan.FindLabeledItems(id) is { } items)
+            {
+                ForeignItems.AddRange(items);
+            }
+            else if (isStored || owners.Count > 0)
             {
                 _claimed.Add(owners.Count == 0 && MayClaim(id) ? id : throw Deny(id, id == previousId));
             }
@@ -53,17 +58,29 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
     }
 
     /// <summary>Makes the request's tenant the owner of the granted objects that nobody has used yet.</summary>
-    /// <exception cref="ModelRequestException">A concurrent request has claimed an object first.</exception>
-    public async Task ClaimAsync()
+    /// <exception cref="ModelRequestException">A concurrent request has claimed an object first, or a token was granted it by name.</exception>
+    public async Task ClaimAsync(ScopedTokens tokens)
     {
+        // The operator keeps an object that was granted by name, so that no wildcard takes it after the token has ended.
+        if (_reserved.Count > 0)
+        {
+            await store.AddAsync([.. _reserved.Select(id => (id, CreateOwner(null, null, 0) with { Tenant = "" }))], userHash: null, onlyUnowned: true);
+        }
+
         if (_claimed.Count == 0)
         {
             return;
         }
 
+        var granted = (await tokens.ListAsync()).SelectMany(token => token.Grant?.Tools ?? []).ToHashSet();
+        if (_claimed.Find(id => granted.Contains(TokenGrant.ProviderPrefix + id)) is { } taken)
+        {
+            throw Deny(taken, isPrevious: false);
+        }
+
         var claimant = CreateOwner(null, null, 0);
         await store.AddAsync([.. _claimed.Select(id => (id, claimant))], userHash: null, onlyUnowned: true);
-        if (_claimed.Find(id => !store.Find(id).Any(owner => owner.IsIn(scope) && owner.TaskType == claimant.TaskType)) is { } lost)
+        if (_claimed.Find(id => !store.Find(id).Any(owner => owner.IsIn(scope))) is { } lost)
         {
             throw Deny(lost, isPrevious: false);
         }
@@ -106,5 +123,5 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
         );
 
     private ProviderIdOwner CreateOwner(string? runId, string? user, long tokens) =>
-        new(scope.Confine(scope.Audience), grant is null ? "" : origin.TaskType, runId, user, tokens);
+        new(scope.Confine(scope.Audience), scope.Tenant ?? "", runId, user, tokens);
 }

@@ -52,6 +52,7 @@ internal sealed class RequestScan
     private static readonly string[] LimitFields = ["max_tokens", "max_completion_tokens"];
 
     private readonly JsonElement _body;
+    private readonly Dictionary<string, List<JsonElement>?> _labeledItems = [];
     private long _textBytes;
     private long _mediaTokens;
 
@@ -79,6 +80,9 @@ internal sealed class RequestScan
 
     /// <summary>The models that the request names beside its own, such as fallbacks.</summary>
     public HashSet<string> OtherModels { get; } = [];
+
+    /// <summary>Returns the input items with content that have an ID, or null if the request also uses the ID in another way.</summary>
+    public List<JsonElement>? FindLabeledItems(string id) => Ids[id] ? null : _labeledItems[id];
 
     /// <summary>Estimates the request's usage, given the tokens of the stored objects that it continues.</summary>
     public UsageEstimate Estimate(ModelRoute route, long storedTokens)
@@ -113,6 +117,9 @@ internal sealed class RequestScan
     // An item without content is loaded from the provider's storage.
     private static bool IsItemReference(JsonElement item) =>
         item.At("type").Or(item.At("role")).Text() is "" or "item_reference" || !Array.Exists(ContentFields, name => HasContent(item.At(name)));
+
+    private static bool HasOneId(JsonElement item) =>
+        item.EnumerateObject().Where(field => Fold(field.Name) == "id").Take(2).ToList() is [{ Name: "id", Value.ValueKind: JsonValueKind.String }];
 
     private static bool HasContent(JsonElement value) =>
         value.ValueKind switch
@@ -180,6 +187,12 @@ internal sealed class RequestScan
         {
             var id = value.Text();
             Ids[id] = isStored.Value || Ids.GetValueOrDefault(id);
+            _labeledItems.TryAdd(id, []);
+            _labeledItems[id]?.Add(parent);
+            if ((key, parentKey) is not ("id", "input") || !HasOneId(parent))
+            {
+                _labeledItems[id] = null;
+            }
         }
     }
 
