@@ -42,6 +42,10 @@ public sealed class GuideTests : IDisposable
     public Task SDK_guide_runs_as_printed() => RunAsync("docs/sdk.md");
 
     [ThoroughFact]
+    [Nightly]
+    public Task Sessions_guide_runs_as_printed() => RunAsync("docs/sessions.md");
+
+    [ThoroughFact]
     [Partner("nginx and workerd")]
     public async Task Production_guide_runs_as_printed()
     {
