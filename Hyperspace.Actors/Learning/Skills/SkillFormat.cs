@@ -128,8 +128,8 @@ public static partial class SkillFormat
         let isMarkdown = file.Path.EndsWith(".md", StringComparison.Ordinal)
         from found in KeyStore.IsMatch(file.Path) ? [("private-key", 0, "")] : Redactor.FindCredentials(text)
         where !isBinaryFormat || found.Kind is "private-key" or "api-key"
-        where !Expression.IsMatch(found.Value)
-        where !(isMarkdown && SampleValue.IsMatch(found.Value))
+        where found.Kind != "secret" || !(Expression.IsMatch(text, found.Index) || Reference.IsMatch(found.Value))
+        where !(isMarkdown && (SampleValue.IsMatch(found.Value) || SecretName.IsMatch(found.Value)))
         let line = text.AsSpan(0, found.Index).Count('\n') + 1
         select $"{file.Path}:{line} ({found.Kind})";
 
@@ -231,9 +231,19 @@ public static partial class SkillFormat
     [GeneratedRegex(@"(?i)\.(p12|pfx|jks|keystore|keytab|kdbx)$", RegexOptions.CultureInvariant)]
     private static partial Regex KeyStore { get; }
 
-    // Skills quote code, in which a password is often a type or the result of a call.
-    [GeneratedRegex(@"^(str(ing)?\)?:?|([A-Za-z_.#]{4,}|I?ERC[0-9]+)\([A-Za-z_][\w\[\]""'=(),; ]*[)\[=(]\W*|[a-z]\w+\.[a-z_]+\([0-9]+\);?)$")]
+    // Skills quote code. An unquoted type or call holds no secret, whatever its arguments are, and neither does the end of a bold label.
+    [GeneratedRegex(
+        @"\G(?<![""'])((str(ing)?|None)[),:]|[a-z]+([A-Z][a-z]+)+;(?<= = \w+;)|((?<= )[A-Za-z_#]{4,}[0-9]{0,3}|[a-z_]\w*(\.#?[A-Za-z_]\w*)+)\(|[A-Za-z_]{4,}\([A-Za-z_]\w*[)\[=(,]|[A-Za-z]+:?\*\*:?\s)"
+    )]
     private static partial Regex Expression { get; }
+
+    // A template's variable or function.
+    [GeneratedRegex(@"^(\$[A-Za-z_]+\$$|@[a-z]+\(['"")]|\w{1,12}(/\{[a-z-]+\})+)")]
+    private static partial Regex Reference { get; }
+
+    // The name of a secret, such as "db-password", in the place of its value.
+    [GeneratedRegex("^([a-z]{2,12}[-_]){1,3}(password|secret|token|key)$")]
+    private static partial Regex SecretName { get; }
 
     // A value that consists only of the words that documentation uses for a credential.
     [GeneratedRegex(
