@@ -33,7 +33,7 @@ internal sealed class DeferredSessions(bool hostsAllSessions) : IExtension
             }
 
             _sessions[id] = session with { IsUsed = true };
-            return session.HasEnded ? [session.Begin, new SessionCommands.End(id, null)] : [session.Begin];
+            return session.HasEnded ? [session.Begin, new SessionCommands.End(id, null) { Scope = session.Begin.Scope }] : [session.Begin];
         }
     }
 
