@@ -79,8 +79,7 @@ public sealed class SharedBackendTests : RealTimeTest
         await old.StopAsync();
         var calls = Task.WhenAll(Enumerable.Range(0, 5).Select(_ => buyer.CallAsync(call)));
         var sales = seller.Get<ToolsRuntime>().Components.Seller;
-        var slots = sales.Slots.Find("version", sales.Catalog.State.Tools["version"].Provider)!;
-        await Network.UntilAsync(async () => (await slots.RequestAsync("probe", false, default).FirstAsync()).State == Contracts.Wire.SlotState.Absent);
+        await Network.UntilAsync(() => sales.Backends.IsDown(sales.Catalog.State.Tools["version"]));
         await using var restarted = await LoopbackSite.StartAsync(app =>
         {
             app.Urls.Add(url);
