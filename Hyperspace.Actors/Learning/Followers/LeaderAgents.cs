@@ -73,7 +73,7 @@ internal sealed class LeaderAgents(
 
     private AgentPass? Admit(string secretHash)
     {
-        var pass = tokens.AuthenticateHash(Convert.FromHexString(secretHash)) is { } token ? issue(token) : null;
+        var pass = tokens.AuthenticateHash(Convert.FromHexString(secretHash)) is { IsRemote: true } token ? issue(token) : null;
         if (pass?.Scope is not { TaskTypes: { } taskTypes } scope)
         {
             return pass;

@@ -108,7 +108,13 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
         new(token.Scope, token.Audience, token.Id) { Grant = token.GetGrant(), ReviewLink = token.Scope == TokenScope.Review ? token.Name : null };
 
     /// <summary>Returns the holder of a scoped token on another machine.</summary>
-    public static ApiCaller ForRemote(ScopedToken token) => For(token) with { IsRemote = true, Reader = LocalReader.ForToken(token.Id, isCodingAgent: false) };
+    /// <remarks>An older Akka.Remote key still selects its audience by folder. Ignoring that would send private text to the default circle.</remarks>
+    public static ApiCaller ForRemote(ScopedToken token) =>
+        For(token) with
+        {
+            IsRemote = token is not { Reach: TokenReach.Legacy, IsAkkaKey: true },
+            Reader = LocalReader.ForToken(token.Id, isCodingAgent: false),
+        };
 
     /// <summary>Returns this token's holder with the kind, place and identity that an HTTP request states.</summary>
     public ApiCaller Identify(HttpRequest http)

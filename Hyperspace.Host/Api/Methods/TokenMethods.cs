@@ -107,7 +107,7 @@ internal sealed class TokenMethods(
 
         if ((await tokens.ListAsync()).FirstOrDefault(token => token.Name == request.Name) is { } known)
         {
-            RequireApproval(known.Scope, circle ?? known.Audience, known.Grant, known.IsRemote);
+            RequireApproval(known.Scope, circle ?? known.Audience, known.Grant, known.IsRemote || known.IsAkkaKey);
         }
 
         var lifetime = request.ExpiresInSeconds is { } seconds ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null;
@@ -252,7 +252,7 @@ internal sealed class TokenMethods(
             token.ExpiresAt,
             (token.Scope == TokenScope.Models ? token.Grant : token.GetGrant())?.TaskTypes,
             token.Grant?.Tools,
-            Remote: token.IsRemote
+            Remote: token.IsRemote || token.IsAkkaKey
         );
     }
 }
