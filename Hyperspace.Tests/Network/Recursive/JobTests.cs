@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Recursive;
@@ -186,9 +187,9 @@ public sealed class JobTests : VirtualTimeTest
     }
 
     [ThoroughTheory]
-    [InlineData(false, "team")]
-    [InlineData(true, "private")]
-    public async Task Note_after_a_nested_job_is_held_only_if_a_stranger_worked_on_it(bool isStranger, string audience)
+    [InlineData(false, null)]
+    [InlineData(true, "OPERATION_DENIED")]
+    public async Task Note_after_a_nested_job_is_held_only_if_a_stranger_worked_on_it(bool isStranger, string? error)
     {
         var host = isStranger ? await Network.StartAsync("stranger") : Network.Peers[1];
         await Caller.ConnectAsync(host);
@@ -207,7 +208,7 @@ public sealed class JobTests : VirtualTimeTest
         );
         await CallAsync("state.get", new { sessionId });
 
-        Assert.Equal(audience, (string?)(await CallAsync("memory.store", new { content = "The job is done.", shared = true }))["audience"]);
+        Assert.Equal(error, await CallAsync("memory.store", new { content = "The job is done.", shared = true }).ErrorCodeAsync());
     }
 
     private static JsonObject CreatePlan(int items) =>
