@@ -666,8 +666,10 @@ internal sealed class PeerConnection
     {
         while (true)
         {
+            var isPartial = true;
             while (_channel.TryReadFrame(out var plaintext))
             {
+                isPartial = false;
                 lock (_gate)
                 {
                     Liveness.HasReceived = true;
@@ -683,6 +685,10 @@ internal sealed class PeerConnection
             {
                 Liveness.OnDataReceived();
                 CountBuffers();
+                if (_fault is null && _session.ConfirmProgress(Now, isPartial))
+                {
+                    Writer.ReleaseDeferred();
+                }
             }
 
             if (!await _channel.FillAsync(ClosedToken).ConfigureAwait(false))

@@ -12,6 +12,8 @@ internal sealed partial class YamuxSession
 
     // The stream that last received data, or null if a frame was sent since.
     private YamuxStream? _unconfirmed;
+    private TimeSpan? _unconfirmedSince;
+    private uint _lastDataStreamId;
 
     /// <summary>Processes bytes from the remote peer, in chunks of any size.</summary>
     /// <exception cref="YamuxException">The remote peer violated the protocol. The caller must send GoAway(1) and close the connection.</exception>
@@ -26,6 +28,7 @@ internal sealed partial class YamuxSession
                 if (_dataStream is { IsRemoved: false, Discarding: false })
                 {
                     _unconfirmed = _dataStream;
+                    _lastDataStreamId = _dataStream.Id;
                     host.DataReceived(_dataStream, bytes[..taken]);
                 }
 

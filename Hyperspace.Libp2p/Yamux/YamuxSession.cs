@@ -195,6 +195,22 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
     }
 
+    /// <summary>Calls <see cref="ConfirmReceipt"/> once a second while data keeps arriving. Returns whether it did.</summary>
+    /// <param name="now">The time of a read from the connection.</param>
+    /// <param name="isPartial">Whether the read completed no encrypted frame. One frame can take several seconds.</param>
+    public bool ConfirmProgress(TimeSpan now, bool isPartial)
+    {
+        _unconfirmed ??= isPartial ? _streams.GetValueOrDefault(_lastDataStreamId) : null;
+        _unconfirmedSince = _unconfirmed is { IsRemoved: false } ? _unconfirmedSince ?? now : null;
+        var isDue = now - _unconfirmedSince >= TimeSpan.FromSeconds(1);
+        if (isDue)
+        {
+            ConfirmReceipt();
+        }
+
+        return isDue;
+    }
+
     /// <summary>Sends GoAway, but still accepts the streams that the remote peer opens before the GoAway arrives.</summary>
     public void Drain()
     {
@@ -308,6 +324,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         Span<byte> header = stackalloc byte[YamuxHeader.Size];
         new YamuxHeader(type, flags, id, length).Write(header);
         _unconfirmed = null;
+        _unconfirmedSince = null;
         host.Send(header, payload);
     }
 }

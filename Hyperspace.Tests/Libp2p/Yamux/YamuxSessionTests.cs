@@ -309,6 +309,17 @@ public class YamuxSessionTests
     }
 
     [Fact]
+    public void Frame_that_arrives_slowly_is_confirmed_meanwhile()
+    {
+        Receive(YamuxType.Data, YamuxFlags.Syn, 1, 3, "abc"u8.ToArray());
+        _listener.ConfirmReceipt();
+
+        Assert.DoesNotContain([0, 1, 2], second => _listener.ConfirmProgress(TimeSpan.FromSeconds(second), isPartial: false));
+        Assert.Equal([4, 6], Enumerable.Range(3, 4).Where(second => _listener.ConfirmProgress(TimeSpan.FromSeconds(second), isPartial: true)).ToList());
+        Assert.Equal(3, _host.Frames.Count(frame => frame is { Type: YamuxType.WindowUpdate, Length: 0 }));
+    }
+
+    [Fact]
     public void Stream_that_the_remote_never_closes_is_reset_after_the_linger_timeout()
     {
         Receive(YamuxType.WindowUpdate, YamuxFlags.Syn, 1, 0);
