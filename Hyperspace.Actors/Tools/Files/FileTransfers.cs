@@ -92,23 +92,33 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
             return failure;
         }
 
-        try
+        long? advancedAt = null;
+        while (true)
         {
-            await foreach (var frame in CallAsync(provider, RpcMethods.FileOffer, offer, stop).ConfigureAwait(false))
+            try
             {
-                if (ToolRefused.Parser.ParsePayload(frame.Span) is { Code.Length: > 0 } refused)
+                await foreach (var frame in CallAsync(provider, RpcMethods.FileOffer, offer, stop).ConfigureAwait(false))
                 {
-                    return new(ToKnownCode(refused.Code), Truncation.ToLength(refused.Message, MaxErrorLength));
+                    if (ToolRefused.Parser.ParsePayload(frame.Span) is { Code.Length: > 0 } refused)
+                    {
+                        return new(ToKnownCode(refused.Code), Truncation.ToLength(refused.Message, MaxErrorLength));
+                    }
+
+                    advancedAt = peer.Time.GetTimestamp();
+                    onProgress();
                 }
 
-                onProgress();
+                return null;
             }
+            catch (Exception e) when (e is RpcException or OperationCanceledException)
+            {
+                if (stop.IsCancellationRequested || !MayResume(advancedAt, e))
+                {
+                    return Explain(e);
+                }
 
-            return null;
-        }
-        catch (Exception e) when (e is RpcException or OperationCanceledException)
-        {
-            return Explain(e);
+                await Task.Delay(ResumeDelay, peer.Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
         }
     }
 
@@ -145,6 +155,10 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
 
     private IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(PeerId other, string method, IMessage request, CancellationToken stop) =>
         peer.Rpc.CallAsync(other, method, request.ToByteArray(), RpcLimits.MaxDeadline, FileLimits.IdleTimeout, stop);
+
+    // A transfer that has begun outlasts a short outage, and continues at its offset.
+    private bool MayResume(long? advancedAt, Exception e) =>
+        advancedAt is { } last && peer.Time.GetElapsedTime(last) <= FileLimits.IdleTimeout && IsTransient(Explain(e));
 
     private async Task<bool> WaitAsync(Task task)
     {
@@ -234,9 +248,8 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
             }
             catch (RpcException e)
             {
-                // A transfer that has begun outlasts a short outage, and continues at its offset.
                 advancedAt = writer.Length - request.Offset >= FileStore.BufferBytes ? peer.Time.GetTimestamp() : advancedAt;
-                if (advancedAt is not { } last || peer.Time.GetElapsedTime(last) > FileLimits.IdleTimeout || !IsTransient(Explain(e)))
+                if (!MayResume(advancedAt, e))
                 {
                     return Explain(e);
                 }

@@ -144,15 +144,24 @@ public sealed class FileTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData("echo")]
-    [InlineData("make")]
-    public async Task Transfer_may_outlast_the_limit_on_silence(string work)
+    [InlineData("echo", false)]
+    [InlineData("echo", true)]
+    [InlineData("make", false)]
+    [InlineData("make", true)]
+    public async Task Transfer_may_outlast_the_limit_on_silence(string work, bool isInterrupted)
     {
         await StartAsync();
         var link = Network.GetLink(_buyer, _seller);
         (link.Delay, link.BytesPerSecond) = (TimeSpan.FromMilliseconds(30), 30_000);
         var begun = await RunAsync(work, work == "echo" ? await UploadAsync(_buyer.Api, new byte[20 * Megabyte]) : ToJson(20 * Megabyte), waits: false);
-        await Network.PassAsync(TimeSpan.FromMinutes(11));
+        foreach (var seconds in (int[])[30, 610])
+        {
+            await Network.PassAsync(TimeSpan.FromSeconds(seconds));
+            if (isInterrupted)
+            {
+                link.Reset();
+            }
+        }
 
         var task = await _buyer.CallAsync(new RecursiveGet(begun.TaskId, Wait: true));
         Assert.Equal((null, Price, 1), (task.Error, task.Spent, task.Files.Count));
