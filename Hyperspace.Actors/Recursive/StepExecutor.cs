@@ -66,6 +66,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             ReadyAt = services.Time.GetTimestamp(),
             Only = messages.FindWorker(state, step),
+            HasSiblings = state.Plan is { Steps.Length: > 1 },
             OwnBudgetMicro = GetOwnBudget(state, step),
         };
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;

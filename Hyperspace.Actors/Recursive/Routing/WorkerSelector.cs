@@ -151,6 +151,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             IsDurable = true,
             IsBackup = query.IsBackup,
             RunsOnce = query.Step.Step.Tries == 1,
+            IsLastAttempt = query.HasSiblings && query.Step.Failures > 0 && query.Step.Failures == query.Step.Step.Tries - 1,
             FailedAgo = services.Time.GetUtcNow() - query.Step.FirstFailedAt,
             Owner = (query.Request.Scope.Audience, query.Request.Scope.Tenant),
 

@@ -219,7 +219,7 @@ internal sealed class CallQueueState(string self)
     }
 
     private static object GetKey(QueuedWork work) =>
-        (work.Line, work.Depth, work.AbsenceTimeout, work.EndsAtStandstill, work.RunsOnce, work.IsBackup, work.IsDurable);
+        (work.Line, work.Depth, work.AbsenceTimeout, work.EndsAtStandstill, work.RunsOnce, work.IsLastAttempt, work.IsBackup, work.IsDurable);
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
@@ -264,6 +264,7 @@ internal sealed class CallQueueState(string self)
         var mayExperiment = line.Terms is { RunsOnce: false, IsBackup: false };
         var acceptable = line.Providers.FindAll(provider => provider.Candidate.Preference <= lowest || IsTrial(provider));
         acceptable.RemoveAll(provider => provider.State.Breaker.IsOpen && !MayProbe(provider.State));
+        acceptable.RemoveAll(provider => line.Terms.IsLastAttempt && provider.State.DoubtedUntil is { } until && !IsDue(until, now));
         return acceptable.Exists(IsTrial) ? [.. acceptable.OrderByDescending(IsTrial)] : acceptable;
 
         bool IsTrial((QueueCandidate Candidate, TargetState State) provider) =>
@@ -281,7 +282,7 @@ internal sealed class CallQueueState(string self)
         foreach (var (candidate, state) in line.Providers.Where(provider => !provider.State.IsAbsent && !provider.State.Breaker.HasTimedOut()))
         {
             var rank = GetRank(candidate, state);
-            rank = rank == Preference.Preferred && (state.IsFull || IsAtLimit(state, line)) ? Preference.Overflow : rank;
+            rank = rank == Preference.Preferred && (state.IsFull || IsAtLimit(state, line) || line.IsFailing(state)) ? Preference.Overflow : rank;
             lowest = rank < lowest ? rank : lowest;
         }
 

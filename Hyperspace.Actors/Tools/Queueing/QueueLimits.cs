@@ -48,6 +48,9 @@ internal static class QueueLimits
     /// <summary>The maximum pause between two probes of a provider that keeps failing.</summary>
     public static readonly TimeSpan MaxProbeInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>The time for which a plan's step saves its last attempt while its worker does nothing but fail. It outlasts a per-minute rate limit.</summary>
+    public static readonly TimeSpan LastAttemptDelay = TimeSpan.FromSeconds(65);
+
     /// <summary>The time after which waiting work fails if all its providers keep failing.</summary>
     public static readonly TimeSpan OutageTimeout = TimeSpan.FromMinutes(3);
 

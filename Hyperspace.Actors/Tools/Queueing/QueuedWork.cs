@@ -79,6 +79,9 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCan
     /// <summary>Whether a failure would be final. Such work is no probe while a healthy provider is present.</summary>
     public bool RunsOnce { get; init; }
 
+    /// <summary>Whether the work is the last attempt of a plan's step, which waits for up to <see cref="QueueLimits.LastAttemptDelay"/>.</summary>
+    public bool IsLastAttempt { get; init; }
+
     /// <summary>Whether the work repeats a slow step. It gets only a healthy provider's slot that no other work can use.</summary>
     public bool IsBackup { get; init; }
 

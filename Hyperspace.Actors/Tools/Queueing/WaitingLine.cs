@@ -45,11 +45,14 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
             _ => WaitReason.Busy,
         };
 
-    /// <summary>A paused provider's error, if the line has no healthy provider to wait for. Otherwise null.</summary>
+    /// <summary>A failing provider's error, if the line has no healthy provider to wait for. Otherwise null.</summary>
     public ProviderError? Error =>
-        Providers.TrueForAll(provider => provider.State.IsAbsent || provider.State.IsPaused || provider.Candidate.Preference == Preference.LastResort)
-            ? Providers.Find(provider => provider.State is { IsAbsent: false, IsPaused: true }).State?.Error
+        Providers.TrueForAll(provider => provider.State.IsAbsent || IsFailing(provider.State) || provider.Candidate.Preference == Preference.LastResort)
+            ? Providers.Find(provider => !provider.State.IsAbsent && IsFailing(provider.State)).State?.Error
             : null;
+
+    /// <summary>Returns whether a provider's failures make this line wait.</summary>
+    public bool IsFailing(TargetState provider) => provider.IsPaused || (terms.IsLastAttempt && provider.DoubtedUntil is not null);
 
     public void Add(QueuedWork work, TimeSpan since)
     {

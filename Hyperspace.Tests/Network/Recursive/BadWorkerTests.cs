@@ -78,6 +78,23 @@ public sealed class BadWorkerTests : VirtualTimeTest
         await AssertSpentAsync(32 * Price);
     }
 
+    [Theory]
+    [InlineData(10, "completed", 5)]
+    [InlineData(60, "completed", 5)]
+    [InlineData(600, "failed", 3)]
+    public async Task Chain_of_steps_outlasts_one_bad_minute_without_extra_attempts(int seconds, string status, int runs)
+    {
+        await StartAsync(1);
+        var started = Network.Time.GetTimestamp();
+        var worker = await ServeAsync(1, (_, _) => Network.Time.GetElapsedTime(started) < seconds * Second ? throw new IOException("429") : WorkAsync(1));
+        var get = new RecursiveGet($"{(await RunPlanAsync(3, waits: false, isChain: true))["taskId"]}");
+        await Network.PassAsync(5 * Second);
+        Assert.Contains("keeps failing", (await Caller.CallAsync(get)).Steps[0].Progress, StringComparison.Ordinal);
+
+        await Network.PassAsync(QueueLimits.LastAttemptDelay);
+        Assert.Equal((status, runs), ((string?)(await Caller.CallAsync("recursive.get", new { taskId = get.TaskId }))["status"], worker.Tasks.Count));
+    }
+
     [Fact]
     public async Task Work_shows_the_error_of_a_broken_worker_and_fails_after_the_outage_timeout()
     {
@@ -249,7 +266,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
                 )
         );
 
-    private Task<JsonNode> RunPlanAsync(int count, bool waits = true, int tries = 3)
+    private Task<JsonNode> RunPlanAsync(int count, bool waits = true, int tries = 3, bool isChain = false)
     {
         var steps = Enumerable
             .Range(0, count)
@@ -258,6 +275,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
                 id = $"s{item}",
                 taskType = "work",
                 input = new { item },
+                after = isChain && item > 0 ? [$"s{item - 1}"] : Array.Empty<string>(),
                 tries,
             });
         return Caller.CallAsync(
