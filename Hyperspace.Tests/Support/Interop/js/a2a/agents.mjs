@@ -9,7 +9,7 @@ import * as legacyExpress from '@a2a-js/sdk-0.3/server/express'
 const port = Number(process.env.PORT)
 const url = `http://127.0.0.1:${port}`
 const skills = [{ id: 'report', name: 'Reports', description: 'Writes reports about zeppelins.', tags: ['Zeppelin history'] }]
-const common = { name: 'Zeppelin Researcher', description: 'Knows airships. Can say hello to Ada, or wait.', version: '1', skills, defaultInputModes: ['text'], defaultOutputModes: ['text'] }
+const common = { name: 'Zeppelin Researcher', description: 'Knows airships.', version: '1', skills, defaultInputModes: ['text'], defaultOutputModes: ['text'] }
 const pixel = 'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=='
 const waiting = new Map()
 const cancelled = []
