@@ -39,6 +39,9 @@ public sealed record MatrixHit(Capability Capability, double Score, string Why)
     /// <summary>Whether the capability is a real match for the query. If false, it only shares a few words or character sequences with the query.</summary>
     public bool Fits { get; init; }
 
+    /// <summary>The cosine between the query and the capability in a local search, or 0 without an embedding.</summary>
+    public double Similarity { get; init; }
+
     /// <summary>The value that orders the hits of one local search, apart from trust. It has no fixed scale.</summary>
     public double Weight { get; init; }
 

@@ -186,9 +186,10 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             var (fits, isRelated) = JudgeRelevance(scores, matches.Sum(), words, GetEvidence(scores, baseline));
             if (fits || isRelated)
             {
-                var relevance = GetRelevance(scores.Embedded * baseline.Nearest, words.GetCoverage(matches), scores.Learned);
+                var cosine = scores.Embedded * baseline.Nearest;
+                var relevance = GetRelevance(cosine, words.GetCoverage(matches), scores.Learned);
                 var hit = new MatrixHit(isStranger ? Clean(capability) : capability, relevance, Explain(scores));
-                hits.Add(hit with { Relation = relation, Fits = fits, Weight = scores.Total });
+                hits.Add(hit with { Relation = relation, Fits = fits, Weight = scores.Total, Similarity = cosine });
             }
         }
 

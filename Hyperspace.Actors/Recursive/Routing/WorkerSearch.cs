@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
@@ -51,8 +50,6 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
 internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, RecentSteps recent, CallQueue queue, WorkerQuery query)
 {
     private const int MaxCandidates = 100;
-    private const int MaxListedTypes = 16;
-    private const double MinSuitableScore = 0.3;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
 
@@ -125,20 +122,23 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             return allowed.Count == 0 || _hasFoundWorkers ? new List<QueueCandidate>() : ExplainUnusable(allowed);
         }
 
+        WorkerFit? fit = null;
         if (Step.Work.Length == 0 && query.Only is null && _kind is null && usable.Exists(tool => GetPrice(tool) > 0))
         {
-            var suitable = await FindSuitableAsync(usable).ConfigureAwait(false);
-            if (suitable.IsRefused)
-            {
-                return suitable.Refusal;
-            }
+            var text = TaskMessage.FromValue(Request.Input).Summary;
+            fit = new(text, usable, await services.RankAsync(text, usable.Select(tool => tool.Id.Value), Scope).ConfigureAwait(false));
 
-            usable = suitable.Value;
+            // Descriptions miss too much honest work to overrule the user's trust.
+            usable = usable.FindAll(tool => IsTrusted(tool) || GetPrice(tool) == 0 || fit.Fits(tool));
+            if (usable.Count == 0)
+            {
+                return _hasFoundWorkers ? new List<QueueCandidate>() : fit.ExplainNoFit();
+            }
         }
 
         _hasFoundWorkers = true;
         await services.Outcomes.WaitAsync().ConfigureAwait(false);
-        var favorites = FindFavorites(usable);
+        var favorites = FindFavorites(usable, fit);
         var ofKind = usable.FindAll(IsOfKind);
         var fairlyPriced = ofKind.Count == 0 ? [] : await RemoveOverpricedAsync(ofKind).ConfigureAwait(false);
         HasOnlyOverpriced = fairlyPriced.Count == 0 && ofKind.Count > 0;
@@ -222,40 +222,13 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         }
     }
 
-    // Without a task type, a worker is paid only if the task names its type or matches its description.
-    private async Task<Reply<List<DiscoveredTool>>> FindSuitableAsync(List<DiscoveredTool> workers)
-    {
-        var text = TaskMessage.FromValue(Request.Input).Summary;
-        var ranked = await services.RankAsync(text, workers.Select(tool => tool.Id.Value), Scope).ConfigureAwait(false);
-        if (ranked.IsRefused)
-        {
-            return ranked.Refusal;
-        }
-
-        var words = new QueryRelevance(text);
-        var matching = ranked.Value.Hits.Where(hit => hit.Score >= MinSuitableScore).Select(hit => hit.Capability.Id).ToHashSet();
-        var suitable = workers.FindAll(tool => GetPrice(tool) == 0 || matching.Contains(tool.Id.Value) || words.Match(GetKind(tool), [], "").Sum() > 0);
-        if (suitable.Count > 0)
-        {
-            return suitable;
-        }
-
-        var types = string.Join(", ", workers.Where(tool => tool.IsTrusted).Select(GetKind).Distinct().Order(StringComparer.Ordinal).Take(MaxListedTypes));
-        return new Refusal(
-            ErrorCodes.NotFound,
-            "No worker's description matches this task. Nothing was sent or paid. Specify a task type or a worker."
-                + (types.Length > 0 ? $" Trusted workers serve: {types}." : "")
-        );
-
-        static string GetKind(DiscoveredTool tool) => WorkerTags.FindType(tool.Definition.Capabilities) ?? tool.Definition.Name;
-    }
-
-    private List<DiscoveredTool> FindFavorites(List<DiscoveredTool> usable)
+    private List<DiscoveredTool> FindFavorites(List<DiscoveredTool> usable, WorkerFit? fit)
     {
         // Trust comes first, so that a slow response of a trusted worker does not send the step to a stranger.
         var favorites = Prefer(Prefer(Prefer(usable, IsUntried), IsTrusted), IsResponsive);
 
         // Without a task type, the description selects the kind of worker, and the outcomes select among the workers of that kind.
+        _kind ??= fit?.FindBest(favorites)?.Definition.Name;
         if (Step.Work.Length == 0 && new DiscoveredToolRanker(Request.Input, []).Rank(favorites) is [var match, ..])
         {
             _kind ??= match.Definition.Name;

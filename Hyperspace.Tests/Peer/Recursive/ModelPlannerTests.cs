@@ -88,13 +88,21 @@ public sealed class ModelPlannerTests : RealTimeTest
 
         var refused = await Assert.ThrowsAsync<CommandException>(() => _peer.CallAsync("recursive.plan", new { task = Goal }));
         Assert.Contains("Missing: a translator.", refused.Message, StringComparison.Ordinal);
-        var failed = await _peer.CallAsync("recursive.run", new { task = Goal, budget = new { max = 1 } });
-        Assert.Contains("Trusted workers serve: summarize", failed.ToJsonString(), StringComparison.Ordinal);
         Assert.Empty(agent.Tasks);
-        Assert.Equal(
-            "short",
-            (string?)(await _peer.CallAsync("recursive.run", new { task = "Write a summary of this text", budget = new { max = 1 } }))["output"]
-        );
+    }
+
+    [Fact]
+    public async Task Model_receives_the_matching_skills()
+    {
+        await using var agent = await TaskAgent.ServeAsync(_peer, "shout", (_, _) => Task.FromResult<JsonNode?>(""));
+        await AddSkillAsync("release-notes", "Drafts release notes.");
+        await AddSkillAsync("bake-bread", "Bakes sourdough.");
+        _model.ResponseText = _ => ValidPlan;
+
+        await _peer.CallAsync("recursive.plan", new { task = "Draft the release notes" });
+        var prompt = Assert.Single(_model.Requests).Body.ToJsonString();
+        Assert.Contains("skill release-notes: Drafts release notes.", prompt, StringComparison.Ordinal);
+        Assert.DoesNotContain("bake-bread", prompt, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -103,6 +111,20 @@ public sealed class ModelPlannerTests : RealTimeTest
         await RegisterAsync("sorter", "Puts lines in alphabetical order.");
         Assert.InRange((double)(await _peer.CallAsync("matrix.search", new { query = "order a large pizza" }))[0]!["score"]!, 0, 0.3);
         Assert.InRange((double)(await _peer.CallAsync("matrix.search", new { query = "alphabetical order" }))[0]!["score"]!, 0.7, 1);
+    }
+
+    private async Task AddSkillAsync(string name, string description)
+    {
+        var folder = Directory.CreateTempSubdirectory("hyperspace-skill-");
+        try
+        {
+            await File.WriteAllTextAsync(Path.Combine(folder.FullName, "SKILL.md"), $"---\nname: {name}\ndescription: {description}\n---\n");
+            await _peer.CallAsPersonAsync(new Client.Api.SkillsAdd(folder.FullName, "private"));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     private async Task RegisterAsync(string name, string description)
