@@ -63,7 +63,7 @@ internal static partial class ContextRules
             return false;
         }
 
-        var isOption = written[0] == '-';
+        var isOption = written[0] == '-' && text.AsSpan(0, match.Groups["name"].Index) is not [.., ')'];
         var isVariable = !written.Any(char.IsLower);
         if (!isOption && !match.Groups["assign"].Success)
         {

@@ -128,8 +128,9 @@ public static partial class SkillFormat
         let isMarkdown = file.Path.EndsWith(".md", StringComparison.Ordinal)
         from found in KeyStore.IsMatch(file.Path) ? [("private-key", 0, "")] : Redactor.FindCredentials(text)
         where !isBinaryFormat || found.Kind is "private-key" or "api-key"
-        where found.Kind != "secret" || !(Expression.IsMatch(text, found.Index) || Reference.IsMatch(found.Value))
-        where !(isMarkdown && (SampleValue.IsMatch(found.Value) || SecretName.IsMatch(found.Value)))
+        where found.Kind != "secret" || !(Reference.IsMatch(found.Value) || (!Settings.IsMatch(file.Path) && Expression.IsMatch(text, found.Index)))
+        where !Placeholder.IsMatch(found.Value)
+        where !(isMarkdown && (SampleValue.IsMatch(found.Value) || SecretName.IsMatch(found.Value) || Elided.IsMatch(text, found.Index)))
         let line = text.AsSpan(0, found.Index).Count('\n') + 1
         select $"{file.Path}:{line} ({found.Kind})";
 
@@ -231,15 +232,41 @@ public static partial class SkillFormat
     [GeneratedRegex(@"(?i)\.(p12|pfx|jks|keystore|keytab|kdbx)$", RegexOptions.CultureInvariant)]
     private static partial Regex KeyStore { get; }
 
-    // Skills quote code. An unquoted type or call holds no secret, whatever its arguments are, and neither does the end of a bold label.
+    // These formats have no expressions, so an unquoted value is a literal.
+    [GeneratedRegex(@"(?i)\.(env(\.\w+)?|ya?ml|ini|cfg|conf|properties)$", RegexOptions.CultureInvariant)]
+    private static partial Regex Settings { get; }
+
+    // Skills quote code. Unlike a password with a bracket, a call is closed or continues on the next line, and no letter or symbol follows it.
     [GeneratedRegex(
-        @"\G(?<![""'])((str(ing)?|None)[),:]|[a-z]+([A-Z][a-z]+)+;(?<= = \w+;)|((?<= )[A-Za-z_#]{4,}[0-9]{0,3}|[a-z_]\w*(\.#?[A-Za-z_]\w*)+)\(|[A-Za-z_]{4,}\([A-Za-z_]\w*[)\[=(,]|[A-Za-z]+:?\*\*:?\s)"
+        """
+            \G(?<!["'])
+            ( (str(ing)?|bytes|None)[),:]{1,3}(\s|$) | [a-z]+([A-Z][a-z]+)+;(?<=\ =\ \w+;) | [a-z]+(\.[A-Za-z]+)+![,;)]
+            | (?![A-Z]?[a-z]+[(\[][0-9]{4}) ((?<=\ )|(?=\w+\.|\w+\([A-Za-z_])) [$\#]?[A-Za-z_]\w{0,40}((\.\#?|::|->)[A-Za-z_]\w{0,40}){0,8}!?
+              (?=[^\n]{0,200}([)\]]|[(\[{,]\r?\n)) [(\[] (?!\S{0,64}[)\]][\w!@\#$%^&*])
+            | (?<=[\n`]/[a-z]{1,16}:)[a-z-]+[\s`] | (?<=\barn:[\w:*-]{1,80}:secret:)   # A slash command, or a resource's name
+            | [A-Za-z]+[:.]?\*\*:?\s | (?<=`--[\w-]{1,40}`:\ )[A-Za-z]+\ [A-Za-z] )   # The end of a bold label, or an option's description
+            """,
+        RegexOptions.IgnorePatternWhitespace
     )]
     private static partial Regex Expression { get; }
 
-    // A template's variable or function.
-    [GeneratedRegex(@"^(\$[A-Za-z_]+\$$|@[a-z]+\(['"")]|\w{1,12}(/\{[a-z-]+\})+)")]
+    // A variable or function of a template or a shell, or a path of variables.
+    [GeneratedRegex(@"^(\$[A-Za-z_]+\$$|%%[A-Za-z]$|%\w+\([A-Z_]+\)%$|@[a-z]+\(['"")]|\w{1,12}(/(\{[a-z-]+\}|\$[A-Z_]+))+(/[a-z]+)*/?$)")]
     private static partial Regex Reference { get; }
+
+    // Plain words of which one marks the value as unreal, or a prefix and a mask.
+    [GeneratedRegex(
+        """
+            ^( (([a-z]{1,12}|v[0-9])[-_]){0,4} (your|example|dummy|fake|placeholder|change-?me) ([-_][a-z]{1,12}){0,4}
+             | ([a-z]{2}[-_])?test([-_](key|token|secret|password))? | [\w-]{0,12}(x{8,}|X{8,}) )$
+            """,
+        RegexOptions.IgnorePatternWhitespace
+    )]
+    private static partial Regex Placeholder { get; }
+
+    // The start of a value whose rest is left out, such as a JWT's header.
+    [GeneratedRegex(@"\G([\w-]{1,20}|eyJhbGci\w{1,40})\.{3}(?=[\s""'`]|$)")]
+    private static partial Regex Elided { get; }
 
     // The name of a secret, such as "db-password", in the place of its value.
     [GeneratedRegex("^([a-z]{2,12}[-_]){1,3}(password|secret|token|key)$")]
@@ -247,7 +274,8 @@ public static partial class SkillFormat
 
     // A value that consists only of the words that documentation uses for a credential.
     [GeneratedRegex(
-        @"(?i)^(my|your|test|example|dummy|changeme|super|here|pass(word)?|secret|token|api|key|sk|pypi|postgres|abc|123(45?6?)?|[\W_]){1,16}$",
+        @"(?i)^(my|your|test|example|dummy|changeme|super|secure|strong|wrong|actual|user|input|value|here|pass(word)?|secret|token|api|key|sk|pypi|postgres"
+            + @"|abc|123(45?)?|456|_[0-9]|[\W_]){1,16}$",
         RegexOptions.CultureInvariant
     )]
     private static partial Regex SampleValue { get; }
