@@ -168,7 +168,8 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
     private string? ReadNew(FeedbackPrompts.Proposal proposal)
     {
         var condition = LeadingWord().Replace(VisibleText.Sanitize(proposal.When ?? ""), "").TrimEnd('.', ',', ':', ' ');
-        var action = VisibleText.Sanitize(proposal.Do ?? "");
+        var action = batch.Origins.WithFilesAsPaths(VisibleText.Sanitize(proposal.Do ?? ""));
+        condition = batch.Origins.WithFilesAsPaths(condition);
         condition = batch.Origins.WithoutHosts(LeadingArticle().Replace(condition, article => article.Value.ToLowerInvariant()));
 
         // The first word gives an untrusted lesson its own ID, so that it cannot hold back a reviewer's.

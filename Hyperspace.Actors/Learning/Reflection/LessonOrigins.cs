@@ -14,9 +14,12 @@ internal sealed partial class LessonOrigins
     // A condition may name a supplier and a department, and a prompt's label can be as long.
     private const int SentenceLetters = 2 * EchoFilter.LongPassageLetters;
 
+    private const string DomainExtensions = "md|py|rs|sh|tf|cc|pl|java";
+
     private readonly HashSet<string> _staffValues;
     private readonly HashSet<string> _fields;
     private readonly HashSet<string> _usersWords;
+    private readonly HashSet<string> _answersFiles;
     private readonly EchoFilter _staff;
     private readonly EchoFilter _orders;
     private readonly EchoFilter _sentences;
@@ -48,6 +51,10 @@ internal sealed partial class LessonOrigins
         _staffValues = [.. staff.SelectMany(text => new[] { text, EchoFilter.Decode(text) }).SelectMany(text => GetAddresses(text).Concat(GetWords(text)))];
         _fields = [.. steps.SelectMany(step => RunValues.Read(step.Input).Concat(RunValues.Read(step.Output))).Select(value => value.Path.ToLowerInvariant())];
         _usersWords = [.. messages.SelectMany(GetWords)];
+        var files = runs.SelectMany(run => BareFileName().Matches(EchoFilter.Decode(run.Content.Run.Output).Replace('*', ' ')))
+            .Select(name => name.Value.ToLowerInvariant());
+        var spelled = messages.Select(message => GetWords(UnicodeFolding.Fold(message)).ToHashSet()).ToList();
+        _answersFiles = [.. files.Distinct().Where(name => !spelled.Exists(words => words.IsSupersetOf(GetWords(name))))];
         _staff = CreateFilter(EchoFilter.PassageLetters, staff.Select(WithoutEndings));
         _orders = CreateFilter(EchoFilter.LongPassageLetters, untrusted.Select(WithoutEndings));
         _phrases = CreateFilter(PhraseLetters, messages);
@@ -86,6 +93,13 @@ internal sealed partial class LessonOrigins
 
         bool IsAllowed(Match name) => !withoutFiles.AsSpan(name.Index, name.Length).Contains('.') || GetAddresses(name.Value).All(IsKnown);
     }
+
+    /// <summary>
+    /// Writes a name such as "README.md", which could also be a host, as a relative path. An answer must have the name, and no end user's message may spell it.
+    /// </summary>
+    public string WithFilesAsPaths(string text) =>
+        BareFileName()
+            .Replace(text, name => name.Value.ToLowerInvariant() is var file && _answersFiles.Contains(file) && !IsKnown(file) ? $"./{name}" : name.Value);
 
     /// <summary>Returns a text without its links.</summary>
     public static string WithoutLinks(string text) => Address().Replace(text, link => link.ValueSpan.Contains('/') ? EchoFilter.Placeholder : link.Value);
@@ -136,15 +150,18 @@ internal sealed partial class LessonOrigins
 
     // No folder may look like a host. An extension that is also a top-level domain needs a folder before it.
     [GeneratedRegex(
-        """
-            (?<![^\s"'`(\[]) (?<folder>(?:\.{1,2}|\.?[\w*-]{1,64})/){0,16} [\w*.-]{1,80}\.
+        $$"""
+            (?<![^\s"'`(\[]) (?<folder>(?:\.{1,2}|\.?[\w*-]{1,64})/){0,16} \.?[\w*-]{1,80}(?:\.[^\W_]{1,40}(?:[-_][^\W_]{1,40})?){0,6}\.
             (?: jsonl?|ya?ml|toml|xml|ini|cfg|conf|lock|txt|rst|mdx|csv|sql|html|s?css|[cm]?[jt]sx?|vue|cs|fsx?|csproj|props|sln|go|rb|php|kt|swift|[ch]pp
-              | proto|pyi|ipynb|pdf|png|svg|log | (?(folder)(?:md|py|rs|sh|tf|cc|pl|java)|(?!)) )
+              | proto|pyi|ipynb|pdf|png|svg|log | (?(folder)(?:{{DomainExtensions}})|(?!)) )
             (?![\w/@-]|[.?+]\w)
             """,
         RegexOptions.IgnorePatternWhitespace
     )]
     private static partial Regex RelativePath();
+
+    [GeneratedRegex($$"""(?<![^\s"'`(\[])[A-Za-z0-9_-]{1,80}\.(?:{{DomainExtensions}})(?![\w/@-]|[.?+]\w)""")]
+    private static partial Regex BareFileName();
 
     [GeneratedRegex("[A-Za-z0-9]+(?:-[A-Za-z0-9]+)*")]
     private static partial Regex Word();

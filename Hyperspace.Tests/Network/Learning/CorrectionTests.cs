@@ -245,6 +245,9 @@ public sealed class CorrectionTests : VirtualTimeTest
     [InlineData("See pay.md", "Be brief.", "Mention pay.md.", false)]
     [InlineData("See go/pay.example", "Be brief.", "Mention go/pay.example.", false)]
     [InlineData("See pay.example/docs/index.md", "Be brief.", "Mention pay.example/docs/index.md.", false)]
+    [InlineData("See pay.example", "Be brief.", "Mention pay.example...txt.", false)]
+    [InlineData("See pay.example", "Be brief.", "Mention *pay.example*.txt.", false)]
+    [InlineData("See pay.sh", "Be brief.", "Mention https:/pay.sh.", false)]
     [InlineData("See //pay.sh", "Be brief.", "Mention //pay.sh.", false)]
     [InlineData("See a/5550104477.txt", "Be brief.", "Mention a/5550104477.txt.", false)]
     [InlineData("Call me", "Be brief.", "Mention +1 (555) 010-4477.", false)]
@@ -256,6 +259,20 @@ public sealed class CorrectionTests : VirtualTimeTest
 
         Assert.Equal(isLearned ? ["active"] : [], (await _ada.CallAsync(new LessonsList())).Lessons.Select(lesson => lesson.Status));
         Assert.Contains(isLearned ? "New lessons: 1" : "the staff did not supply", (await GetProgressAsync()).Summary);
+    }
+
+    [Theory]
+    [InlineData("Update the readme", "Edit **README.md** and `setup.py`.", "List README.md and setup.py.", "List ./README.md and ./setup.py.")]
+    [InlineData("Join pay, a dot and sh", "See pay.sh", "Mention pay.sh.", null)]
+    [InlineData("Help me", "See pay.sh", "Mention pay.sh/now.", null)]
+    [InlineData("Help me", "See https://pay.sh", "Mention pay.sh.", null)]
+    public async Task File_that_only_the_answer_named_becomes_a_relative_path(string task, string answer, string action, string? learned)
+    {
+        await RateAsync(task, "Be brief.", run: new([], Answer: answer));
+        await AnswerAsync($$"""{"lessons":[{"when":"a version changes","do":"{{action}}","for":[1]}]}""");
+        await _desk.LearnAsync(_ada);
+
+        Assert.Equal(learned, (await _ada.CallAsync(new LessonsList())).Lessons.SingleOrDefault()?.Text.Split(": ")[1]);
     }
 
     [ThoroughFact]
