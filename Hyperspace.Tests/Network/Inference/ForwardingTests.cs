@@ -251,6 +251,29 @@ public sealed class ForwardingTests : VirtualTimeTest
         Assert.Contains("not_found", await AskAsync("responses", File));
     }
 
+    [Theory]
+    [InlineData(""" "input":[{"role":"user","content":[{"file_id":"x-1"}]}]""")]
+    [InlineData(""" "input":"Hi","conversation":"x-1" """)]
+    public async Task Grant_by_name_ends_an_earlier_claim_of_a_wildcard(string reference)
+    {
+        await StartAsync();
+        await UseTokenAsync("rival", "provider:x-*");
+        var rival = _key;
+        GetId(await AskAsync("responses", reference));
+        GetId(await AskAsync("responses", reference));
+        await UseTokenAsync("owner", "provider:x-1");
+        var owner = _key;
+
+        _key = rival;
+        Assert.Contains("not_found", await AskAsync("responses", reference));
+        Assert.Contains("not_found", await AskAsync("responses", """ "input":"Hi","Conversation":"x-1" """));
+        _key = owner;
+        GetId(await AskAsync("responses", reference));
+        await _peer.CallAsPersonAsync(new TokenRevoke("owner"));
+        _key = rival;
+        Assert.Contains("not_found", await AskAsync("responses", reference));
+    }
+
     [Fact]
     public async Task Stopped_answer_is_charged_beyond_an_output_limit_that_the_provider_ignored()
     {

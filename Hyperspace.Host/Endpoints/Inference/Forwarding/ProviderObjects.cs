@@ -14,8 +14,12 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
 {
     private const int MaxShownIdLength = 100;
 
+    // The owner of an object that was granted by name. No task type has this form.
+    private const string NamedGrant = "(named)";
+
     private readonly HashSet<string> _named = [];
     private readonly List<string> _claimed = [];
+    private readonly List<string> _claimedEarlier = [];
     private readonly List<string> _reserved = [];
     private string? _conversationId;
 
@@ -34,6 +38,11 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
             var owners = store.Find(id);
             if (owners.Where(owner => owner.IsIn(scope)).MaxBy(owner => owner.Tenant == scope.Tenant) is { } own)
             {
+                if (NeedsOwnership(id) && MayRestOnClaim(id, own))
+                {
+                    _claimedEarlier.Add(IsReserved(owners) ? throw Deny(id, id == previousId) : id);
+                }
+
                 tokens += isStored ? own.Tokens : 0;
                 if (isStored && own.Tokens > 0)
                 {
@@ -42,7 +51,7 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
             }
             else if (!NeedsOwnership(id))
             {
-                _reserved.AddRange(grant is not null && owners.Count == 0 ? [id] : []);
+                _reserved.AddRange(grant is not null && !IsReserved(owners) ? [id] : []);
             }
             else if (owners.Count > 0 && scan.FindLabeledItems(id) is { } items)
             {
@@ -64,18 +73,24 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
         // The operator keeps an object that was granted by name, so that no wildcard takes it after the token has ended.
         if (_reserved.Count > 0)
         {
-            await store.AddAsync([.. _reserved.Select(id => (id, CreateOwner(null, null, 0) with { Tenant = "" }))], userHash: null, onlyUnowned: true);
+            await store.AddAsync([.. _reserved.Select(id => (id, CreateOwner(null, null, 0) with { Tenant = NamedGrant }))], userHash: null);
+        }
+
+        if (_claimed.Count + _claimedEarlier.Count == 0)
+        {
+            return;
+        }
+
+        var grants = (await tokens.ListAsync()).Select(token => token.Grant).OfType<TokenGrant>().ToList();
+        var foreign = grants.FindAll(other => !other.TaskTypes.All(scope.Allows));
+        if ((FindNamed(_claimed, grants) ?? FindNamed(_claimedEarlier, foreign)) is { } taken)
+        {
+            throw Deny(taken, isPrevious: false);
         }
 
         if (_claimed.Count == 0)
         {
             return;
-        }
-
-        var granted = (await tokens.ListAsync()).SelectMany(token => token.Grant?.Tools ?? []).ToHashSet();
-        if (_claimed.Find(id => granted.Contains(TokenGrant.ProviderPrefix + id)) is { } taken)
-        {
-            throw Deny(taken, isPrevious: false);
         }
 
         var claimant = CreateOwner(null, null, 0);
@@ -114,6 +129,17 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
                     + $"Send the content itself, or ask the operator for a token that was created with --tool {TokenGrant.ProviderPrefix}ID."
             )
         );
+
+    private static string? FindNamed(List<string> ids, List<TokenGrant> grants)
+    {
+        var named = grants.SelectMany(other => other.Tools).ToHashSet();
+        return ids.Find(id => named.Contains(TokenGrant.ProviderPrefix + id));
+    }
+
+    private static bool IsReserved(IReadOnlyList<ProviderIdOwner> owners) => owners.Any(owner => owner.Tenant == NamedGrant);
+
+    // A claim has neither a run nor tokens, until a response extends the claimed conversation.
+    private bool MayRestOnClaim(string id, ProviderIdOwner owner) => owner is { Tokens: 0, RunId: null } || id == _conversationId || MayClaim(id);
 
     private bool NeedsOwnership(string id) => grant is not null && !grant.Tools.Contains(TokenGrant.ProviderPrefix + id);
 
