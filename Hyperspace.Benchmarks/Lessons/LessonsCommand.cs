@@ -7,7 +7,7 @@ namespace Hyperspace.Benchmarks.Lessons;
 /// <summary>The <c>lessons</c> command, which measures the quality and the latency of lesson retrieval.</summary>
 internal static class LessonsCommand
 {
-    private static readonly string[] Parts = ["quality", "latency", "hooks", "redaction"];
+    private static readonly string[] Parts = ["quality", "latency", "hooks", "notes", "redaction"];
     private static readonly string[] Sets = [LessonData.Development, LessonData.HeldOut];
 
     public static Command Create(Option<bool> json)
@@ -78,6 +78,11 @@ internal static class LessonsCommand
                 if (parts.Contains("hooks"))
                 {
                     figures.AddRange(await HookLatencyPart.RunAsync(progress, cancellationToken));
+                }
+
+                if (parts.Contains("notes"))
+                {
+                    figures.AddRange(await NoteSearchPart.RunAsync(progress));
                 }
 
                 if (parts.Contains("redaction"))
