@@ -70,7 +70,10 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         _network = new NetworkRecall(services);
         _repair = new ReplicaRepair(services);
         _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange);
-        _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Directory, services.Vectors);
+        _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Directory, services.Vectors)
+        {
+            FindPolicy = services.Records.FindPolicy,
+        };
         _reader = new NoteReader(services, _notes);
         _writer = new NoteWriter(services.Identity.Keys, services.Clock, services.Encryption, _notes, _reader.ReadLocal);
         _repairs = new ReplicaRepairScheduler(services.Options);
@@ -124,7 +127,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         Receive<MemoryCommands.Forget>(forget =>
         {
             var decision = Decide(forget);
-            PersistAndReply(decision, _ => new MemoriesForgotten(decision.DeletedCount), Sender);
+            PersistAndReply(decision, _ => new MemoriesForgotten(decision.DeletedCount) { KeptCount = decision.KeptCount }, Sender);
         });
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
         RegisterRestoreHandlers();

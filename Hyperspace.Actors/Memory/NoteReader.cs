@@ -104,10 +104,10 @@ internal sealed class NoteReader(MemoryServices services, NoteView view)
             return null;
         }
 
-        var simultaneous = view.Mine.Where(note =>
+        var simultaneous = view.All.Where(note =>
             (long)note.WallMs == atMs && (store.Key is null || note.Key is null || note.Key.Name == store.Key) && store.Scope.OwnsText(note.TenantId)
         );
-        var visible = simultaneous.Where(note => note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project));
+        var visible = simultaneous.Where(note => note.Audience == store.Audience || (view.IsMine(note) && store.Scope.Includes(note.Audience, note.Project)));
         return visible.Select(note => ReadLocal(note.Id)).FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId);
     }
 

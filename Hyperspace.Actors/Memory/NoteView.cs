@@ -38,6 +38,9 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     private readonly Dictionary<NoteKey, List<NoteInfo>> _versions = [];
     private readonly Queue<NoteInfo> _pageEnds = [];
 
+    /// <summary>Returns the policy of an audience, or null if it is no circle.</summary>
+    public Func<Audience, CirclePolicy?> FindPolicy { get; init; } = _ => null;
+
     /// <summary>The notes of all authors, in no particular order.</summary>
     public IEnumerable<NoteInfo> All => _notes.Values.Where(note => !IsForgotten(note));
 
@@ -122,12 +125,12 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
             });
 
     /// <summary>Returns whether a note is deleted or overwritten. The note need not be in the view.</summary>
-    public bool IsForgotten(NoteInfo note) => note.IsDeletion || HasTombstone(note) || GetLaterVersions(note).Any();
+    public bool IsForgotten(NoteInfo note) => note.IsDeletion || HasTombstone(note) || GetLaterVersions(note).Any() || IsReplaced(note);
 
-    /// <summary>Returns whether a note's author has deleted it.</summary>
+    /// <summary>Returns whether a note's author or an admin has deleted it.</summary>
     public bool HasTombstone(NoteInfo note)
     {
-        if (GetAmendments(note.Id, note).Length > 0)
+        if (Array.Exists(GetAmendments(note.Id, note), forget => forget.Replacement is null))
         {
             return true;
         }
@@ -205,7 +208,34 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         return NoteInfo.From(item, content) with { TextHash = BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(text.ToByteArray())) };
     }
 
-    private static IEnumerable<string> GetTargets(ForgetRecord forget) => forget.ThroughSeq > 0 ? forget.Ids.Union([forget.Scope.Key]) : forget.Ids.Distinct();
+    private static IEnumerable<string> GetTargets(ForgetRecord forget) =>
+        forget switch
+        {
+            { Replacement: { } replacement } => [replacement.OldId],
+            { ThroughSeq: > 0 } => forget.Ids.Union([forget.Scope.Key]),
+            _ => forget.Ids.Distinct(),
+        };
+
+    // An earlier release kept an updated note. It stays current unless all of its readers can read the update for as long.
+    private bool IsReplaced(NoteInfo note)
+    {
+        foreach (var mark in GetAmendments(note.Id, note))
+        {
+            if (mark.Replacement is { } ids && _notes.GetValueOrDefault(ids.NewId) is { IsReadable: true } update && CanStandIn(update, note))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // The update must be the later note, so that two notes never replace each other.
+    private bool CanStandIn(NoteInfo update, NoteInfo old) =>
+        update.Seq > old.Seq
+        && (update.Audience, update.Project, update.TenantId, update.IsUnapproved) == (old.Audience, old.Project, old.TenantId, old.IsUnapproved)
+        && (update.ExpiresMs == 0 || (old.ExpiresMs > 0 && update.ExpiresMs >= old.ExpiresMs))
+        && FindPolicy(update.Audience)?.AwaitsReview(update.Id, EnvelopeTypes.Memory, update.Scope.Author) != true;
 
     private bool IsAuthor(string peer, NoteInfo note) =>
         peer == note.Scope.Author || directory.GetPerson(peer, note.Audience) == directory.GetPerson(note.Scope.Author, note.Audience);
@@ -222,6 +252,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     // A deletion must outlast a later version that expires, because an absent member's earlier version would reappear.
     private bool IsObsolete(NoteInfo note, DateTimeOffset now) =>
         HasTombstone(note)
+        || IsReplaced(note)
         || GetLaterVersions(note).Any(later => !note.IsDeletion || later.ExpiresMs == 0)
         || (note.Route != RecordRoute.Circle && note.IsExpired(now - RecordLimits.ExpiredNoteLifetime));
 
@@ -239,7 +270,8 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         }
 
         // A device that is linked in one circle has no say in another.
-        return amendment.Envelope.Audience == note.Audience && IsAuthor(amendment.Scope.Author, note);
+        return amendment.Envelope.Audience == note.Audience
+            && (IsAuthor(amendment.Scope.Author, note) || FindPolicy(note.Audience)?.IsEndorsed(amendment.Id, amendment.Scope.Author) == true);
     }
 
     private void Add(MemoryRecord record)

@@ -23,6 +23,9 @@ internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refus
     /// <summary>The number of notes that the command deletes.</summary>
     public int DeletedCount { get; init; }
 
+    /// <inheritdoc cref="MemoriesForgotten.KeptCount"/>
+    public int KeptCount { get; init; }
+
     /// <summary>The note to store, even if it is unnecessary, or null.</summary>
     public ItemRecord? Note { get; init; }
 
@@ -283,12 +286,13 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         }
 
         var scope = command.Scope;
-        var found = Select(command).ToLookup(note => MayChange(note, scope) && note.Audience == (command.Audience ?? note.Audience));
+        var found = Select(command).ToLookup(note => IsInReach(note, command) && (MayChange(note, scope) || IsByAdmin(command)));
         if (command.Id is not null && !found[true].Any())
         {
             return MemoryDecision.Refused(
                 ErrorCodes.NotFound,
-                "This peer has no note with this id. Only its author can forget a note without a key. Call memory.list to list the notes."
+                "This peer has no note with this id. A note without a key needs its author, or an admin who names the circle in 'audience'. "
+                    + "Call memory.list to list the notes."
             );
         }
 
@@ -299,8 +303,18 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         }
 
         var whole = found[true].Select(note => note.Scope).Except(found[false].Select(note => note.Scope)).ToHashSet();
-        return Delete([.. found[true]], now, command is { Id: null, Key: null } ? whole.Contains : null);
+        return Delete([.. found[true]], now, command is { Id: null, Key: null } ? whole.Contains : null) with
+        {
+            KeptCount = found[false].Count(note => IsInReach(note, command)),
+        };
     }
+
+    private static bool IsInReach(NoteInfo note, MemoryCommands.Forget command) =>
+        note.IsChangeableIn(command.Scope) && note.Audience == (command.Audience ?? note.Audience);
+
+    // The admin must name the circle, because members' unrelated notes can have the same session ID.
+    private bool IsByAdmin(MemoryCommands.Forget command) =>
+        command is { Audience: { } circle, Scope.TokenId: null } && notes.FindPolicy(circle)?.Authors?.Admins.Contains(_self) == true;
 
     /// <summary>Returns the tombstones that replicas need for overwritten notes. A restored backup can leave two versions of a key.</summary>
     public IEnumerable<MemoryRecord> ForgetOverwritten(List<NoteInfo> obsolete) =>

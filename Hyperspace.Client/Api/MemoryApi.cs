@@ -94,7 +94,7 @@ public sealed record MemoryList(
 /// <param name="SessionId">The ID of the session whose notes to delete.</param>
 /// <param name="All">Whether to delete all of your notes.</param>
 /// <param name="Key">The key of the note to delete.</param>
-/// <param name="Audience">Deletes only notes with this audience: "private", "public" or a circle's name.</param>
+/// <param name="Audience">Deletes only notes with this audience: "private", "public" or a circle's name. Its admin can delete any member's notes.</param>
 [Method("memory.forget", Allow.Agent | Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record MemoryForget(
     [MaxLength(67)] string? Id = null,
@@ -217,7 +217,8 @@ public sealed record KeptMemory(
 
 /// <summary>The result of deleting notes.</summary>
 /// <param name="Forgotten">The number of notes deleted.</param>
-public sealed record ForgottenMemories(int Forgotten);
+/// <param name="Notice">The reason that other members' notes of the session remain, or null.</param>
+public sealed record ForgottenMemories(int Forgotten, string? Notice = null);
 
 /// <summary>A page of exported notes.</summary>
 /// <param name="Notes">The notes, newest first.</param>

@@ -210,7 +210,11 @@ public sealed record MemoriesFound(IReadOnlyList<MemoryNote> Notes);
 
 /// <summary>Confirms that notes were deleted.</summary>
 /// <param name="Count">The number of notes deleted.</param>
-public sealed record MemoriesForgotten(int Count);
+public sealed record MemoriesForgotten(int Count)
+{
+    /// <summary>The number of selected notes that remain, because other members stored them without a key.</summary>
+    public int KeptCount { get; init; }
+}
 
 /// <summary>Confirms that notes were restored from their replicas.</summary>
 /// <param name="Count">The number of missing notes that were restored.</param>

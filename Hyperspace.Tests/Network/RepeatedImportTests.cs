@@ -1,5 +1,9 @@
 using System.Text.Json;
+using Google.Protobuf;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Network;
@@ -153,6 +157,9 @@ public sealed class RepeatedImportTests : VirtualTimeTest
         await Network.PollAsync(() => alice.CallAsync(new MemoryRecall("staging", "network")), notes => notes.Count == 2);
 
         await Assert.ThrowsAsync<CommandException>(() => alice.CallAsync(new MemoryForget(Key: "k")));
+        await Assert.ThrowsAsync<CommandException>(() => alice.CallAsync(new MemoryForget(SessionId: "manual")));
+        await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, Monday with { Replaces = id, Audience = "private" }));
+        await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, Monday with { Replaces = id, Shared = true }));
         Assert.Matches("stranger's text.*'audience'", (await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, Keyed(Monday)))).Message);
         await Network.PassAsync(TimeSpan.FromMinutes(1));
         await ExpectAsync(bob, id);
@@ -174,6 +181,60 @@ public sealed class RepeatedImportTests : VirtualTimeTest
         Assert.Single(await peer.CallAsync(new MemoryRecall("staging", SessionId: "import0")));
         Assert.NotEqual(await StoreAsync(peer, Monday), await StoreAsync(peer, Monday with { Audience = "public" }));
     }
+
+    [Fact]
+    public async Task Only_an_admin_who_names_the_circle_deletes_a_members_passages_without_keys()
+    {
+        var (admin, bob) = await StartTeamAsync();
+        var exported = Sunday with { Shared = true, At = DateTimeOffset.UnixEpoch.AddYears(30) };
+        var id = await StoreAsync(bob, exported);
+        await ExpectAsync(admin, id);
+        Assert.Equal(id, await StoreAsync(admin, exported));
+        Assert.Contains("'audience'", (await admin.CallAsync(new MemoryForget(SessionId: "manual"))).Notice, StringComparison.Ordinal);
+
+        var forget = new MemoryForget(SessionId: "manual", Audience: TestNetwork.CircleName);
+        Assert.Equal(new ForgottenMemories(1), await admin.CallAsync(forget));
+        id = await StoreAsync(admin, Monday with { Shared = true });
+        await ExpectAsync(bob, id);
+
+        Assert.Equal(0, (await bob.CallAsync(forget)).Forgotten);
+        var records = bob.Get<RecordExchange>();
+        var forged = new Contracts.Wire.MemoryForget
+        {
+            Scope = ByteString.CopyFrom(new byte[MemoryScope.KeyBytes]),
+            Ids = { ByteString.CopyFrom(Convert.FromHexString(id)) },
+        };
+        var tombstone = records.Sign(EnvelopeTypes.MemoryForget, forged.ToByteArray(), records.Find(id)!.Audience, "", null);
+        await Network.RunAsync(records.PublishAsync(tombstone));
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        Assert.NotNull(admin.Get<RecordExchange>().Find(tombstone.Id));
+        await ExpectAsync(admin, id);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Tenants_with_the_same_key_change_only_their_own_notes(bool isShared)
+    {
+        var (alice, _) = await StartTeamAsync();
+        var note = Sunday with { Key = "k", Shared = isShared };
+        var shop = await CreateTenantAsync(alice, "shop");
+        var desk = await CreateTenantAsync(alice, "desk");
+        var shops = (await shop.CallAsync(note)).Id;
+        await desk.CallAsync(note);
+        var desks = (await desk.CallAsync(note with { Content = Monday.Content })).Id;
+        Assert.Equal(shops, Assert.Single(await shop.CallAsync(new MemoryRecall("staging"))).Id);
+        Assert.Equal(desks, Assert.Single(await desk.CallAsync(new MemoryRecall("staging"))).Id);
+
+        var owners = await StoreAsync(alice, note);
+        await Assert.ThrowsAsync<CommandException>(() => desk.CallAsync(note with { Replaces = shops }));
+        Assert.Equal(1, (await desk.CallAsync(new MemoryForget(Key: "k"))).Forgotten);
+        Assert.Equal(new ForgottenMemories(0), await desk.CallAsync(new MemoryForget(SessionId: "manual")));
+        Assert.Equivalent(new[] { shops, owners }, (await alice.CallAsync(new MemoryList())).Select(kept => kept.Id), strict: true);
+    }
+
+    private static async Task<TestCaller> CreateTenantAsync(TestPeer peer, string name) =>
+        new(peer, "program") { Token = (await peer.CallAsPersonAsync(new TokenCreate(name, TaskTypes: [name]))).Secret };
 
     private static MemoryStore Keyed(MemoryStore note) => note with { Key = "k", Shared = true };
 

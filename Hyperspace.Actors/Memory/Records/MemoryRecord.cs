@@ -112,17 +112,19 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         };
     }
 
-    // Earlier releases kept an overwritten note, and marked it with this record.
-    private static ForgetRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace) =>
-        ReadForget(
-            envelope,
-            new MemoryForget
-            {
-                Scope = replace.Scope,
-                Ids = { replace.Id },
-                Published = replace.Published,
-            }
-        );
+    private static ForgetRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace)
+    {
+        if (replace.Scope.Length != MemoryScope.KeyBytes || replace.Id.Length != IdBytes || NoteId.GetEnvelopeId(replace.By) is not { } newId)
+        {
+            return null;
+        }
+
+        return new ForgetRecord(envelope, GetScope(envelope, replace.Scope), Ids: [], ThroughSeq: 0)
+        {
+            Route = GetRoute(envelope, replace.Published, RecordRoute.Amendment),
+            Replacement = (Hex(replace.Id), newId),
+        };
+    }
 
     private static bool IsValid(MemoryItem item) =>
         item.Scope.Length == MemoryScope.KeyBytes && item.ExpiresMs <= MaxMilliseconds && item.Seq > 0 && (item.Open is null || IsValid(item.Open));
@@ -175,4 +177,8 @@ internal sealed record ItemRecord(SignedEnvelope Envelope, MemoryScope Scope, Me
 /// <param name="Scope">The scope of the deleted notes.</param>
 /// <param name="Ids">The envelope ids of the deleted notes.</param>
 /// <param name="ThroughSeq">The sequence number up to which all notes in the scope are also deleted.</param>
-internal sealed record ForgetRecord(SignedEnvelope Envelope, MemoryScope Scope, IReadOnlyList<string> Ids, ulong ThroughSeq) : MemoryRecord(Envelope, Scope);
+internal sealed record ForgetRecord(SignedEnvelope Envelope, MemoryScope Scope, IReadOnlyList<string> Ids, ulong ThroughSeq) : MemoryRecord(Envelope, Scope)
+{
+    /// <summary>The envelope IDs of a note and its update, in a record of an earlier release. Such a record deletes nothing by itself.</summary>
+    public (string OldId, string NewId)? Replacement { get; init; }
+}

@@ -82,6 +82,9 @@ internal sealed partial class RecordExchange : IDisposable
         return new Publication(SendAsync(added));
     }
 
+    /// <summary>Returns the policy of an audience, or null if it is no circle.</summary>
+    internal CirclePolicy? FindPolicy(Audience audience) => audience.CircleId is { } id ? _store.GetPolicy(id) : null;
+
     /// <summary>Returns whether this peer may publish to an audience. A reader or a former member of a circle may not.</summary>
     public bool CanWrite(Audience audience) =>
         audience.CircleId is not { } id || (_store.GetPolicy(id).Authors is { IsFrozen: false } authors && authors.Writers.Contains(_keys.PeerId.ToString()));

@@ -82,7 +82,8 @@ internal static class MemoryMethods
             Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),
         };
         var forgotten = await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(forget, Timeout, ct, actors.GetWritingScope(request.Audience));
-        return new Dto.ForgottenMemories(forgotten.Count);
+        var notice = $"Other members' notes without a key remain: {forgotten.KeptCount}. An admin can delete them by naming the circle in 'audience'.";
+        return new Dto.ForgottenMemories(forgotten.Count, forgotten.KeptCount > 0 ? notice : null);
     }
 
     private static async Task<Dto.ExportedMemories> ExportAsync(PeerActors actors, Dto.MemoryExport request, CancellationToken ct)

@@ -111,7 +111,7 @@ internal static class NotesCommand
             await Confirmation.ConfirmAsync($"Permanently delete {notes}?", "Nothing was deleted.", $"delete {notes}", cli.Token);
         }
 
-        await cli.ShowAsync(request, result => $"Deleted {result.Forgotten} {(result.Forgotten == 1 ? "note" : "notes")}.");
+        await cli.ShowAsync(request, result => $"Deleted {result.Forgotten} {(result.Forgotten == 1 ? "note" : "notes")}. {result.Notice}".TrimEnd());
     }
 
     private static async Task ExportAsync(CommandContext cli, MemoryExport request)

@@ -67,8 +67,9 @@ internal static class NotesImportCommand
         var expired = 0;
         var madePrivate = new HashSet<string>();
 
-        // An earlier release also exported overwritten notes.
-        foreach (var (line, note) in notes.Where(entry => entry.Note.ReplacedBy is null))
+        // An earlier release also exported overwritten notes. They stay current for the readers that lack the update.
+        var updates = notes.Where(entry => entry.Note.ExpiresAt is null).Select(entry => (entry.Note.Id, entry.Note.Audience)).ToHashSet();
+        foreach (var (line, note) in notes.Where(entry => entry.Note.ReplacedBy is null || !updates.Contains((entry.Note.ReplacedBy, entry.Note.Audience))))
         {
             if (note.ExpiresAt <= RealTime.Clock.GetUtcNow())
             {
@@ -133,6 +134,7 @@ internal static class NotesImportCommand
     private sealed record ExportedNote(
         string Content,
         DateTimeOffset At,
+        string? Id = null,
         string? Key = null,
         string Audience = "private",
         string? SessionId = null,

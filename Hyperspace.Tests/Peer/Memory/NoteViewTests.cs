@@ -1,15 +1,11 @@
 using FsCheck.Xunit;
-using Google.Protobuf;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
-using Hyperspace.Contracts.Wire;
-using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -38,29 +34,6 @@ public class NoteViewTests
         var record = (ItemRecord)
             writer.Decide(new MemoryCommands.Store("", "Use the key AKIAIOSFODNN7EXAMPLE for it.", Audience.Public), MemoryPeer.Now).Records[0];
         Assert.DoesNotContain("AKIAIOSFODNN7EXAMPLE", record.Item.Open.Text, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Replacement_record_of_an_earlier_release_deletes_the_old_note()
-    {
-        var (notes, writer) = MemoryPeer.Notes();
-        var old = writer.Decide(new MemoryCommands.Store("", "The shop opens at nine.", Audience.Public), MemoryPeer.Now).Note!;
-        var mark = new MemoryReplace
-        {
-            Scope = old.Item.Scope,
-            Id = ByteString.CopyFrom(Convert.FromHexString(old.Id)),
-            Published = true,
-        };
-        var envelope = SignedEnvelope.Seal(GoldenKeys.CreateIdentity(1).Keys, EnvelopeTypes.MemoryReplace, mark.ToByteArray(), old.Envelope.Time);
-        MemoryRecord[] records = [old, MemoryRecord.Read(envelope, out _)!];
-        notes.Add(records);
-        Assert.Empty(notes.All);
-
-        var set = MemoryPeer.Set();
-        set.Load(records);
-        Assert.True(set.HasForgotten(old));
-        set.Remove(envelope.Id);
-        Assert.False(set.HasForgotten(old));
     }
 
     [Fact]

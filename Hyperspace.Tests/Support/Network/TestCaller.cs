@@ -18,6 +18,9 @@ internal sealed record TestCaller(TestPeer Peer, string User, string Folder = ""
     /// <summary>The ID of an SDK's client, or null.</summary>
     public string? Client { get; init; }
 
+    /// <summary>The secret of a scoped token for API calls, or null for the owner's token.</summary>
+    public string? Token { get; init; }
+
     public string? Circle { get; init; }
 
     public string Run { get; init; } = Guid.NewGuid().ToString("N");
@@ -27,7 +30,7 @@ internal sealed record TestCaller(TestPeer Peer, string User, string Folder = ""
     /// <summary>Calls an API method, as a shell or an SDK does.</summary>
     public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request)
     {
-        using var api = new ApiClient(CreateClient(), Peer.Api.Address.Url, Peer.Api.Address.Token);
+        using var api = new ApiClient(CreateClient(), Peer.Api.Address.Url, Token ?? Peer.Api.Address.Token);
         return await Peer.Network.RunAsync(api.CallAsync(request));
     }
 

@@ -1094,6 +1094,8 @@ class ForgottenMemories(Record):
 
     forgotten: int
     """The number of notes deleted."""
+    notice: Optional[str]
+    """The reason that other members' notes of the session remain, or null."""
 
 
 class GossipCounters(Record):

@@ -1314,7 +1314,7 @@ export interface MemoryForgetParams {
   all?: boolean | null | undefined
   /** The key of the note to delete. */
   key?: string | null | undefined
-  /** Deletes only notes with this audience: "private", "public" or a circle's name. */
+  /** Deletes only notes with this audience: "private", "public" or a circle's name. Its admin can delete any member's notes. */
   audience?: string | null | undefined
 }
 
@@ -3172,6 +3172,8 @@ export interface FollowedTaskType {
 export interface ForgottenMemories {
   /** The number of notes deleted. */
   forgotten: number
+  /** The reason that other members' notes of the session remain, or null. */
+  notice?: string | null
 }
 
 /** Gossip counters since the peer started. */

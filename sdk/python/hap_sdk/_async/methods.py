@@ -1208,7 +1208,8 @@ class MemoryMethods(Methods):
         session_id: The ID of the session whose notes to delete.
         all: Whether to delete all of your notes. Default: False.
         key: The key of the note to delete.
-        audience: Deletes only notes with this audience: "private", "public" or a circle's name.
+        audience: Deletes only notes with this audience: "private", "public" or a circle's name. Its admin can delete any member's
+            notes.
         """
         params = {"id": id, "sessionId": session_id, "all": all, "key": key, "audience": audience}
         return await self._caller.call("memory.forget", params, api.ForgottenMemories)
