@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Hyperspace.Benchmarks.Lessons;
 
 /// <summary>
-/// Measures the parts of a note search that grow with the number of passages: the word index and the vector store. A passage has eight sentences on one subject.
+/// Measures the parts of a note search that grow with the number of passages: the word index and the vector store. A passage has eight related sentences.
 /// Only the distinct sentences are embedded, because 800,000 would take hours. The baseline scans float vectors, as the store did before it quantized them.
 /// </summary>
 internal static class NoteSearchPart
