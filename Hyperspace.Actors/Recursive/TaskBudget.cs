@@ -33,7 +33,9 @@ internal sealed class TaskBudget(TaskServices services)
         }
 
         var reply = await services
-            .AskSessionAsync<SessionView>(new SessionCommands.Get(payer, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted })
+            .AskUntilAnsweredAsync<ActorKeys.Sessions, SessionView>(
+                new SessionCommands.Get(payer, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted }
+            )
             .ConfigureAwait(false);
         if (reply.IsRefused)
         {

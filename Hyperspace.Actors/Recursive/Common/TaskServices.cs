@@ -18,6 +18,7 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirect
 {
     private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Sends a request to a registered actor and returns its reply. A timeout is returned as a refusal.</summary>
     public async Task<Reply<TReply>> AskAsync<TKey, TReply>(object message, TimeSpan timeout)
@@ -38,12 +39,29 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirect
         }
     }
 
+    /// <summary>Sends an idempotent request that a task cannot proceed without, and repeats it after each timeout.</summary>
+    public async Task<Reply<TReply>> AskUntilAnsweredAsync<TKey, TReply>(object message, TimeSpan? timeout = null)
+        where TReply : class
+    {
+        var started = Time.GetTimestamp();
+        while (true)
+        {
+            var reply = await AskAsync<TKey, TReply>(message, timeout ?? SessionAskTimeout).ConfigureAwait(false);
+            if (reply.Refusal?.Code != ErrorCodes.Timeout || Time.GetElapsedTime(started) >= TaskLimits.StandstillTimeout)
+            {
+                return reply;
+            }
+
+            await Task.Delay(RetryDelay, Time).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Returns the capabilities that match a task's text, best first. The text does not leave this machine.</summary>
     public async Task<Reply<MatrixHits>> RankAsync(string text, IEnumerable<string> capabilityIds, ProjectScope scope)
     {
         var query = Truncation.ToBytes(text.Trim(), MatrixRecords.MaxQueryLength);
         var search = new MatrixCommands.Search(query, [], MatrixValidation.MaxLimit) { Among = [.. capabilityIds], Scope = scope };
-        return query.Length == 0 ? new MatrixHits([]) : await AskAsync<ActorKeys.Matrix, MatrixHits>(search, SearchTimeout).ConfigureAwait(false);
+        return query.Length == 0 ? new MatrixHits([]) : await AskUntilAnsweredAsync<ActorKeys.Matrix, MatrixHits>(search, SearchTimeout).ConfigureAwait(false);
     }
 
     /// <summary>Sends a request to a session and returns its reply.</summary>

@@ -201,7 +201,7 @@ internal sealed record TaskExecution(TaskId Id)
         if (State!.Ended is not null)
         {
             // The task ended while it was being funded. Settlement releases the budget.
-            return (refusal is null ? unfunded : unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal))).Continue(now);
+            return unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal)).Continue(now);
         }
 
         return refusal switch
@@ -210,9 +210,9 @@ internal sealed record TaskExecution(TaskId Id)
                 .Emit(new TaskEffects.ReplyToRunCallers(null))
                 .Continue(now),
 
-            // After a restart no caller is waiting for the error, so retry the funding.
-            { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } when !hasRunCallers => unfunded.Emit(
-                new TaskEffects.ScheduleContinue(StepRetryPolicy.MaxBackoff)
+            // The task is already persisted, so it outlasts a slow or failing store.
+            { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } => unfunded.Emit(
+                new TaskEffects.ScheduleContinue(hasRunCallers ? StepRetryPolicy.InitialBackoff : StepRetryPolicy.MaxBackoff)
             ),
             _ => unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal)).Persist(new TaskEvents.Ended(WorkStatus.Failed, refusal, now)),
         };
@@ -543,6 +543,7 @@ internal sealed record TaskExecution(TaskId Id)
     private TaskExecution OnEnded(TaskEvents.Ended ended, ImmutableArray<StepState> running)
     {
         var next = Emit(new TaskEffects.Finish(ended)).Emit(new TaskEffects.CancelSteps(running)) with { ActiveSteps = ActiveSteps.Clear() };
+        next = Funding == FundingPhase.Unfunded ? next.Emit(new TaskEffects.ReplyToRunCallers(null)) : next;
 
         // Callers wait for the settlement, so that the task's cost is correct, and so is the session's budget for their next call.
         return State!.Begun is { Request.SessionId: null, Budget.IsZero: true } ? next.Emit(new TaskEffects.NotifyWaiters()) : next;

@@ -197,7 +197,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             _ => [WorkerTags.TypePrefix + Step.Work],
         };
         var discover = new ToolCommands.Discover(isTool ? Step.Work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0, Scope = Scope };
-        var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
+        var found = await services.AskUntilAnsweredAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
         if (found.IsRefused)
         {
             // After any other failure, the line keeps its workers and searches again.

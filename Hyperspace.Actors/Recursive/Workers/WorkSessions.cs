@@ -30,8 +30,6 @@ internal static class WorkSessions
     private const int MaxSessions = 16 + TaskLimits.MaxQuestions;
     private const int MaxDeferredContextLength = 1024;
 
-    private static readonly TimeSpan TaskTimeout = TimeSpan.FromSeconds(20);
-
     /// <summary>Begins or reuses the session for a work item. Returns a <see cref="WorkSession"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="services">The peer's services.</param>
     /// <param name="deferred">The sessions that begin when they are first used.</param>
@@ -54,7 +52,7 @@ internal static class WorkSessions
         if (isLocal && origin?.Task is { } localTaskId)
         {
             var get = new TaskMessages.GetAccount(new TaskId(localTaskId));
-            var account = await services.AskAsync<ActorKeys.Tasks, TaskMessages.Account>(get, TaskTimeout).ConfigureAwait(false);
+            var account = await services.AskUntilAnsweredAsync<ActorKeys.Tasks, TaskMessages.Account>(get).ConfigureAwait(false);
             return account.IsRefused ? account.Refusal : new WorkSession(workId, account.Value.Id, IsDedicated: false);
         }
 
@@ -72,7 +70,7 @@ internal static class WorkSessions
         {
             // Skip sessions that have ended (a failed attempt) or that have different terms (an earlier request).
             var session = new SessionId($"ses_{workId}_{n}");
-            var reply = await services.AskSessionAsync<SessionView>(first with { SessionId = session }).ConfigureAwait(false);
+            var reply = await services.AskUntilAnsweredAsync<ActorKeys.Sessions, SessionView>(first with { SessionId = session }).ConfigureAwait(false);
             if (reply.Value is { Status: SessionStatus.Active })
             {
                 return new WorkSession($"{workId}_{n}", session, IsDedicated: true);

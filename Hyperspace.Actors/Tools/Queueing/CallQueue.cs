@@ -55,7 +55,7 @@ internal sealed class CallQueue(IActorRef actor)
 
     /// <summary>Returns the recent behavior of a provider.</summary>
     public Task<ProviderHealth> GetHealthAsync(SlotTarget target) =>
-        actor.AskAsync<ProviderHealth>(new CallQueueActor.GetHealth(target), QueueLimits.RestartTimeout);
+        actor.AskAsync<ProviderHealth>(new CallQueueActor.GetHealth(target), QueueLimits.StandstillTimeout);
 
     /// <inheritdoc cref="CallQueueState.OnSlow"/>
     public void OnSlow(SlotTarget target) => actor.Tell(new CallQueueActor.Slow(target), ActorRefs.NoSender);

@@ -23,7 +23,14 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// </summary>
 internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory, OutsideText outside, RepositoryLists repositories, FileStore files)
 {
+    /// <summary>The time for which a request that starts or reads a task waits for a slow component.</summary>
+    public static readonly TimeSpan TaskTimeout = TimeSpan.FromMinutes(10);
+
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
+    private static readonly Refusal NoResponse = new(
+        ErrorCodes.Timeout,
+        "A component of the peer did not respond to the request in time. Try again, or check the peer's log."
+    );
 
     /// <summary>The scope of the current request.</summary>
     public ProjectScope Scope => directory.GetRequestScope();
@@ -61,17 +68,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
             }
         );
         var actor = await registry.GetAsync<TKey>(cancellationToken);
-        object reply;
-        try
-        {
-            reply = (await actor.AskEntityAsync<object>(message, timeout ?? DefaultTimeout, cancellationToken: cancellationToken)).ToMessage();
-        }
-        catch (AskTimeoutException)
-        {
-            throw JsonRpcException.FromRefusal(
-                new Refusal(ErrorCodes.Timeout, "A component of the peer did not respond to the request in time. Try again, or check the peer's log.")
-            );
-        }
+        var reply = await SendAsync(actor, message, timeout ?? DefaultTimeout, cancellationToken);
 
         // A2A and the Agent Protocol return tasks without an API method.
         if (reply is TaskView task)
@@ -96,6 +93,19 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
     /// <summary>Returns the actor that is registered under a key.</summary>
     public Task<IActorRef> GetAsync<TKey>(CancellationToken cancellationToken) => registry.GetAsync<TKey>(cancellationToken);
+
+    // A task keeps running on a slow peer, so a timeout would report a failure for work that is then paid.
+    private static async Task<object> SendAsync(IActorRef actor, object message, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        for (var waited = timeout; ; waited += timeout)
+        {
+            var reply = await actor.AskEntityAsync<object>(message, timeout, static (_, _) => NoResponse, cancellationToken);
+            if (reply.Refusal != NoResponse || message is not (TaskCommands.Run or TaskCommands.Get) || waited >= TaskTimeout)
+            {
+                return reply.ToMessage();
+            }
+        }
+    }
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
 

@@ -224,7 +224,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         string? currency = null;
         if (request.SessionId is { } id)
         {
-            var session = await actors.GetSessionAsync(id, cancellationToken);
+            var get = new SessionCommands.Get(new(id), SessionCommands.NoSteps);
+            var session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(get, PeerActors.TaskTimeout, cancellationToken);
             currency = session.Budget.Max.Currency.Code;
         }
 

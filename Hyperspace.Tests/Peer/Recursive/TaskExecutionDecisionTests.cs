@@ -134,9 +134,10 @@ public partial class TaskExecutionDecisionTests
     [Theory]
     [InlineData(ErrorCodes.Timeout, false, true)]
     [InlineData(ErrorCodes.JournalFailed, false, true)]
-    [InlineData(ErrorCodes.Timeout, true, false)]
+    [InlineData(ErrorCodes.Timeout, true, true)]
+    [InlineData(ErrorCodes.JournalFailed, true, true)]
     [InlineData(ErrorCodes.BudgetExceeded, false, false)]
-    public void Failed_funding_is_retried_only_if_it_is_transient_and_no_caller_waits(string code, bool hasRunCallers, bool isRetried)
+    public void Failed_funding_is_retried_only_if_it_is_transient(string code, bool hasRunCallers, bool isRetried)
     {
         var task = Driver.Begun(Request);
         task.Do(t => t.OnFunded(Error(code), hasRunCallers, task.Now));
