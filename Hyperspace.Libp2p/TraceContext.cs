@@ -11,11 +11,13 @@ public static class TraceContext
     public const string Field = "traceparent";
 
     /// <summary>
-    /// The <c>traceparent</c> value of the current activity, or null if neither this process nor its caller is recording the trace. There is one exception: if
-    /// tracing is enabled in this process, a value is returned even for a trace that was not sampled. That value is sent with outgoing calls, so that other
-    /// peers do not record the trace either.
+    /// The <c>traceparent</c> value of the current activity, or null if tracing is off and no caller sent one. A trace that was not sampled is
+    /// propagated too, so that the next process does not record it either, and its logs have the same trace ID.
     /// </summary>
-    public static string? Current => Activity.Current is { IdFormat: ActivityIdFormat.W3C } now && (now.Recorded || now.Source.HasListeners()) ? now.Id : null;
+    public static string? Current =>
+        Activity.Current is { IdFormat: ActivityIdFormat.W3C } now && (now.Recorded || now.ParentSpanId != default || now.Source.HasListeners())
+            ? now.Id
+            : null;
 
     /// <summary>
     /// The tags that mark a tracing activity as started by an outside caller, such as a remote peer. Such an activity does not count against the
@@ -77,7 +79,5 @@ public static class TraceContext
     }
 
     private static Activity? StartChild(string name, ActivityContext parent) =>
-        parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded)
-            ? new Activity(name).SetParentId(parent.TraceId, parent.SpanId, parent.TraceFlags).Start()
-            : null;
+        parent != default ? new Activity(name).SetParentId(parent.TraceId, parent.SpanId, parent.TraceFlags).Start() : null;
 }

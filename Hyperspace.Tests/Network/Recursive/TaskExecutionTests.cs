@@ -76,6 +76,22 @@ public sealed class TaskExecutionTests : VirtualTimeTest
         Assert.Null(part["steps"]![0]!["taskId"]);
     }
 
+    [Fact]
+    public async Task Trace_that_was_not_sampled_reaches_a_remote_handler()
+    {
+        const string Trace = "00-4bf92f3577b34da6a3ce929d0e0e4736";
+        await using var agent = await ServeAsync(1, "shout", (_, _) => TextResult("DONE"));
+        await RunAsync(
+            new
+            {
+                task = "hello",
+                taskType = "shout",
+                _meta = new { traceparent = $"{Trace}-00f067aa0ba902b7-00" },
+            }
+        );
+        Assert.Matches($"^{Trace}-.{{16}}-00$", (string?)agent.Tasks.Single()["traceparent"]);
+    }
+
     private static Task<JsonNode?> TextResult(string text) => Task.FromResult<JsonNode?>(text);
 
     private Task<TaskAgent> ServeAsync(int peer, string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, double price = 0) =>
