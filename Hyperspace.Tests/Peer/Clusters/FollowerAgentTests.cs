@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -78,6 +79,10 @@ public sealed class FollowerAgentTests(PostgresServer server)
         Assert.Contains("401", await response.ReadLineAsync());
         await Assert.ThrowsAsync<CommandException>(() => agent.CallAsync(Advice));
         await AssertBodyIsNotAwaitedAsync(agent.Address.Url, token.Secret);
+
+        var local = (await owner.CallAsync(new TokenCreate("local", TaskTypes: ["acme"]))).Secret;
+        Assert.Equal(ErrorCodes.OperationDenied, (await follower.Services.GetRequiredService<FollowerAgents>().AdmitAsync(local)).Refusal?.Code);
+        await AssertBodyIsNotAwaitedAsync(agent.Address.Url, local);
     }
 
     private static async Task<ApiClient> ConnectOwnerAsync(PeerProcess leader) =>
