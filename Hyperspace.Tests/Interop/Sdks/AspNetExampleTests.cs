@@ -1,6 +1,6 @@
 namespace Hyperspace.Tests.Interop.Sdks;
 
-/// <summary>Builds examples/aspnet as a user does, from NuGet packages, and runs its own test.</summary>
+/// <summary>Builds examples/aspnet as a user does, from NuGet packages, and runs its own test. Also builds the first sample of docs/dotnet.md.</summary>
 [Nightly]
 public sealed class AspNetExampleTests : IDisposable
 {
@@ -21,9 +21,8 @@ public sealed class AspNetExampleTests : IDisposable
         }
 
         var cache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(Client.PeerLocation.HomeDirectory, ".nuget", "packages");
-        var output = await RunAsync(
-            "test",
-            "examples/aspnet/Tests",
+        string[] options =
+        [
             $"-p:ArtifactsPath={_folder}/out",
             $"-p:HyperspaceVersion={Version}",
             $"-p:RestoreAdditionalProjectSources={_folder}/feed",
@@ -31,9 +30,21 @@ public sealed class AspNetExampleTests : IDisposable
             $"-p:RestoreFallbackFolders={cache}",
             "-p:NuGetAudit=false",
             "-p:RunAnalyzers=false",
-            "-p:TreatWarningsAsErrors=true"
-        );
+            "-p:TreatWarningsAsErrors=true",
+        ];
+        var output = await RunAsync(["test", "examples/aspnet/Tests", .. options]);
         Assert.Matches(@"Passed: +1,", output);
+        await RunAsync(["build", await WriteGuideProjectAsync(), .. options]);
+    }
+
+    private async Task<string> WriteGuideProjectAsync()
+    {
+        var project = _folder.CreateSubdirectory("guide").FullName;
+        var guide = await File.ReadAllTextAsync($"{Repository.Root}/docs/dotnet.md");
+        await File.WriteAllTextAsync($"{project}/Program.cs", guide.Split("```csharp")[1].Split("```")[0]);
+        File.Copy($"{Repository.Root}/examples/aspnet/Directory.Build.props", $"{project}/Directory.Build.props");
+        File.Copy(Directory.GetFiles($"{Repository.Root}/examples/aspnet/Service", "*.csproj").Single(), $"{project}/Guide.csproj");
+        return project;
     }
 
     // A build server would keep the output's pipe open.
