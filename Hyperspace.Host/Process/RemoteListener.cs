@@ -107,7 +107,7 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
     /// <summary>Serves an admitted call of a token that can delegate or serve work. Its long-running calls have a limit of their own.</summary>
     public static async Task LimitServiceAsync(HttpContext context, ReadOnlyMemory<byte> call, Func<Task> serve)
     {
-        if (CallScanner.IsLongRunning(call.Span) && !await context.Features.GetRequiredFeature<RemoteLimiter.Admission>().TryProlongAsync(call.Length))
+        if (CallScanner.IsLongRunning(call.Span) && !await context.Features.GetRequiredFeature<RemoteLimiter.Admission>().TryProlongAsync(call))
         {
             context.Response.Headers.RetryAfter = "1";
             var limit = $"{RemoteLimits.MaxLongRequests} calls, tasks and offers in flight";

@@ -15,6 +15,31 @@ internal static class CallScanner
                 or ["gossip", "subscribe"]
                 or ["lessons", "poll"];
 
+    /// <summary>Returns whether a request waits for something that continues after a restart of the peer.</summary>
+    public static bool OnlyWaits(ReadOnlySpan<byte> call) =>
+        FindMethod(call) is "recursive.run" or "recursive.get" or "recursive.answer" or "recursive.resume" or "tool.drain" or "lessons.poll";
+
+    /// <summary>Returns the bytes that a request occupies with its parsed document. Many small values take several times their text.</summary>
+    public static int GetParsedSize(ReadOnlySpan<byte> call)
+    {
+        const int BytesPerToken = 12;
+        var size = call.Length;
+        var reader = new Utf8JsonReader(call);
+        try
+        {
+            while (reader.Read())
+            {
+                size += BytesPerToken;
+            }
+        }
+        catch (JsonException)
+        {
+            // The dispatcher describes the error.
+        }
+
+        return size;
+    }
+
     public static string? FindString(ReadOnlySpan<byte> call, ReadOnlySpan<byte> name, int depth)
     {
         var reader = new Utf8JsonReader(call);

@@ -1,4 +1,5 @@
 using System.Threading.RateLimiting;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Connections;
 
@@ -148,10 +149,10 @@ internal sealed class RemoteLimiter : IAsyncDisposable
         public bool IsAcquired => Own.IsAcquired && Spare is not { IsAcquired: false };
 
         /// <summary>Exchanges the place for one among the token's long-running requests. Returns false if none is free.</summary>
-        public async ValueTask<bool> TryProlongAsync(int bytes)
+        public async ValueTask<bool> TryProlongAsync(ReadOnlyMemory<byte> call)
         {
             Dispose();
-            _long = limiter._long.AttemptAcquire(tokenId, 1 + (bytes / RemoteLimits.LongRequestUnitBytes));
+            _long = limiter._long.AttemptAcquire(tokenId, 1 + (CallScanner.GetParsedSize(call.Span) / RemoteLimits.LongRequestUnitBytes));
             return _long.IsAcquired && (spare is null || (await limiter._rates.AcquireAsync(tokenId)).IsAcquired);
         }
 

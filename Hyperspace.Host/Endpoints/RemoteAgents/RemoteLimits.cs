@@ -18,7 +18,7 @@ internal static class RemoteLimits
     /// <summary>The maximum number of calls, tasks and offers in flight for one agent or provider token. Beyond the token's rate, they wait.</summary>
     public const int MaxLongRequests = 2048;
 
-    /// <summary>The size, in bytes, for which such a request counts once more.</summary>
+    /// <summary>The parsed size, in bytes, for which such a request counts once more.</summary>
     public const int LongRequestUnitBytes = 256 * 1024;
 
     /// <summary>The maximum number of model requests in flight for one token. Their memory has its own limit. Beyond the token's rate, they wait.</summary>

@@ -132,13 +132,17 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         Assert.Equal([TokenScope.Agent, TokenScope.Search, TokenScope.Provider], tokens.Where(token => token.IsAkkaKey).Select(token => token.Scope));
     }
 
-    [Fact]
-    public async Task Long_requests_are_limited_by_size_and_leave_room_for_results()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Long_requests_are_limited_by_their_parsed_size_and_leave_room_for_results(bool isDense)
     {
+        const int Unit = RemoteLimits.LongRequestUnitBytes;
+        var call = JsonSerializer.SerializeToUtf8Bytes<object>(isDense ? new int[Unit / 4] : new string('a', 3 * Unit));
         await using var limiter = new RemoteLimiter();
         var connection = new RemoteLimiter.TrackedConnection(new Microsoft.AspNetCore.Connections.DefaultConnectionContext());
         var admitted = 0;
-        while (admitted < RemoteLimits.MaxBurst && await (await limiter.AdmitAsync("a", connection)).TryProlongAsync(3 * RemoteLimits.LongRequestUnitBytes))
+        while (admitted < RemoteLimits.MaxBurst && await (await limiter.AdmitAsync("a", connection)).TryProlongAsync(call))
         {
             admitted++;
         }
