@@ -278,6 +278,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var reply = await services
             .AskAsync<ActorKeys.Tools, InvocationResult>(Observe(invoke, state.Begun.Id, step.Step.Id), timeout + GracePeriod)
             .ConfigureAwait(false);
+        reply = IsAgent(worker) ? StepRetryPolicy.ExcuseRestart(reply, step, isLocal: GetRemotePeer(worker) is null) : reply;
         var (outcome, error) = StepRetryPolicy.GetTurnOutcome(reply, step);
         if (
             turn?.Provider is WorkerCandidate { Tool.IsTrusted: false }

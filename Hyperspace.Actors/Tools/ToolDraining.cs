@@ -26,4 +26,8 @@ public static class ToolDraining
             await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
+
+    /// <summary>Waits for the sold calls that are still running. Unlike tasks, they cannot resume after a restart.</summary>
+    public static Task FinishCallsAsync(IServiceProvider services, TimeSpan timeout) =>
+        services.GetRequiredService<ToolsRuntime>().Components.Seller.StopCallsAsync(timeout);
 }

@@ -8,10 +8,8 @@ namespace Hyperspace.Host.Common;
 /// <summary>Stops the peer after the work that it serves has finished.</summary>
 internal sealed class GracefulStop(IServiceProvider services, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<GracefulStop> log)
 {
-    /// <summary>The time for which a stopping peer lets model requests finish.</summary>
-    private static readonly TimeSpan ModelGracePeriod = TimeSpan.FromMinutes(1);
-
-    private static readonly TimeSpan CallGracePeriod = TimeSpan.FromSeconds(10);
+    /// <summary>The time for which a stopping peer lets work finish that cannot resume: tool calls and model requests.</summary>
+    private static readonly TimeSpan CallGracePeriod = TimeSpan.FromMinutes(1);
 
     /// <summary>Whether the stop has begun.</summary>
     public bool HasBegun { get; private set; }
@@ -31,7 +29,11 @@ internal sealed class GracefulStop(IServiceProvider services, IHostApplicationLi
         try
         {
             await ToolDraining.DrainAsync(services);
-            await Task.WhenAll(ToolCalls.StopAsync(CallGracePeriod, time), ModelRequests.StopAsync(ModelGracePeriod, time));
+            await Task.WhenAll(
+                ToolDraining.FinishCallsAsync(services, CallGracePeriod),
+                ToolCalls.StopAsync(CallGracePeriod, time),
+                ModelRequests.StopAsync(CallGracePeriod, time)
+            );
         }
         finally
         {

@@ -118,6 +118,8 @@ internal static class ApiServer
     /// <summary>Handles a JSON-RPC request, and writes its response.</summary>
     public static async Task DispatchAsync(HttpContext context, JsonRpcDispatcher dispatcher, ReadOnlyMemory<byte> call, CancellationToken stopping)
     {
+        // The server's stop waits for open requests, which would delay the restart after which the client repeats them.
+        using var ending = CallScanner.OnlyWaits(call.Span) ? stopping.Register(context.Abort) : default;
         if (NdjsonResponse.IsRequested(context.Request))
         {
             await new NdjsonResponse(context, stopping).RunAsync(dispatcher, call);

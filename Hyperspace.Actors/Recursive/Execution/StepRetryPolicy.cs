@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 
@@ -61,6 +62,19 @@ internal static class StepRetryPolicy
         }
 
         return StepOutcome.Failed;
+    }
+
+    /// <summary>
+    /// Turns an agent's call that its peer lost in a restart, at no cost, into a refusal that uses no attempt. The agent recognizes the repeated task.
+    /// </summary>
+    public static Reply<InvocationResult> ExcuseRestart(Reply<InvocationResult> reply, StepState step, bool isLocal)
+    {
+        var isLost = isLocal
+            ? reply.Refusal?.Code == ErrorCodes.AlreadyServed
+            : reply.Value is { Cost.IsZero: true, Error: { } error } && error.StartsWith(ToolRunResult.LostError, StringComparison.Ordinal);
+        return isLost && step.Step.Tries > 1
+            ? new Refusal(ErrorCodes.PeerUnreachable, "The worker's peer restarted during the step. Nothing was paid.") { IsUnsent = true }
+            : reply;
     }
 
     /// <summary>Returns whether a step may wait for a worker that has not run it.</summary>

@@ -9,6 +9,9 @@ public sealed class InFlightCalls
     private TaskCompletionSource? _stopped;
     private int _count;
 
+    /// <summary>Whether new calls are rejected.</summary>
+    public bool IsStopping => Volatile.Read(ref _stopped) is not null;
+
     /// <summary>Counts a call as in flight until the returned object is disposed. Returns null if the peer is stopping.</summary>
     public IDisposable? TryBegin()
     {

@@ -9,7 +9,7 @@ internal static class ToolLimits
     /// </summary>
     public const int MaxPaidRuns = 1024;
 
-    /// <summary>The time for which a stopping peer or a replaced MCP server lets its running work finish.</summary>
+    /// <summary>The time for which a stopping peer lets its tasks finish, and a replaced MCP server its calls.</summary>
     public static readonly TimeSpan ShutdownGracePeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>

@@ -28,6 +28,9 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     public static ToolRunResult Canceled { get; } =
         Failure(ErrorCodes.Timeout, "The tool was stopped, because the call timed out or was canceled. To run it again, make a new call.");
 
+    /// <summary>The error of a paid run whose seller restarted before it had the result.</summary>
+    public static string LostError { get; } = ErrorText.Format(ErrorCodes.ToolFailed, "The call failed, or its result was lost. The payment was refunded.");
+
     /// <summary>The state in which the call found the tool's backend.</summary>
     public BackendStatus Backend { get; init; }
 

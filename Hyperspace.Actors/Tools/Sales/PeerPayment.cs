@@ -5,6 +5,7 @@ using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -155,7 +156,7 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
     public override async ValueTask<Reply<ToolOutcome>> ReplayAsync(ToolOutcome? stored)
     {
         var paid = await GetPaidAsync().ConfigureAwait(false);
-        var lost = new ToolOutcome { Error = ErrorText.Format(ErrorCodes.ToolFailed, "The call failed, or its result was lost. The payment was refunded.") };
+        var lost = new ToolOutcome { Error = ToolRunResult.LostError };
         if (paid?.RequestRefund is { } refund)
         {
             return WithRefund(stored is { Ok: false } ? stored : lost, refund);

@@ -44,7 +44,8 @@ internal sealed class Seller(
 )
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
-    private readonly InFlightCalls _inFlight = new();
+    private readonly InFlightCalls _calls = new();
+    private readonly InFlightCalls _tasks = new();
 
     public ProviderServices Peer { get; } = peer;
     public ToolCatalog Catalog { get; } = catalog;
@@ -61,6 +62,9 @@ internal sealed class Seller(
 
     /// <summary>The sales that continue if their buyers disconnect. A retry joins its sale, so one payment never runs a tool twice.</summary>
     public ConcurrentDictionary<CallKey, Sale> Running { get; } = new();
+
+    /// <summary>Whether new sales are refused.</summary>
+    public bool IsStopping => _calls.IsStopping;
 
     /// <summary>The files, or null in a cluster's follower.</summary>
     public FileStore? Files { get; private init; }
@@ -97,14 +101,21 @@ internal sealed class Seller(
     /// Waits until the tool registry is loaded, then begins a call. The call counts as in flight until the returned object is disposed. Returns null if this
     /// peer is shutting down.
     /// </summary>
-    public async ValueTask<IDisposable?> TryBeginAsync(CancellationToken cancellationToken)
+    public ValueTask<IDisposable?> TryBeginAsync(CancellationToken cancellationToken) => TryBeginAsync(isTask: false, cancellationToken);
+
+    /// <inheritdoc cref="TryBeginAsync(CancellationToken)"/>
+    public async ValueTask<IDisposable?> TryBeginAsync(bool isTask, CancellationToken cancellationToken)
     {
         await Catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return _inFlight.TryBegin();
+        return (isTask ? _tasks : _calls).TryBegin();
     }
 
     /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
-    public Task StopAsync(TimeSpan? timeout = null) => _inFlight.StopAsync(timeout ?? DrainTimeout, Peer.Time);
+    public Task StopAsync(TimeSpan? timeout = null) =>
+        Task.WhenAll(StopCallsAsync(timeout ?? DrainTimeout), _tasks.StopAsync(timeout ?? DrainTimeout, Peer.Time));
+
+    /// <summary>Stops and waits for the sales that a restart would lose, which are all but other peers' tasks.</summary>
+    public Task StopCallsAsync(TimeSpan timeout) => _calls.StopAsync(timeout, Peer.Time);
 
     /// <summary>Returns whether this process is running a call or has cached its result.</summary>
     public bool HasCall(CallKey key) => Running.ContainsKey(key) || results.Find(key, fingerprint: "").IsConflict;

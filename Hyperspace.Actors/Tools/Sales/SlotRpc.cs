@@ -14,11 +14,16 @@ internal sealed class SlotRpc(Seller seller)
     {
         var request = SlotRequest.Parser.ParsePayload(call.Payload.Span);
 
-        // A waiting request is no running call, so it must not delay a shutdown.
-        var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
-        scope?.Dispose();
-        if (scope is null && call.Caller != seller.Catalog.Self)
+        await seller.Catalog.Loaded.WaitAsync(stop).ConfigureAwait(false);
+        if (seller.IsStopping && call.Caller != seller.Catalog.Self)
         {
+            // Callers wait only briefly for an absent peer, and that time is meant for its restart. A model's client prefers another provider.
+            if (!request.IsModel)
+            {
+                yield return new SlotStatus { State = SlotState.Busy }.ToByteArray();
+                await Task.Delay(Timeout.InfiniteTimeSpan, seller.Peer.Time, stop).ConfigureAwait(false);
+            }
+
             throw new RpcException(RpcStatus.Unavailable, Seller.ShuttingDown.Message);
         }
 
@@ -48,7 +53,8 @@ internal sealed class SlotRpc(Seller seller)
 
         await foreach (var status in pool.RequestAsync(caller, seller.IsStranger(caller), stop).ConfigureAwait(false))
         {
-            yield return status.ToByteArray();
+            var isDraining = status.State == SlotState.Absent && seller.IsStopping;
+            yield return (isDraining ? new SlotStatus { State = SlotState.Busy } : status).ToByteArray();
         }
 
         // The program has not returned, so the waiting calls can learn that the tool is gone.

@@ -11,6 +11,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -78,7 +79,9 @@ internal sealed class ToolRpc(Seller seller)
     {
         var request = Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId);
         var caller = call.Caller;
-        using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
+        using var scope = await seller
+            .TryBeginAsync(isTask: request.Tool.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal), stop)
+            .ConfigureAwait(false);
         var found = await seller.FindAsync(request.Tool, request.Params, streams: false, caller, stop).ConfigureAwait(false);
         var order = WithAgreedPrice(found, request.Agreed) with
         {

@@ -58,7 +58,15 @@ internal sealed class InterruptedCalls(
     /// <exception cref="JsonRpcException">The call was refused or timed out.</exception>
     public async Task<InvocationResult> InvokeAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
     {
-        using var running = stop.ToolCalls.TryBegin() ?? throw CreateStoppingError("This peer is stopping. Send the same request again when it has started.");
+        using var running = stop.ToolCalls.TryBegin();
+        if (running is null)
+        {
+            // A client retries only for a limited time, which is meant for the restart.
+            using var stopped = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, lifetime.ApplicationStopping);
+            await Task.Delay(invoke.Timeout, time, stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw CreateStoppingError("This peer is stopping. Send the same request again when it has started.");
+        }
+
         try
         {
             return await InvokeOrResumeAsync(invoke, onProgress, cancellationToken);

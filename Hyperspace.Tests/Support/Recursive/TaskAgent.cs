@@ -75,6 +75,20 @@ internal sealed class TaskAgent : IAsyncDisposable
             ServeAsync(peer.Api.Address.Url, peer.Api.Address.Token, taskType, work, price, maxConcurrency, peer.Name, peer.CreateHttpClient())
         );
 
+    /// <summary>Connects to a peer of a test network and serves a tool. <see cref="Tasks"/> lists its calls.</summary>
+    public static Task<TaskAgent> OfferAsync(TestPeer peer, string name, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, decimal price, int maxConcurrency)
+    {
+        var terms = new JsonObject
+        {
+            ["name"] = name,
+            ["description"] = $"Does {name}.",
+            ["inputSchema"] = new JsonObject { ["type"] = "object" },
+            ["price"] = price,
+            ["atOnce"] = maxConcurrency,
+        };
+        return peer.Network.RunAsync(ConnectAsync(peer.Api.Address.Url, peer.Api.Address.Token, terms, work, peer.Name, peer.CreateHttpClient()));
+    }
+
     /// <summary>The name that the test uses for the agent's peer.</summary>
     public string Name { get; private init; } = "";
 
@@ -98,7 +112,7 @@ internal sealed class TaskAgent : IAsyncDisposable
         agent._socket.Options.SetRequestHeader("Authorization", "Bearer " + token);
         await agent._socket.ConnectAsync(new UriBuilder(api) { Scheme = "ws", Path = "/ws" }.Uri, http, CancellationToken.None);
         agent._reading = agent.ReadAsync();
-        await agent.CallAsync("recursive.serve", (JsonObject)terms.DeepClone());
+        await agent.CallAsync(terms.ContainsKey("name") ? "tool.serve" : "recursive.serve", (JsonObject)terms.DeepClone());
         return agent;
     }
 
@@ -167,7 +181,7 @@ internal sealed class TaskAgent : IAsyncDisposable
             {
                 _calls[id.GetValue<int>()].SetResult(node);
             }
-            else if (node["method"]!.GetValue<string>() == "recursive.task")
+            else if (node["method"]!.GetValue<string>() is "recursive.task" or "tool.request")
             {
                 Tasks.Enqueue(node["params"]!);
                 _ = ExecuteAsync(node["params"]!);
@@ -185,6 +199,12 @@ internal sealed class TaskAgent : IAsyncDisposable
 
     private async Task ExecuteAsync(JsonNode task)
     {
+        if (task["callId"] is { } call)
+        {
+            await CallAsync("tool.respond", new JsonObject { ["callId"] = call.DeepClone(), ["output"] = await _work(this, task) });
+            return;
+        }
+
         var id = task["taskId"]!.GetValue<string>();
         try
         {
