@@ -4,6 +4,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Circles;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Files;
@@ -68,7 +69,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
             }
         );
         var actor = await registry.GetAsync<TKey>(cancellationToken);
-        var reply = await SendAsync(actor, message, timeout ?? DefaultTimeout, cancellationToken);
+        var reply = (await SendAsync(actor, message, timeout ?? DefaultTimeout, cancellationToken)).ToMessage();
 
         // A2A and the Agent Protocol return tasks without an API method.
         if (reply is TaskView task)
@@ -95,14 +96,14 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
     public Task<IActorRef> GetAsync<TKey>(CancellationToken cancellationToken) => registry.GetAsync<TKey>(cancellationToken);
 
     // A task keeps running on a slow peer, so a timeout would report a failure for work that is then paid.
-    private static async Task<object> SendAsync(IActorRef actor, object message, TimeSpan timeout, CancellationToken cancellationToken)
+    private static async Task<Reply<object>> SendAsync(IActorRef actor, object message, TimeSpan timeout, CancellationToken cancellationToken)
     {
         for (var waited = timeout; ; waited += timeout)
         {
             var reply = await actor.AskEntityAsync<object>(message, timeout, static (_, _) => NoResponse, cancellationToken);
             if (reply.Refusal != NoResponse || message is not (TaskCommands.Run or TaskCommands.Get) || waited >= TaskTimeout)
             {
-                return reply.ToMessage();
+                return reply;
             }
         }
     }
