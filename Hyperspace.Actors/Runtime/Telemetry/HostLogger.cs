@@ -83,7 +83,8 @@ internal sealed class FallbackLogger : MinimalLogger
 {
     protected override void Log(object message)
     {
-        if (message is LogEvent evt && evt.LogLevel() >= Akka.Event.LogLevel.WarningLevel)
+        // A follower that has left its cluster can still address the former leader.
+        if (message is LogEvent { Cause: not Akka.Remote.RemoteTransportException } evt && evt.LogLevel() >= Akka.Event.LogLevel.WarningLevel)
         {
             Console.Error.WriteLine(evt.ToString().ReplaceLineEndings(" "));
         }
