@@ -28,6 +28,9 @@ internal sealed partial class WorkersActor
         });
     }
 
+    // A stopping peer keeps its programs' tools, so that calls wait for those programs after the restart.
+    private bool IsOrphaned(string taskType) => _state.IsOrphaned(taskType) && !_stopping.Exists(worker => worker.TaskType == taskType);
+
     private void Drain(WorkerCommands.Drain drain)
     {
         var known = _state.Workers.Concat(_draining.Keys).Concat(_stopping);
@@ -38,6 +41,7 @@ internal sealed partial class WorkersActor
         }
         else
         {
+            _stopping.Remove(worker);
             BeginDrain(worker, drain.Timeout);
             _draining[worker].Add(Sender);
         }

@@ -485,7 +485,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 
     private void WithdrawTaskType(string taskType)
     {
-        if (!_state.IsOrphaned(taskType))
+        if (!IsOrphaned(taskType))
         {
             return;
         }
@@ -506,7 +506,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     // Until now, calls have waited for a new program, even if the last one withdrew the tool.
     private void Forget(string taskType)
     {
-        if (!_state.IsOrphaned(taskType))
+        if (!IsOrphaned(taskType))
         {
             return;
         }

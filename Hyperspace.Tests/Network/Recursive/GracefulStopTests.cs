@@ -28,6 +28,9 @@ public sealed class GracefulStopTests : VirtualTimeTest
     public async Task Sold_call_finishes_and_the_next_one_waits_for_the_restart(int slots)
     {
         await using var program = await OfferAsync(slots);
+
+        // The check for tools without a program, a minute after the start, falls into the stop.
+        await Network.PassAsync(CallDuration / 2);
         var running = InvokeAsync(Buyer);
         await Network.UntilAsync(() => !program.Tasks.IsEmpty);
 
@@ -37,6 +40,7 @@ public sealed class GracefulStopTests : VirtualTimeTest
         await Seller.CallAsync(new NodeStop());
         next ??= InvokeAsync(Buyer);
         await RestartWhenDrainedAsync(Seller);
+        Assert.Contains("/slow", (await Seller.CallAsync("tool.list")).ToJsonString());
         await using var reconnected = await OfferAsync(slots);
 
         Assert.All(await Network.RunAsync(Task.WhenAll(running, next)), result => Assert.Equal((null, Price), result));
