@@ -48,6 +48,9 @@ public sealed class OfferHandle : IAsyncDisposable
 
     internal bool IsConnected => _isConnected;
 
+    /// <summary>The error that ended the offer or keeps it from registering, or null.</summary>
+    internal Exception? Failure => Completion.Exception?.InnerException ?? _outage;
+
     /// <summary>Completes at the first registration, and fails if the peer rejects it.</summary>
     internal Task Registration => Task.WhenAny(_registered.Task, Completion).Unwrap();
 

@@ -48,7 +48,11 @@ internal sealed class HostedOffers(HyperspaceClient client, IEnumerable<OfferedS
 
         if (offers.FirstOrDefault(offer => !offer.IsConnected) is { } missing)
         {
-            return new(failed, $"The offer '{missing.Name}' is not registered. The log has the reason.", missing.Completion.Exception?.InnerException);
+            return new(
+                failed,
+                $"The offer '{missing.Name}' is not registered. {missing.Failure?.Message ?? "It is connecting to the peer."}",
+                missing.Completion.Exception?.InnerException
+            );
         }
 
         try

@@ -154,7 +154,8 @@ internal sealed class HttpTransport : IPeerTransport
     {
         var isHandshake = error.HttpRequestError == HttpRequestError.SecureConnectionError;
         var isUnsent = isHandshake || error.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError;
-        var text = $"{subject} ({(isHandshake ? error.GetBaseException() : error).Message}). {Remedy}";
+        var remedy = error.StatusCode >= HttpStatusCode.InternalServerError ? "The peer is down or restarting. Check its status and any proxy's log." : Remedy;
+        var text = $"{subject} ({(isHandshake ? error.GetBaseException() : error).Message}). {remedy}";
         return error.StatusCode switch
         {
             // A peer cannot prove that it knows a revoked token.
