@@ -61,8 +61,9 @@ internal sealed class WorkerFit
 
     private static bool IsGeneral(DiscoveredTool tool)
     {
-        var firstSentence = SearchTokenizer.GetStems(tool.Definition.Description.Split('.', '!', '\n')[0]).ToList();
-        return firstSentence.Count > 0 && firstSentence.TrueForAll(GeneralWords.Contains);
+        var sentence = tool.Definition.Description.Split('.', '!', '\n')[0].Replace('-', ' ');
+        var words = SearchTokenizer.GetStems(sentence).ToList();
+        return sentence.Contains("general purpose", StringComparison.OrdinalIgnoreCase) || (words.Count > 0 && words.TrueForAll(GeneralWords.Contains));
     }
 
     private static bool NamesType(string task, DiscoveredTool tool)

@@ -48,9 +48,10 @@ public sealed class UntypedTaskTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task General_agent_gets_the_work_that_no_specialist_matches(bool isTrusted)
+    [InlineData(false, "Answers questions.")]
+    [InlineData(false, "A general-purpose agent built on Llama.")]
+    [InlineData(true, "Answers questions.")]
+    public async Task General_agent_gets_the_work_that_no_specialist_matches(bool isTrusted, string description)
     {
         if (isTrusted)
         {
@@ -58,7 +59,7 @@ public sealed class UntypedTaskTests : VirtualTimeTest
         }
 
         await using var specialist = await ServeAsync(_seller, "summarize", "Summarizes a text.");
-        await using var general = await ServeAsync(_seller, "oracle", "Answers questions.");
+        await using var general = await ServeAsync(_seller, "oracle", description);
         Assert.Equal("oracle", (string?)(await RunAsync(Translation))["output"]);
         Assert.Equal("summarize", (string?)(await RunAsync("Summarize the minutes"))["output"]);
     }
