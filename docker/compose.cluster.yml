@@ -10,9 +10,7 @@ name: hyperspace-cluster
 
 x-peer: &peer
   image: hyperspace
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 90s
   read_only: true
@@ -38,7 +36,8 @@ services:
       POSTGRES_DB: peer
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set a database password}
     healthcheck:
-      test: [CMD, pg_isready, -U, hyperspace, -d, peer]
+      # While the image creates the database, a temporary server answers on the Unix socket.
+      test: [CMD, pg_isready, -h, 127.0.0.1, -U, hyperspace, -d, peer]
       interval: 2s
       retries: 30
     volumes: [postgres:/var/lib/postgresql/data]
@@ -46,6 +45,8 @@ services:
   # Each process has its own data directory. This service copies the first process's keys to the other two.
   keys:
     <<: *peer
+    # Only this service builds the image. Otherwise Docker's classic builder compiles the source once for each service.
+    build: { context: .., dockerfile: docker/Dockerfile }
     restart: "no"
     depends_on: {}
     healthcheck: { disable: true }

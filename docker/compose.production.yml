@@ -4,6 +4,7 @@
 #   docker compose exec peer hyperspace circle create production
 #   docker compose exec peer hyperspace token create shop --scope remote --task-type support
 # The agents then need HYPERSPACE_URL=https://peer.example and HYPERSPACE_TOKEN.
+# For a service that delegates or serves tasks, create the token with '--scope provider --remote' (docs/dotnet.md).
 name: hyperspace-production
 
 services:

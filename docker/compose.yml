@@ -9,9 +9,7 @@
 # To serve agents on other machines, use compose.production.yml.
 x-peer: &peer
   image: hyperspace
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
+  pull_policy: never
   command: [start, --mdns, --network, "off"]
   restart: unless-stopped
   stop_grace_period: 90s
@@ -23,6 +21,8 @@ x-peer: &peer
 services:
   peer-1:
     <<: *peer
+    # Only this service builds the image. Otherwise Docker's classic builder compiles the source once for each service.
+    build: { context: .., dockerfile: docker/Dockerfile }
     hostname: peer-1
     ports: ["7421:7421"]
     volumes: [peer-1:/data]
