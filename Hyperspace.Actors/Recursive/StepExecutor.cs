@@ -80,6 +80,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             ? workers.WaitAsync(state.Begun.Id, query, pinned, onWaiting, cancellationToken)
             : workers.WaitAsync(state.Begun.Id, query, onWaiting, cancellationToken);
         var turn = await waiting.ConfigureAwait(false);
+        if (turn.Value?.Provider is WorkerCandidate selected && messages.TryClaim(state, step, selected.Tool.Id, cancellationToken) is { } firstTurn)
+        {
+            turn.Value.Dispose();
+            onWaiting("waiting for the conversation's first answer");
+            await firstTurn.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return cancellationToken.IsCancellationRequested
+                ? CallQueue.Canceled
+                : await RouteAsync(state, route with { Delay = default }, onWaiting, cancellationToken).ConfigureAwait(false);
+        }
+
         return turn.IsRefused
             ? turn.Refusal
             : Assign(state, step, turn.Value, await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false));
@@ -119,7 +129,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             || await network.Heartbeats.IsAliveAsync(peer, TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false)
         )
         {
-            return await AssignIfPayableAsync(state, search.Step, turn.Value).ConfigureAwait(false);
+            var assigned = await AssignIfPayableAsync(state, search.Step, turn.Value).ConfigureAwait(false);
+            if (assigned.Value?.Route.Worker is { } other && messages.TryClaim(state, search.Step, other, cancellationToken) is not null)
+            {
+                turn.Value.Dispose();
+                return new Refusal(ErrorCodes.Conflict, "Another worker has the conversation.");
+            }
+
+            return assigned;
         }
 
         turn.Value.End(TurnOutcome.Absent);
@@ -255,9 +272,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
-    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, QueueTurn? turn, TimeSpan delay)
+    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, QueueTurn? turn, TimeSpan delay, CancellationToken attempt)
     {
-        await Task.Delay(delay, services.Time).ConfigureAwait(false);
+        // A named worker, or that of an attempt from before a restart, has no claim yet. Its call proceeds in any case.
+        _ = messages.TryClaim(state, step, worker, attempt);
+        await Task.Delay(delay, services.Time, CancellationToken.None).ConfigureAwait(false);
         var onEnded = workers.BeginCall(state.Begun, turn);
         var remaining = GetTimeToDeadline(state);
         var limit = GetCostLimit(state, step);

@@ -221,7 +221,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             case TaskEffects.CallTool(var step, var worker, var delay):
                 var turn = _attempts.RemoveTurn(step);
                 var call = new CallCircumstances(turn is { IsProbe: true }, IsStranger: turn?.Provider is WorkerCandidate { Tool.IsTrusted: false });
-                PipeToSelf(_executor.CallToolAsync(state, step, worker, turn, delay), reply => new ToolReplied(step.Step.Id, step.Attempt, reply, call));
+                var calling = _executor.CallToolAsync(state, step, worker, turn, delay, _attempts.GetToken(step.Step.Id, step.Attempt));
+                PipeToSelf(calling, reply => new ToolReplied(step.Step.Id, step.Attempt, reply, call));
                 break;
             case TaskEffects.RouteBackup(var step):
                 _executor

@@ -20,6 +20,9 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
         CREATE INDEX IF NOT EXISTS workers_by_use ON workers (used_ms);
         """;
 
+    // The running attempts of conversations that have no worker yet.
+    private readonly Dictionary<CancellationToken, Claim> _claims = [];
+    private readonly Lock _gate = new();
     private readonly SqliteDatabase _database = new(Path.Combine(options.DataDirectory, FileName), Schema)
     {
         CreateMirror = Shared.GetWriterFactory(options, log),
@@ -36,10 +39,38 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
             : null;
 
     /// <summary>Returns the worker that has served a task type in a task's conversation, or null.</summary>
-    public ToolId? FindWorker(TaskRequest task, string kind) =>
-        GetId(task) is { } id && _database.Read(file => file.Scalar("SELECT worker FROM workers WHERE id = $0 AND kind = $1", id, kind)) is string worker
-            ? new ToolId(worker)
-            : null;
+    public ToolId? FindWorker(TaskRequest task, string kind) => GetId(task) is { } id ? FindWorker(id, kind) : null;
+
+    /// <summary>Reserves a conversation for a worker until an attempt ends. Only an answer binds it, so a failed first turn can go elsewhere.</summary>
+    /// <param name="task">The task, which may have no conversation.</param>
+    /// <param name="kind">The step's task type or tool.</param>
+    /// <param name="worker">The selected worker.</param>
+    /// <param name="lost">The unreachable worker that the attempt replaces, or null.</param>
+    /// <param name="attempt">Canceled when the attempt ends.</param>
+    /// <returns>Null on success. If another worker has the conversation, a task that completes when the step can select its worker again.</returns>
+    public Task? TryClaim(TaskRequest task, string kind, ToolId worker, ToolId? lost, CancellationToken attempt)
+    {
+        if (GetId(task) is not { } id)
+        {
+            return null;
+        }
+
+        lock (_gate)
+        {
+            if (FindWorker(id, kind) is { } bound)
+            {
+                return bound == worker ? null : Task.CompletedTask;
+            }
+
+            var rival = _claims.Values.FirstOrDefault(claim => claim.Id == id && claim.Kinds.Contains(kind) && claim.Worker != worker && claim.Worker != lost);
+            if (rival is null && _claims.TryAdd(attempt, new(id, GetKinds(kind, worker), worker)))
+            {
+                attempt.Register(() => Release(attempt));
+            }
+
+            return rival?.Ended.Task;
+        }
+    }
 
     /// <summary>Records a worker's answer. The worker then also receives the turns that name its own task type, or none.</summary>
     public Task BindAsync(TaskRequest task, string kind, ToolId worker)
@@ -50,8 +81,7 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
         }
 
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        var queue = WorkerQueues.ForTool(worker.Value.Split('/')[^1]);
-        string[] kinds = WorkerQueues.HoldsCalls(queue) ? [kind] : [kind, queue, ""];
+        var kinds = GetKinds(kind, worker);
         return _database.WriteAsync(file =>
         {
             Array.ForEach(kinds, known => file.Execute("INSERT OR IGNORE INTO workers VALUES ($0, $1, $2, $3)", id, known, worker.Value, now));
@@ -61,4 +91,27 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
     }
 
     public void Dispose() => _database.Dispose();
+
+    private static string[] GetKinds(string kind, ToolId worker)
+    {
+        var queue = WorkerQueues.ForTool(worker.Value.Split('/')[^1]);
+        return WorkerQueues.HoldsCalls(queue) ? [kind] : [kind, queue, ""];
+    }
+
+    private ToolId? FindWorker(string id, string kind) =>
+        _database.Read(file => file.Scalar("SELECT worker FROM workers WHERE id = $0 AND kind = $1", id, kind)) is string worker ? new ToolId(worker) : null;
+
+    private void Release(CancellationToken attempt)
+    {
+        lock (_gate)
+        {
+            _claims.Remove(attempt, out var claim);
+            claim!.Ended.SetResult();
+        }
+    }
+
+    private sealed record Claim(string Id, string[] Kinds, ToolId Worker)
+    {
+        public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
 }

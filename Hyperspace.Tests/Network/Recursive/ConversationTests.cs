@@ -39,6 +39,49 @@ public sealed class ConversationTests : VirtualTimeTest
     }
 
     [Theory]
+    [InlineData("answers")]
+    [InlineData("fails")]
+    [InlineData("is lost")]
+    [InlineData("outlasts a restart")]
+    public async Task Concurrent_first_turns_are_answered_by_one_worker(string firstWorker)
+    {
+        var peers = await Network.StartCircleAsync(3);
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        string? first = null;
+        await using var one = await TaskAgent.ServeAsync(peers[1], "chat", ReplyAsync);
+        await using var two = await TaskAgent.ServeAsync(peers[2], "chat", ReplyAsync);
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        var turns = new List<TaskResult>();
+        for (var i = 0; i < 3; i++)
+        {
+            turns.Add(await peers[0].CallAsync(Turn with { Task = JsonSerializer.SerializeToElement($"Turn {i}"), Wait = false }));
+            await Network.PassAsync(TimeSpan.FromSeconds(5));
+            await (i == 0 && firstWorker == "outlasts a restart" ? peers[0].RestartAsync() : Task.CompletedTask);
+        }
+
+        Assert.Equal(1, one.Tasks.Count + two.Tasks.Count);
+        if (firstWorker == "is lost")
+        {
+            Network.Partition(peers.Single(peer => peer.Name == first));
+        }
+
+        gate.SetResult();
+        var other = first == one.Name ? two.Name : one.Name;
+        foreach (var turn in turns)
+        {
+            var ended = await peers[0].CallAsync(new RecursiveGet(turn.TaskId, Wait: true));
+            Assert.Equal((null, firstWorker is "fails" or "is lost" ? other : first), (ended.Error, ended.Output?.GetString()));
+        }
+
+        async Task<JsonNode?> ReplyAsync(TaskAgent worker, JsonNode _)
+        {
+            first ??= worker.Name;
+            await gate.Task;
+            return firstWorker == "fails" && worker.Name == first ? throw new InvalidOperationException("Broken.") : worker.Name;
+        }
+    }
+
+    [Theory]
     [InlineData("\"Read it.\"", "Read it.")]
     [InlineData("""{"message":"m","files":1}""", """{"message":"m","files":1}""")]
     [InlineData("""{"$parts":[{"content":"a","metadata":{"k":1}},{"content":[1]}]}""", "a")]
