@@ -126,7 +126,16 @@ internal sealed class ProgramFailedException(ProgramResult run) : Exception($"Th
 {
     private const int MaxLineLength = 1_000;
 
+    // EX_DATAERR in sysexits.h.
+    private const int BadInputExitCode = 65;
+
     private static readonly string[] ErrorMarks = ["Error: ", "Error [", "Exception: "];
+
+    /// <summary>Whether the program has rejected its input, as a handler does with <c>TaskError</c>.</summary>
+    public bool IsRejected => run.ExitCode == BadInputExitCode;
+
+    /// <summary>The reason that every caller receives. A rejection's reason is the program's stdout, because stderr is private.</summary>
+    public string Reason => IsRejected && run.Text is { Length: > 0 } reason ? Truncation.ToLength(reason, MaxLineLength) : Message;
 
     /// <summary>The end of stderr, or null if it is empty. The message is the last line that names an error, or else the last line.</summary>
     public HandlerFault? Fault

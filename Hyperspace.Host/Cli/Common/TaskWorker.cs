@@ -126,11 +126,11 @@ internal sealed class TaskWorker(
 
         try
         {
-            var (output, error, fault) = await RunProgramAsync(task, cancellation.Token);
+            var result = await RunProgramAsync(task, cancellation.Token);
             if (!cancellation.IsCancellationRequested)
             {
-                await log.WriteLineAsync($"{id}: {(error is null ? "done" : Print.EscapeLine(error))}");
-                await SubmitResultAsync(id, output, error, fault, cancellationToken);
+                await log.WriteLineAsync($"{id}: {(result is RecursiveFail failure ? Print.EscapeLine(failure.Error) : "done")}");
+                await SubmitResultAsync(id, result, cancellationToken);
             }
         }
         catch (Exception e) when (e is CommandException or OperationCanceledException)
@@ -143,27 +143,26 @@ internal sealed class TaskWorker(
         }
     }
 
-    private async Task<(JsonNode? Output, string? Error, HandlerFault? Fault)> RunProgramAsync(AssignedTask task, CancellationToken cancellationToken)
+    private async Task<IRequest<NotedTask>> RunProgramAsync(AssignedTask task, CancellationToken cancellationToken)
     {
         try
         {
             var (output, error) = await execute(task, cancellationToken);
-            return (output, error, null);
+            return error is null ? new RecursiveComplete(task.TaskId, Values.ToElement(output)) : new RecursiveFail(task.TaskId, error);
         }
         catch (ProgramFailedException e)
         {
-            return (null, e.Message, e.Fault);
+            return new RecursiveFail(task.TaskId, e.Reason, e.IsRejected, e.Fault);
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
             await log.WriteLineAsync($"{task.TaskId}: {Print.EscapeLine(e.Message)}");
-            return (null, "The worker failed with an unexpected error.", HandlerFault.From(e));
+            return new RecursiveFail(task.TaskId, "The worker failed with an unexpected error.", Exception: HandlerFault.From(e));
         }
     }
 
-    private async Task SubmitResultAsync(string id, JsonNode? output, string? error, HandlerFault? fault, CancellationToken cancellationToken)
+    private async Task SubmitResultAsync(string id, IRequest<NotedTask> result, CancellationToken cancellationToken)
     {
-        IRequest<NotedTask> result = error is null ? new RecursiveComplete(id, Values.ToElement(output)) : new RecursiveFail(id, error, Exception: fault);
         while (true)
         {
             try
@@ -176,11 +175,11 @@ internal sealed class TaskWorker(
             {
                 await Task.Delay(RetryDelay, RealTime.Clock, cancellationToken);
             }
-            catch (CommandException e) when (error is null && e.Code == ErrorCodes.InvalidParams)
+            catch (CommandException e) when (result is RecursiveComplete && e.Code == ErrorCodes.InvalidParams)
             {
                 // Otherwise the caller would wait for the task's timeout.
                 await log.WriteLineAsync($"{id}: {Print.EscapeLine(e.Message)}");
-                await SubmitResultAsync(id, null, "The program's output was rejected as invalid.", fault: null, cancellationToken);
+                await SubmitResultAsync(id, new RecursiveFail(id, "The program's output was rejected as invalid."), cancellationToken);
                 return;
             }
         }

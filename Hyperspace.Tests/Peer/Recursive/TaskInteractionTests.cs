@@ -217,6 +217,26 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     }
 
     [ThoroughFact]
+    public async Task Program_rejects_its_input_with_exit_code_65_and_is_not_run_again()
+    {
+        using var folders = new Clusters.TemporaryDirectories();
+        var runs = Path.Combine(folders.Next(), "runs");
+        var script = $"echo >> '{runs}'; echo The scan is blank.; echo reading >&2; exit 65";
+        using var serve = Cli.Start(null, "task", "serve", "picky", "--data", peers.Worker.DataDirectory, "--", "sh", "-c", script);
+        try
+        {
+            Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
+            var failed = await RunAsync("""{"id":"a","taskType":"picky"}""");
+            Assert.Contains("The scan is blank.", Text(failed["error"]), StringComparison.Ordinal);
+            Assert.Single(await File.ReadAllLinesAsync(runs));
+        }
+        finally
+        {
+            serve.Kill(entireProcessTree: true);
+        }
+    }
+
+    [ThoroughFact]
     public async Task Program_that_leaves_a_background_process_completes_when_it_exits()
     {
         // The background process holds stdout for as long as the serve command runs.
