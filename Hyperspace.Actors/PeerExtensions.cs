@@ -38,6 +38,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
+using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -70,6 +71,7 @@ public static class PeerExtensions
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddSingleton<ToolSales>();
         services.AddSingleton<ToolsRuntime>();
+        services.AddSingleton(s => RecoveredResults.CreatePayeeCall(s.GetRequiredService<IRpc>(), s.GetRequiredService<ToolsRuntime>()));
         services.AddSingleton<PublicOffersSource>(s => s.GetRequiredService<ToolsRuntime>().GetPublicOffersAsync);
         services.AddInference();
         services.AddSingleton<DailyQuotas>();

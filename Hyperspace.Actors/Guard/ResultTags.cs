@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Guard;
 
-/// <summary>Asks the call history's actor to delete the stored results with these <see cref="ResultTags"/>. Replies with <see cref="Akka.Done"/>.</summary>
+/// <summary>Asks the call history to delete the results and files with these <see cref="ResultTags"/>. Replies with <see cref="Akka.Done"/>.</summary>
 internal sealed record EraseResults(IReadOnlyList<ByteString> Tags);
 
 /// <summary>Links the stored result of a call to the run that made that call, so that a seller can erase it without knowing any end user.</summary>

@@ -36,7 +36,7 @@ public static class MicropaymentsExtensions
             .WithChannels(timeouts, (_, resolver) =>
             {
                 var rpc = resolver.GetService<IRpc>();
-                return (peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline);
+                return resolver.GetService<UnaryCall>() ?? ((peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline));
             })
             .WithEntities<ActorKeys.Channels>(
                 Component.Payments,

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.DependencyInjection;
+using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
@@ -14,13 +15,14 @@ using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>Reads the lost results that sellers have sent to this peer instead of refunds.</summary>
 public static class RecoveredResults
 {
-    /// <summary>Returns the result that a step of a session's trace names, at no cost. Fetches its files first.</summary>
+    /// <summary>Returns the result that a step of a session's trace names, at no cost.</summary>
     public static async Task<Reply<InvocationResult>> FindAsync(
         ActorSystem system,
         SessionView session,
@@ -47,5 +49,48 @@ public static class RecoveredResults
             TruncationNote = run.TruncationNote,
         };
         return failure is null ? await FileBlocks.PreviewAsync(transfers.Store, result).ConfigureAwait(false) : failure;
+    }
+
+    /// <summary>
+    /// Returns the function with which channels call their payees. A lost result counts as received only together with its files, so its claim stays open
+    /// until they are stored.
+    /// </summary>
+    internal static UnaryCall CreatePayeeCall(IRpc rpc, ToolsRuntime tools) =>
+        async (payee, method, payload, deadline) =>
+        {
+            var response = await rpc.CallUnaryAsync(payee, method, payload, deadline).ConfigureAwait(false);
+            if (method == RpcMethods.ToolResult && ParseOutcome(response) is { Ok: true } outcome && FileCalls.FindAll(outcome) is { Count: > 0 } files)
+            {
+                var transfers = (await tools.WaitAsync(CancellationToken.None).ConfigureAwait(false)).Services.Files;
+                var failure = await transfers.ReceiveAsync(payee, files, onProgress: null, CancellationToken.None).ConfigureAwait(false);
+                failure ??= await transfers.Store.GrantAsync(files, FileHolder.Call(outcome.Tag)).ConfigureAwait(false);
+                if (failure is { Code: ErrorCodes.ToolFailed })
+                {
+                    // A payee whose files are wrong has no result. Otherwise every poll would download them again.
+                    return new ChannelStanding().ToByteArray();
+                }
+
+                if (failure is not null)
+                {
+                    throw new RpcException(RpcStatus.Unavailable, failure.Message);
+                }
+
+                files.ToList().ForEach(file => transfers.Store.Keep(file, OutcomeLimits.Retention));
+            }
+
+            return response;
+        };
+
+    private static ToolOutcome? ParseOutcome(ReadOnlyMemory<byte> standing)
+    {
+        try
+        {
+            return ToolOutcome.Parser.ParseFrom(ChannelStanding.Parser.ParseFrom(standing.Span).RequestOutcome);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            // The channel judges an invalid response.
+            return null;
+        }
     }
 }

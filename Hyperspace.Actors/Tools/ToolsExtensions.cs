@@ -241,7 +241,9 @@ public static class ToolsExtensions
         );
 
         var historyFile = Path.Combine(peer.Options.DataDirectory, CallHistoryStore.FileName);
-        var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, seller.Results, peer.Directory, peer.Time));
+        var history = ActorProps.Create(() =>
+            new CallHistoryActor(historyFile, peer.Options.Retention.Traces, seller.Results, seller.Files!, peer.Directory, peer.Time)
+        );
         registry.Register<ActorKeys.CallHistory>(system.StartChild(Component.Tools, history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 

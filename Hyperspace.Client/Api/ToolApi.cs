@@ -293,7 +293,7 @@ public sealed record ToolCancellation(bool Found);
 /// </summary>
 /// <param name="SessionId">The ID of the call's session.</param>
 /// <param name="ResultId">The ID in the first line of the call's output in the session's trace.</param>
-[Method("tool.recover", Allow.Agent, ResultText.FromTool), Repeatable]
+[Method("tool.recover", Allow.Agent | Allow.Remote, ResultText.FromTool), Repeatable]
 public sealed record ToolRecover([MaxLength(128)] string SessionId, [MaxLength(256)] string ResultId) : IRequest<ToolResult>;
 
 /// <summary>

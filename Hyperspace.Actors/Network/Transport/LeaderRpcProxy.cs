@@ -3,7 +3,6 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Cluster.Transport;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Network.Transport;
 
@@ -13,12 +12,10 @@ namespace Hyperspace.Actors.Network.Transport;
 internal static class LeaderRpcProxy
 {
     /// <summary>Registers the handler with which the leader process makes RPC calls on behalf of followers.</summary>
-    public static void Serve(PeerCluster cluster, IRpc rpc) =>
+    public static void Serve(PeerCluster cluster, UnaryCall send) =>
         cluster.Inbound.HandleUnary<CallPeer, PeerAnswer>(
             async (call, stop) =>
-                new PeerAnswer(
-                    (await rpc.CallUnaryAsync(PeerId.Parse(call.Peer), call.Method, call.Payload, call.Deadline, stop).ConfigureAwait(false)).ToArray()
-                )
+                new PeerAnswer((await send(PeerId.Parse(call.Peer), call.Method, call.Payload, call.Deadline).WaitAsync(stop).ConfigureAwait(false)).ToArray())
         );
 
     /// <summary>Returns the delegate that a follower uses to make RPC calls through the leader process.</summary>

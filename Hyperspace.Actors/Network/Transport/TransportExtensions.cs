@@ -103,7 +103,7 @@ public static class TransportExtensions
                     resolver.GetService<GossipClient>().Start(system, registry);
                     if (PeerCluster.For(system) is { } cluster)
                     {
-                        LeaderRpcProxy.Serve(cluster, resolver.GetService<IRpc>());
+                        LeaderRpcProxy.Serve(cluster, resolver.GetService<UnaryCall>());
                     }
                 }
             );

@@ -18,6 +18,9 @@ public static class FileLimits
     /// <summary>The maximum number of peers that may read one file. The peer that used it longest ago must receive it again.</summary>
     public const int MaxPeersPerFile = 1_024;
 
+    /// <summary>The maximum number of recent calls that are recorded for one file. Erasing all of them deletes the file.</summary>
+    public const int MaxCallsPerFile = 1_024;
+
     /// <summary>The maximum number of files that are being received from strangers. All other senders together get the same number.</summary>
     public const int MaxOpenWrites = 256;
 

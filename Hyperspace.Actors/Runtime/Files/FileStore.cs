@@ -22,6 +22,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
 
     private const string IndexName = "files.db";
     private const string FolderName = "files";
+    private const string CacheFolderName = "files-cache";
     private const string PartialFolderName = "files-partial";
     private const long TouchIntervalMs = 60_000;
     private const string IsUnheld = $"NOT EXISTS (SELECT 1 FROM holders h WHERE h.hash = files.hash AND holder GLOB '{FileHolder.EntityPrefix}*')";
@@ -50,7 +51,8 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     public static StoreManifest Manifest =>
         new(
             new DataFile(FolderName, DataFileUses.Backup, DataFileKind.Folder) { PrepareDatabase = PostgresFiles.Migrate },
-            new DataFile(PartialFolderName, Kind: DataFileKind.Folder),
+            new DataFile(CacheFolderName, Kind: DataFileKind.Folder) { PrepareDatabase = (_, folder, _, _) => PostgresFiles.ClearCache(folder) },
+            new DataFile(PartialFolderName, Kind: DataFileKind.Folder) { PrepareDatabase = (_, folder, _, _) => PostgresFiles.ClearCache(folder) },
             new DataFile(IndexName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => Shared }
         );
 
@@ -63,7 +65,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
 
     private long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    private string Folder => Path.Combine(options.DataDirectory, FolderName);
+    private string Folder => Path.Combine(options.DataDirectory, _database is null ? FolderName : CacheFolderName);
 
     /// <summary>Returns the refusal for a file that is missing or that the caller may not read. The two cases look the same.</summary>
     public static Refusal NotFound(FileRef file) =>
@@ -256,6 +258,33 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         }
     }
 
+    /// <summary>Deletes the files of erased calls, unless a task or another call has used them too.</summary>
+    internal async Task EraseAsync(IEnumerable<FileHolder> calls)
+    {
+        if (_database is null && !Directory.Exists(Folder))
+        {
+            return;
+        }
+
+        const string IsErased = "holder IN (SELECT value FROM json_each($0))";
+        const string Unused = $"SELECT hash FROM holders WHERE holder GLOB '{FileHolder.CallPrefix}*' GROUP BY hash HAVING min({IsErased})";
+        var erased = System.Text.Json.JsonSerializer.Serialize(calls.Select(call => call.Value));
+        lock (_gate)
+        {
+            Load();
+
+            // The files expire, so retention deletes those that are in use now.
+            _index.Write(index =>
+            {
+                index.Execute($"UPDATE files SET used_ms = 0 WHERE hash IN ({Unused})", erased);
+                index.Execute($"DELETE FROM holders WHERE {IsErased}", erased);
+            });
+            Evict(usedBefore: 1, onlyStrangers: false, long.MaxValue);
+        }
+
+        await _index.FlushAsync().ConfigureAwait(false);
+    }
+
     /// <summary>Moves the files that a stranger's request has produced into the strangers' quota. Returns a refusal if they do not fit.</summary>
     internal Refusal? ChargeStrangers(IReadOnlyList<FileRef> files)
     {
@@ -378,8 +407,10 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
 
         index.Execute("UPDATE files SET used_ms = max(used_ms, $1) WHERE hash = $0", hash, Now);
         index.Execute("INSERT OR REPLACE INTO holders SELECT hash, $1, $2 FROM files WHERE hash = $0", hash, holder.Value, Now);
-        const string Oldest = $"SELECT holder FROM holders WHERE hash = $0 AND holder GLOB '{FileHolder.PeerPrefix}*' ORDER BY used_ms DESC LIMIT -1 OFFSET $1";
-        index.Execute($"DELETE FROM holders WHERE hash = $0 AND holder IN ({Oldest})", hash, FileLimits.MaxPeersPerFile);
+        const string Oldest = "SELECT holder FROM holders WHERE hash = $0 AND holder GLOB $1 ORDER BY used_ms DESC LIMIT -1 OFFSET $2";
+        const string Trim = $"DELETE FROM holders WHERE hash = $0 AND holder IN ({Oldest})";
+        index.Execute(Trim, hash, FileHolder.PeerPrefix + "*", FileLimits.MaxPeersPerFile);
+        index.Execute(Trim, hash, FileHolder.CallPrefix + "?*", FileLimits.MaxCallsPerFile);
     }
 
     private void Load()

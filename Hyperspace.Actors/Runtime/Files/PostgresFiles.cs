@@ -14,16 +14,26 @@ internal sealed class PostgresFiles(DatabaseUrl url, long term)
 
     private volatile bool _hasTable;
 
-    /// <summary>Copies the files of a peer that had no database until now.</summary>
+    /// <summary>Moves the files of a peer that had no database until now.</summary>
     public static void Migrate(DatabaseUrl url, string folder, bool isLeader, Action<string> _)
     {
         if (isLeader && Directory.Exists(folder))
         {
             var database = new PostgresFiles(url, term: 0);
-            foreach (var hash in Directory.EnumerateFiles(folder).Select(Path.GetFileName).Where(FileRef.IsHash).Except(database.List()))
+            foreach (var hash in Directory.GetFiles(folder).Select(Path.GetFileName).Where(FileRef.IsHash))
             {
                 database.Upload(hash!, Path.Combine(folder, hash!));
+                File.Delete(Path.Combine(folder, hash!));
             }
+        }
+    }
+
+    /// <summary>Deletes the local copies of an earlier term, which no other leader's retention or erasure would reach.</summary>
+    public static void ClearCache(string folder)
+    {
+        if (Directory.Exists(folder))
+        {
+            Directory.Delete(folder, recursive: true);
         }
     }
 

@@ -22,23 +22,43 @@ public static class FileBlocks
     private static readonly JsonSerializerOptions Unescaped = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns a value as blocks for a model, or no blocks if it has no file or link. Files beyond the inline limit are only described.</summary>
-    public static async ValueTask<IReadOnlyList<ContentBlock>> PreviewAsync(FileStore store, string? json)
+    public static async ValueTask<IReadOnlyList<ContentBlock>> PreviewAsync(FileStore store, string? json) =>
+        (await EmbedAsync(store, json, []).ConfigureAwait(false)).Blocks;
+
+    /// <summary>Adds the preview of a result's files to its blocks.</summary>
+    internal static async ValueTask<InvocationResult> PreviewAsync(FileStore store, InvocationResult result) =>
+        result with
+        {
+            Blocks = (await EmbedAsync(store, result.Structured, result.Blocks).ConfigureAwait(false)).Blocks,
+        };
+
+    /// <summary>Appends a value's files to a result's blocks, or the whole value if it has no blocks. Also returns whether every file is embedded.</summary>
+    internal static async ValueTask<(IReadOnlyList<ContentBlock> Blocks, bool IsComplete)> EmbedAsync(
+        FileStore store,
+        string? json,
+        IReadOnlyList<ContentBlock> existing
+    )
     {
         var files = FileRef.FindAll(json);
         if (files.Count == 0 && json?.Contains(LinkRef.Key, StringComparison.Ordinal) != true)
         {
-            return [];
+            return (existing, true);
         }
 
-        var parts = TaskMessage.FromValue(json!).Parts;
-        var nested = files.Except(parts.Select(part => part.File).OfType<FileRef>()).Select(MessagePart.FromFile);
-        var blocks = new List<ContentBlock>();
+        var parts = existing.Count == 0 ? TaskMessage.FromValue(json!).Parts.ToList() : [];
+        parts.AddRange([.. files.Except(parts.Select(part => part.File).OfType<FileRef>()).Select(MessagePart.FromFile)]);
+        var blocks = existing.ToList();
+        var embedded = new HashSet<string>();
         var room = (long)FileLimits.MaxInlineBytes;
-        foreach (var part in parts.Concat(nested))
+
+        // The limits count equal contents once, so a copy under another name must not displace a file.
+        var embedsCopies = parts.Sum(part => (decimal)(part.File?.Size ?? 0)) <= room;
+        foreach (var part in parts)
         {
-            if (part.File is { } file && file.Size <= room && (await store.ReadAsync(file).ConfigureAwait(false)).Value is { } bytes)
+            if (part.File is { } file && Fits(file) && (await store.ReadAsync(file).ConfigureAwait(false)).Value is { } bytes)
             {
                 room -= bytes.Length;
+                embedded.Add(file.Hash);
                 blocks.Add(ToBlock(file, bytes));
             }
             else
@@ -48,17 +68,10 @@ public static class FileBlocks
             }
         }
 
-        return blocks;
-    }
+        return (blocks, files.All(file => embedded.Contains(file.Hash)));
 
-    /// <summary>Adds the preview of a result's files to its blocks.</summary>
-    internal static async ValueTask<InvocationResult> PreviewAsync(FileStore store, InvocationResult result) =>
-        result.Blocks.Count == 0 && await PreviewAsync(store, result.Structured).ConfigureAwait(false) is { Count: > 0 } blocks
-            ? result with
-            {
-                Blocks = blocks,
-            }
-            : result;
+        bool Fits(FileRef file) => file.Size <= room && (embedsCopies || !embedded.Contains(file.Hash));
+    }
 
     /// <summary>Stores the files that a result embeds, and returns the whole result as one value in <see cref="InvocationResult.Structured"/>.</summary>
     internal static async ValueTask<Reply<InvocationResult>> StoreAsync(FileStore store, InvocationResult result, FileHolder holder, FileSource source)

@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Files;
 
-/// <summary>The rules for files in the parameters and results of this peer's tools, whoever calls them.</summary>
+/// <summary>The rules for files in the parameters and results of this peer's tools.</summary>
 internal static class FileCalls
 {
     public static Refusal TooMany { get; } = new(ErrorCodes.TooLarge, $"An input or output can have at most {FileLimits.MaxFiles} files. Send an archive.");

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
@@ -26,7 +27,7 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
     private readonly CallHistoryStore _store;
     private string? _problem;
 
-    public CallHistoryActor(string path, TimeSpan retention, ToolResultCache results, IPeerDirectory directory, TimeProvider time)
+    public CallHistoryActor(string path, TimeSpan retention, ToolResultCache results, FileStore files, IPeerDirectory directory, TimeProvider time)
     {
         _store = new CallHistoryStore(path, retention);
         Receive<CallServed>(call => Add(call.Caller is { } caller && directory.IsTrusted(caller.Value), call));
@@ -38,7 +39,8 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
             results.ExpireAsync(time.GetUtcNow().ToUnixTimeMilliseconds() - (long)retention.TotalMilliseconds).LogFailure(_log, "expire paid results");
         });
         Receive<EraseResults>(erase =>
-            results.EraseAsync(erase.Tags).PipeTo(Sender, Self, () => Akka.Done.Instance, e => new Refusal(ErrorCodes.JournalFailed, e.Message))
+            Task.WhenAll(results.EraseAsync(erase.Tags), files.EraseAsync(erase.Tags.Select(FileHolder.Call)))
+                .PipeTo(Sender, Self, () => Akka.Done.Instance, e => new Refusal(ErrorCodes.JournalFailed, e.Message))
         );
         Receive<ListServedCalls>(query =>
         {

@@ -219,6 +219,9 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
     }
 
+    protected sealed override Task<Refusal?> RestoreFilesAsync(ToolOutcome outcome) =>
+        Services.Files.ReceiveAsync(provider, FileCalls.FindAll(outcome), ReportTransfer, Deadline);
+
     protected Refusal Explain(Refusal failure) => failure.Code == ErrorCodes.Timeout ? TimedOut() : failure;
 
     /// <summary>Records a provider's refusal, which may mean that its cached record is outdated.</summary>

@@ -236,12 +236,10 @@ internal abstract class ToolCall : IDisposable
 
     /// <summary>Retrieves the result of an earlier call that neither the session nor this process has stored.</summary>
     protected virtual Task<Reply<InvocationResult>> FetchAsync(IdempotencyLookupResult earlier) =>
-        Task.FromResult<Reply<InvocationResult>>(
-            new Refusal(
-                ErrorCodes.AlreadyServed,
-                $"This call was already made and cost {earlier.Cost}, but its result is no longer stored. Make a new call to run it again."
-            )
-        );
+        Task.FromResult<Reply<InvocationResult>>(ExplainExpired(earlier.Cost));
+
+    /// <summary>Fetches the files of a stored outcome that this peer has since deleted. Returns a refusal if they did not arrive.</summary>
+    protected virtual Task<Refusal?> RestoreFilesAsync(ToolOutcome outcome) => Task.FromResult<Refusal?>(null);
 
     /// <summary>Charges the session and records the result. A lost result is not stored, so that a retry requests it from the provider.</summary>
     protected async Task<InvocationResult> CommitAsync(
@@ -316,6 +314,9 @@ internal abstract class ToolCall : IDisposable
 
     protected static Refusal Append(Refusal error, string advice) => error with { Message = $"{error.Message} {advice}" };
 
+    private static Refusal ExplainExpired(Amount cost) =>
+        new(ErrorCodes.AlreadyServed, $"This call was already made and cost {cost}, but its result is no longer stored. Make a new call to run it again.");
+
     // A caller's own key promises the exact result even after a restart.
     private bool IsSecret(ToolOutcome outcome) =>
         Reservation.ServesEndUsers || (!CallerHasKey && Redactor.FindCredential($"{outcome.Content} {outcome.Structured} {outcome.Error}") is not null);
@@ -344,12 +345,19 @@ internal abstract class ToolCall : IDisposable
         var reply = await (Command.IdempotencyKey is null ? ExecuteInTurnAsync() : ExecuteOnceAsync()).ConfigureAwait(false);
         if (reply.Value is not { Ok: true } result || Command.IsTaskStep)
         {
-            // A task grants the files of its steps itself.
+            // A task grants the files of its steps itself. An erasure must also reach the input of a failed call, whose own error comes first.
+            _ = await store.GrantAsync(ResultTag.IsEmpty || Command.CancelsEarlierCall ? [] : InputFiles, FileHolder.Call(ResultTag)).ConfigureAwait(false);
             return reply;
         }
 
-        var failure = await store.GrantAsync(FileRef.FindAll(result.Structured), FileHolder.For(Command.Scope)).ConfigureAwait(false);
-        return failure is null ? await FileBlocks.PreviewAsync(store, result).ConfigureAwait(false) : Append(failure, RetryAdvice);
+        var files = FileRef.FindAll(result.Structured);
+        var used = Command.CancelsEarlierCall ? files : [.. InputFiles, .. files];
+        if (await store.GrantAsync(used, FileHolder.For(Command.Scope), FileHolder.Call(ResultTag)).ConfigureAwait(false) is { } failure)
+        {
+            return Append(failure, RetryAdvice);
+        }
+
+        return store.Validate(files, Command.Scope) is null ? await FileBlocks.PreviewAsync(store, result).ConfigureAwait(false) : ExplainExpired(result.Cost);
     }
 
     private async Task<Reply<InvocationResult>> ExecuteInTurnAsync()
@@ -395,6 +403,9 @@ internal abstract class ToolCall : IDisposable
                 Reservation.Id = id;
                 var repeated = (ReadOutcome(stored) ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) switch
                 {
+                    { } outcome when await RestoreFilesAsync(outcome).ConfigureAwait(false) is { } failure => failure.Code == ErrorCodes.ToolFailed
+                        ? ExplainExpired(earlier.Cost)
+                        : Append(failure, RetryAdvice),
                     { } outcome => CreateResult(ToolRunResult.FromOutcome(outcome), earlier.Cost, stored?.Receipt) with
                     {
                         Duration = TimeSpan.FromMicroseconds(outcome.DurationUs),

@@ -62,7 +62,7 @@ internal sealed class LostCallRpc(Seller seller, PaidOutcomes outcomes)
         yield return frame;
     }
 
-    // The buyer fetches the files only when it recovers the result. A result whose files are gone is gone too.
+    // The buyer may need several tries to fetch the files. A result whose files are gone is gone too.
     private bool TryKeepFiles(ToolOutcome outcome, string caller)
     {
         var files = FileCalls.FindAll(outcome).ToList();

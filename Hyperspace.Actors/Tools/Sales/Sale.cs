@@ -389,6 +389,11 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
     private async Task<ToolRunResult> CallAsync(CancellationToken stop)
     {
+        if (await seller.RecordInputFilesAsync(order).ConfigureAwait(false) is { } failure)
+        {
+            return ToolRunResult.Failure(failure.Code, failure.Message);
+        }
+
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
         var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
         var parameters = runner.WithCaller(Parameters, order.Caller);

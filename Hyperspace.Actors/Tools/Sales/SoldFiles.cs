@@ -31,6 +31,10 @@ internal static class SoldFiles
             ? null
             : new(ErrorCodes.InvalidParams, "The parameters name a file that the caller has not sent. Call the tool from a peer that has the file.");
 
+    /// <summary>Records a call's use of its input files, so that erasing the call deletes them. Returns a refusal if the storage fails.</summary>
+    public static ValueTask<Refusal?> RecordInputFilesAsync(this Seller seller, ToolOrder order) =>
+        seller.Files?.GrantAsync(FileRef.FindAll(order.Parameters), FileHolder.Call(order.ResultTag)) ?? default;
+
     /// <summary>Lets the buyer fetch the files of a result, or embeds them for an HTTP buyer. Returns a failure if they cannot be delivered.</summary>
     public static async ValueTask<ToolRunResult> DeliverFilesAsync(this Seller seller, ToolOrder order, ToolRunResult run)
     {
@@ -41,7 +45,8 @@ internal static class SoldFiles
 
         using var pin = store.Pin(files);
         var (bytes, max) = (FileStore.Measure(files), order.MaxFileBytes ?? FileLimits.MaxInlineBytes);
-        var refusal = order.Caller is null || seller.IsStranger(order.Caller.ToString()) ? store.ChargeStrangers(files) : null;
+        var refusal = await store.GrantAsync(files, FileHolder.Call(order.ResultTag)).ConfigureAwait(false);
+        refusal ??= order.Caller is null || seller.IsStranger(order.Caller.ToString()) ? store.ChargeStrangers(files) : null;
         if (bytes > max)
         {
             refusal = new(ErrorCodes.TooLarge, $"The result's files have {bytes} bytes, but the caller accepts at most {max}. Request less data, or a link.");
@@ -49,12 +54,25 @@ internal static class SoldFiles
 
         if (refusal is null && order.MaxFileBytes is null)
         {
-            return ToolRunResult.Success(run.Content, run.Structured, await FileBlocks.PreviewAsync(store, run.Structured).ConfigureAwait(false));
+            return await EmbedAsync(store, run).ConfigureAwait(false);
         }
 
         var buyer = FileHolder.Peer($"{order.Caller}");
         refusal ??= FileTransfers.ValidateRelay(FileStore.Measure(files.Where(file => !store.Holds(buyer, file))), order.RelayRoom);
         refusal ??= await store.GrantAsync(files, buyer).ConfigureAwait(false);
         return refusal is null ? run : ToolRunResult.Failure(refusal.Code, refusal.Message);
+    }
+
+    /// <summary>Returns a result with all its files as blocks, or a failure if any part would be missing.</summary>
+    public static async Task<ToolRunResult> EmbedAsync(FileStore store, ToolRunResult run)
+    {
+        var (blocks, isComplete) = await FileBlocks.EmbedAsync(store, run.Structured, run.Blocks).ConfigureAwait(false);
+        if (!isComplete)
+        {
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, "The provider could not read a file of the result. Make a new call.");
+        }
+
+        var embedded = ToolRunResult.Success(run.Content, run.Structured, blocks);
+        return embedded.TruncationNote is { } omitted ? ToolRunResult.Failure(ErrorCodes.TooLarge, omitted) : embedded;
     }
 }

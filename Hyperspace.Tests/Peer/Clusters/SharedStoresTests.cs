@@ -96,6 +96,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var bytes = System.Security.Cryptography.RandomNumberGenerator.GetBytes(2_500_000);
         var migrated = await RunAsync(options with { Database = null }, api => api.UploadAsync(bytes[..100]));
         var added = await RunAsync(options, api => api.UploadAsync(bytes));
+        Assert.Empty(Directory.GetFiles(Path.Combine(options.DataDirectory, "files")));
         await using var next = await PeerProcess.StartAsync(WithNewDataDirectory(options), 0, default);
         var store = next.Services.GetRequiredService<Actors.Runtime.Files.FileStore>();
         Contracts.Tasks.FileRef[] files = [new(migrated.Hash, migrated.Size), new(added.Hash, added.Size)];

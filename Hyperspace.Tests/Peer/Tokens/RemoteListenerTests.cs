@@ -91,7 +91,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
 
         Assert.Equal(
             "agent.step agent.tools learning.beginReflection learning.endReflection learning.feedback runs.erase "
-                + "state.begin state.end state.get tool.cancel tool.invoke",
+                + "state.begin state.end state.get tool.cancel tool.invoke tool.recover",
             string.Join(' ', reached.Order(StringComparer.Ordinal))
         );
         Assert.Contains(

@@ -13,6 +13,8 @@ internal sealed class RpcTap(IRpc inner) : IRpc
 
     public void Replace(string method, RpcHandler handler) => _replaced[method] = handler;
 
+    public void Restore(string method) => _replaced.TryRemove(method, out _);
+
     public void Handle(string method, RpcHandler handler) => inner.Handle(method, (call, token) => _replaced.GetValueOrDefault(method, handler)(call, token));
 
     public IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
