@@ -62,6 +62,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return Assign(state, step, turn: null);
         }
 
+        if (!step.IsPinned && !await DelayAsync(messages.GetResumeDelay(state), cancellationToken).ConfigureAwait(false))
+        {
+            return CallQueue.Canceled;
+        }
+
         var query = new WorkerQuery(step, state.Begun.Request, GetCostLimit(state, step), route.Excluded)
         {
             ReadyAt = services.Time.GetTimestamp(),
@@ -272,7 +277,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
-    public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker, QueueTurn? turn, TimeSpan delay, CancellationToken attempt)
+    public async Task<Reply<InvocationResult>> CallToolAsync(
+        TaskState state,
+        StepState step,
+        ToolId worker,
+        QueueTurn? turn,
+        TimeSpan delay,
+        CancellationToken attempt
+    )
     {
         // A named worker, or that of an attempt from before a restart, has no claim yet. Its call proceeds in any case.
         _ = messages.TryClaim(state, step, worker, attempt);

@@ -19,6 +19,9 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
     /// <summary>Returns the only worker that may continue the task's conversation, or null.</summary>
     public ToolId? FindWorker(TaskState state, StepState step) => conversations.FindWorker(state.Begun.Request, step.Step.Work);
 
+    /// <inheritdoc cref="ConversationStore.GetResumeDelay"/>
+    public TimeSpan GetResumeDelay(TaskState state) => conversations.GetResumeDelay(state.Begun.Request);
+
     /// <inheritdoc cref="ConversationStore.TryClaim"/>
     public Task? TryClaim(TaskState state, StepState step, ToolId worker, CancellationToken attempt) =>
         conversations.TryClaim(state.Begun.Request, step.Step.Work, worker, lost: step.Status == WorkStatus.Working ? step.Worker : null, attempt);

@@ -18,7 +18,14 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
     private const string Schema = """
         CREATE TABLE IF NOT EXISTS workers (id TEXT NOT NULL, kind TEXT NOT NULL, worker TEXT NOT NULL, used_ms INTEGER NOT NULL, PRIMARY KEY (id, kind));
         CREATE INDEX IF NOT EXISTS workers_by_use ON workers (used_ms);
+        CREATE TABLE IF NOT EXISTS claims (id TEXT PRIMARY KEY, used_ms INTEGER NOT NULL);
+        CREATE INDEX IF NOT EXISTS claims_by_use ON claims (used_ms);
         """;
+
+    // The time in which a restarted peer resumes its tasks, whose attempts then claim their conversations again.
+    private static readonly TimeSpan ResumeTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly DateTimeOffset _startedAt = time.GetUtcNow();
 
     // The running attempts of conversations that have no worker yet.
     private readonly Dictionary<CancellationToken, Claim> _claims = [];
@@ -30,7 +37,7 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
 
     public static DataFile File => new(FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Tasks, SharedTables = () => Shared };
 
-    private static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["workers"]);
+    private static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["workers", "claims"]);
 
     /// <summary>Returns the ID that workers receive, or null outside a conversation. It needs this peer's key, so no other tenant can derive it.</summary>
     public string? GetId(TaskRequest task) =>
@@ -40,6 +47,16 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
 
     /// <summary>Returns the worker that has served a task type in a task's conversation, or null.</summary>
     public ToolId? FindWorker(TaskRequest task, string kind) => GetId(task) is { } id ? FindWorker(id, kind) : null;
+
+    /// <summary>Returns how long a step must wait for an unanswered turn from before a restart, whose task may not have resumed yet.</summary>
+    public TimeSpan GetResumeDelay(TaskRequest task)
+    {
+        const string Select = "SELECT 1 FROM claims WHERE id = $0 AND used_ms < $1";
+        var left = _startedAt + ResumeTimeout - time.GetUtcNow();
+        var mustWait =
+            left > TimeSpan.Zero && GetId(task) is { } id && _database.Read(file => file.Scalar(Select, id, _startedAt.ToUnixTimeMilliseconds())) is not null;
+        return mustWait ? left : TimeSpan.Zero;
+    }
 
     /// <summary>Reserves a conversation for a worker until an attempt ends. Only an answer binds it, so a failed first turn can go elsewhere.</summary>
     /// <param name="task">The task, which may have no conversation.</param>
@@ -66,6 +83,7 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
             if (rival is null && _claims.TryAdd(attempt, new(id, GetKinds(kind, worker), worker)))
             {
                 attempt.Register(() => Release(attempt));
+                _database.WriteAsync(file => RecordClaim(file, id)).LogFailure(log, "store a conversation's claim");
             }
 
             return rival?.Ended.Task;
@@ -85,6 +103,7 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
         return _database.WriteAsync(file =>
         {
             Array.ForEach(kinds, known => file.Execute("INSERT OR IGNORE INTO workers VALUES ($0, $1, $2, $3)", id, known, worker.Value, now));
+            file.Execute("DELETE FROM claims WHERE id = $0", id);
             file.Execute("UPDATE workers SET used_ms = $1 WHERE id = $0", id, now);
             file.Execute("DELETE FROM workers WHERE used_ms < $0", now - (long)options.Retention.Traces.TotalMilliseconds);
         });
@@ -100,6 +119,13 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
 
     private ToolId? FindWorker(string id, string kind) =>
         _database.Read(file => file.Scalar("SELECT worker FROM workers WHERE id = $0 AND kind = $1", id, kind)) is string worker ? new ToolId(worker) : null;
+
+    private void RecordClaim(SqliteStatements file, string id)
+    {
+        var now = time.GetUtcNow().ToUnixTimeMilliseconds();
+        file.Execute("INSERT OR REPLACE INTO claims VALUES ($0, $1)", id, now);
+        file.Execute("DELETE FROM claims WHERE used_ms < $0", now - (long)options.Retention.Traces.TotalMilliseconds);
+    }
 
     private void Release(CancellationToken attempt)
     {

@@ -55,7 +55,7 @@ public sealed class ConversationTests : VirtualTimeTest
         for (var i = 0; i < 3; i++)
         {
             turns.Add(await peers[0].CallAsync(Turn with { Task = JsonSerializer.SerializeToElement($"Turn {i}"), Wait = false }));
-            await Network.PassAsync(TimeSpan.FromSeconds(5));
+            await Network.PassAsync(TimeSpan.FromSeconds(20));
             await (i == 0 && firstWorker == "outlasts a restart" ? peers[0].RestartAsync() : Task.CompletedTask);
         }
 
