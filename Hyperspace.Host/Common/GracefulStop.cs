@@ -23,17 +23,20 @@ internal sealed class GracefulStop(IServiceProvider services, IHostApplicationLi
     /// <summary>Begins the stop, and returns immediately.</summary>
     public void Begin() => RunAsync().LogFailure(log, "let running work finish");
 
+    private TimeSpan GetRemainingGrace(long since) => TimeSpan.FromTicks(Math.Max(0, (CallGracePeriod - time.GetElapsedTime(since)).Ticks));
+
     private async Task RunAsync()
     {
         HasBegun = true;
         try
         {
             await ToolDraining.DrainAsync(services);
-            await Task.WhenAll(
-                ToolDraining.FinishCallsAsync(services, CallGracePeriod),
-                ToolCalls.StopAsync(CallGracePeriod, time),
-                ModelRequests.StopAsync(CallGracePeriod, time)
-            );
+            var drainedAt = time.GetTimestamp();
+
+            // A sold call's handler may still call a tool.
+            await ToolDraining.FinishCallsAsync(services, CallGracePeriod);
+            await ToolCalls.StopAsync(GetRemainingGrace(drainedAt), time);
+            await ModelRequests.StopAsync(GetRemainingGrace(drainedAt), time);
         }
         finally
         {

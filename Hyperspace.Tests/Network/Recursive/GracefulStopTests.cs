@@ -47,6 +47,26 @@ public sealed class GracefulStopTests : VirtualTimeTest
     }
 
     [ThoroughFact]
+    public async Task Handler_of_a_sold_call_can_still_call_a_tool()
+    {
+        await using var helper = await TaskAgent.OfferAsync(Buyer, "help", (_, _) => Task.FromResult<JsonNode?>("done"), Price, 1);
+        await using var program = await TaskAgent.OfferAsync(Seller, "slow", UseHelperAsync, Price, 1);
+        var running = InvokeAsync(Buyer);
+        await Network.UntilAsync(() => !program.Tasks.IsEmpty);
+        await Seller.CallAsync(new NodeStop());
+
+        await Network.UntilAsync(() => running.IsCompleted, CallDuration);
+        Assert.Equal((null, Price), await running);
+        Assert.Single(helper.Tasks);
+
+        async Task<JsonNode?> UseHelperAsync(TaskAgent agent, JsonNode call)
+        {
+            await Task.Delay(CallDuration / 2, Network.Time);
+            return (await InvokeAsync(Seller, $"{Buyer.Id}/help")).Error ?? "done";
+        }
+    }
+
+    [ThoroughFact]
     public async Task Bought_call_finishes_and_the_next_one_is_refused_only_afterward()
     {
         await using var program = await OfferAsync(slots: 2);
@@ -114,11 +134,11 @@ public sealed class GracefulStopTests : VirtualTimeTest
             slots
         );
 
-    private async Task<(string? Error, decimal Cost)> InvokeAsync(TestPeer caller)
+    private async Task<(string? Error, decimal Cost)> InvokeAsync(TestPeer caller, string? tool = null)
     {
         var session = await caller.Api.CallAsync(new StateBegin(1));
         var result = await caller.Api.CallAsync(
-            new ToolInvoke(ToolId: $"{Seller.Id}/slow", Params: ApiJson.From(new { }), SessionId: session.Id, MaxPrice: Price)
+            new ToolInvoke(ToolId: tool ?? $"{Seller.Id}/slow", Params: ApiJson.From(new { }), SessionId: session.Id, MaxPrice: Price)
         );
         return (result.Error, result.Cost);
     }
