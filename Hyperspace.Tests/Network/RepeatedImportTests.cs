@@ -183,6 +183,24 @@ public sealed class RepeatedImportTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Deletion_of_an_absent_members_note_outlasts_the_admins_role()
+    {
+        var peers = await Network.StartCircleAsync(3);
+        var id = await StoreAsync(peers[2], Sunday with { Shared = true });
+        await peers[0].CallAsync(new CirclePromote(TestNetwork.CircleName, peers[1].Id));
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        await ExpectAsync(peers[0], id);
+        await peers[2].StopAsync();
+        await peers[1].CallAsync(new MemoryForget(SessionId: "manual", Audience: TestNetwork.CircleName));
+        await ExpectAsync(peers[0]);
+
+        await peers[0].CallAsync(new CirclePromote(TestNetwork.CircleName, peers[1].Id, "member"));
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        Assert.Empty(await peers[0].CallAsync(new MemoryList()));
+        Assert.Empty(await peers[1].CallAsync(new MemoryList()));
+    }
+
+    [Fact]
     public async Task Only_an_admin_who_names_the_circle_deletes_a_members_passages_without_keys()
     {
         var (admin, bob) = await StartTeamAsync();

@@ -69,7 +69,10 @@ public sealed class CircleModeration
         var policy = _store.GetPolicy(circleId);
         var endorsed = _store
             .ListCircle(circleId)
-            .Where(row => row is { IsServed: true, Type: EnvelopeTypes.Lesson or EnvelopeTypes.Skill } && policy.IsEndorsed(row.Id, row.Author));
+            .Where(row =>
+                row is { IsServed: true, Type: EnvelopeTypes.Lesson or EnvelopeTypes.Skill or EnvelopeTypes.MemoryForget }
+                && policy.IsEndorsed(row.Id, row.Author)
+            );
         List<SignedEnvelope> decisions = [.. policy.GetSlotsRuledBy(admin).Select(slot => SignRuling(circleId, slot, restores: policy.IsSlotRestored(slot)))];
         decisions.AddRange(SignApprovals(circleId, endorsed.Select(row => row.Id), isUnread: false));
         if (policy.Authors is { IsReviewed: true })
