@@ -241,7 +241,7 @@ public static partial class SkillFormat
         """
             \G(?<!["'])
             ( (str(ing)?|bytes|None)[),:]{1,3}(\s|$) | [a-z]+([A-Z][a-z]+)+;(?<=\ =\ \w+;) | [a-z]+(\.[A-Za-z]+)+![,;)]
-            | (?![A-Z]?[a-z]+[(\[][0-9]{4}) ((?<=\ )|(?=\w+\.|\w+\([A-Za-z_])) [$\#]?[A-Za-z_]\w{0,40}((\.\#?|::|->)[A-Za-z_]\w{0,40}){0,8}!?
+            | (?![A-Z]?[a-z]+[(\[][0-9]{4} | [A-Z]\w{0,40}[0-9]\w{0,40}[(\[]) ((?<=\ )|(?=\w+\.|\w+\([A-Za-z_])) [$\#]?[A-Za-z_]\w{0,40}((\.\#?|::|->)[A-Za-z_]\w{0,40}){0,8}!?
               (?=[^\n]{0,200}([)\]]|[(\[{,]\r?\n)) [(\[] (?!\S{0,64}[)\]][\w!@\#$%^&*])
             | (?<=[\n`]/[a-z]{1,16}:)[a-z-]+[\s`] | (?<=\barn:[\w:*-]{1,80}:secret:)   # A slash command, or a resource's name
             | [A-Za-z]+[:.]?\*\*:?\s | (?<=`--[\w-]{1,40}`:\ )[A-Za-z]+\ [A-Za-z] )   # The end of a bold label, or an option's description
@@ -254,10 +254,10 @@ public static partial class SkillFormat
     [GeneratedRegex(@"^(\$[A-Za-z_]+\$$|%%[A-Za-z]$|%\w+\([A-Z_]+\)%$|@[a-z]+\(['"")]|\w{1,12}(/(\{[a-z-]+\}|\$[A-Z_]+))+(/[a-z]+)*/?$)")]
     private static partial Regex Reference { get; }
 
-    // Plain words of which one marks the value as unreal, or a prefix and a mask.
+    // A word that marks the value as unreal and the name of a credential, or a prefix and a mask.
     [GeneratedRegex(
         """
-            ^( (([a-z]{1,12}|v[0-9])[-_]){0,4} (your|example|dummy|fake|placeholder|change-?me) ([-_][a-z]{1,12}){0,4}
+            ^( (([a-z]{1,3}|v[0-9])[-_]){0,3} (your|example|dummy|fake|placeholder|change-?me) (([-_][a-z]{1,12}){0,3}[-_](key|token|secret|password|here))?
              | ([a-z]{2}[-_])?test([-_](key|token|secret|password))? | [\w-]{0,12}(x{8,}|X{8,}) )$
             """,
         RegexOptions.IgnorePatternWhitespace
@@ -274,7 +274,7 @@ public static partial class SkillFormat
 
     // A value that consists only of the words that documentation uses for a credential.
     [GeneratedRegex(
-        @"(?i)^(my|your|test|example|dummy|changeme|super|secure|strong|wrong|actual|user|input|value|here|pass(word)?|secret|token|api|key|sk|pypi|postgres"
+        @"(?i)^(my|your|test|example|dummy|changeme|super|wrong|actual|user|input|value|here|pass(word)?|secret|token|api|key|sk|pypi|postgres"
             + @"|abc|123(45?)?|456|_[0-9]|[\W_]){1,16}$",
         RegexOptions.CultureInvariant
     )]

@@ -44,6 +44,10 @@ public sealed class SkillCredentialTests
     [InlineData("a.md", "- `--password`: 9fK2xQ7z for staging", true)]
     [InlineData("a.md", "API_KEY=9fK2xQ7zLm419fK2xQ7zLm419fK2xQ7z...", true)]
     [InlineData("a.yaml", "password: Winter(26)", true)]
+    [InlineData("a.sh", "DB_PASSWORD=purple-fake-walrus-canyon", true)]
+    [InlineData("a.md", "password: Xk9(mQ2vLp7 (staging)", true)]
+    [InlineData("a.md", "password: Tr0ub4dor[9x]", true)]
+    [InlineData("a.md", "password: SuperSecure123!", true)]
     public void Only_the_value_of_a_secret_is_a_credential(string path, string line, bool isCredential) =>
         Assert.Equal(isCredential, SkillFormat.FindCredentials([new(path, Encoding.UTF8.GetBytes(line))]).Any());
 }
