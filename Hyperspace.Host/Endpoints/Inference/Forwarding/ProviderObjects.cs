@@ -43,6 +43,7 @@ internal sealed class ProviderObjects(ProviderIdStore store, ProjectScope scope,
                     _claimedEarlier.Add(IsReserved(owners) ? throw Deny(id, id == previousId) : id);
                 }
 
+                _reserved.AddRange(grant is not null && !NeedsOwnership(id) && !IsReserved(owners) && !owners.All(owner => owner.IsIn(scope)) ? [id] : []);
                 tokens += isStored ? own.Tokens : 0;
                 if (isStored && own.Tokens > 0)
                 {
