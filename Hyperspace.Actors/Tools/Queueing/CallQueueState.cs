@@ -282,7 +282,8 @@ internal sealed class CallQueueState(string self)
         foreach (var (candidate, state) in line.Providers.Where(provider => !provider.State.IsAbsent && !provider.State.Breaker.HasTimedOut()))
         {
             var rank = GetRank(candidate, state);
-            rank = rank == Preference.Preferred && (state.IsFull || IsAtLimit(state, line) || line.IsFailing(state)) ? Preference.Overflow : rank;
+            rank = rank == Preference.Preferred && (state.IsFull || IsAtLimit(state, line)) ? Preference.Overflow : rank;
+            rank = rank < Preference.Standby && line.IsFailing(state) ? Preference.Standby : rank;
             lowest = rank < lowest ? rank : lowest;
         }
 

@@ -96,6 +96,20 @@ public sealed class BadWorkerTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Chain_does_not_wait_for_a_well_rated_worker_that_fails_beside_a_healthy_one()
+    {
+        await StartAsync(2);
+        var runs = 0;
+        await ServeAsync(1, (_, _) => Interlocked.Increment(ref runs) > 4 ? throw new IOException("429") : WorkAsync(1));
+        await Task.WhenAll((await RunAllAsync(4)).Select(task => Caller.CallAsync(new RecursiveRate($"{task["taskId"]}", 1))));
+        await ServeAsync(2);
+        var started = Network.Time.GetTimestamp();
+
+        Assert.Null((string?)(await RunPlanAsync(2, isChain: true))["error"]);
+        Assert.InRange(Network.Time.GetElapsedTime(started), 2 * Second, 15 * Second);
+    }
+
+    [Fact]
     public async Task Work_shows_the_error_of_a_broken_worker_and_fails_after_the_outage_timeout()
     {
         await StartAsync(1);
