@@ -66,8 +66,8 @@ public static class RecoveredResults
                 failure ??= await transfers.Store.GrantAsync(files, FileHolder.Call(outcome.Tag)).ConfigureAwait(false);
                 if (failure is { Code: ErrorCodes.ToolFailed })
                 {
-                    // A payee whose files are wrong has no result. Otherwise every poll would download them again.
-                    return new ChannelStanding().ToByteArray();
+                    // A payee whose files are wrong has no result, but may still refund the call.
+                    return new ChannelStanding(ChannelStanding.Parser.ParseFrom(response.Span)) { RequestOutcome = ByteString.Empty }.ToByteArray();
                 }
 
                 if (failure is not null)

@@ -177,6 +177,13 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     public async Flow<object> ResolveAsync(PayerChannelCommands.Resolve resolve)
     {
         var id = resolve.RequestId;
+
+        // A claim during the download could obtain both the result and the refund.
+        if (_downloads.Contains(id))
+        {
+            return GetStatus(id) with { MayBeRefunded = State.MayBeRefunded(id) };
+        }
+
         var reply = await GetAsync(id, resolve.SessionId, includesRefunds: true);
         if (
             reply is not PaymentStatus { MayBeRefunded: false } status
@@ -196,7 +203,7 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         var query = new ChannelQuery(State.CreateStatusQuery(terms, id)) { Abandoned = false, WantsOutput = true };
         var standing = (await machine.CallAsync<ChannelStanding>(query)).Value;
         _downloads.Remove(id);
-        return await RecordResultAsync(resolve, standing);
+        return await RecordResultAsync(resolve, State.MayBeRefunded(id) ? standing : null);
     }
 
     private async Flow<PaymentStatus> RecordResultAsync(PayerChannelCommands.Resolve resolve, ChannelStanding? standing)
