@@ -100,10 +100,11 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
 
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
         var kinds = GetKinds(kind, worker);
+        var isSettled = !HasOtherClaim(id, worker);
         return _database.WriteAsync(file =>
         {
             Array.ForEach(kinds, known => file.Execute("INSERT OR IGNORE INTO workers VALUES ($0, $1, $2, $3)", id, known, worker.Value, now));
-            file.Execute("DELETE FROM claims WHERE id = $0", id);
+            file.Execute("DELETE FROM claims WHERE id = $0 AND $1", id, isSettled ? 1 : 0);
             file.Execute("UPDATE workers SET used_ms = $1 WHERE id = $0", id, now);
             file.Execute("DELETE FROM workers WHERE used_ms < $0", now - (long)options.Retention.Traces.TotalMilliseconds);
         });
@@ -119,6 +120,14 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
 
     private ToolId? FindWorker(string id, string kind) =>
         _database.Read(file => file.Scalar("SELECT worker FROM workers WHERE id = $0 AND kind = $1", id, kind)) is string worker ? new ToolId(worker) : null;
+
+    private bool HasOtherClaim(string id, ToolId worker)
+    {
+        lock (_gate)
+        {
+            return _claims.Values.Any(claim => claim.Id == id && claim.Worker != worker);
+        }
+    }
 
     private void RecordClaim(SqliteStatements file, string id)
     {
