@@ -26,6 +26,9 @@ public sealed record FileHolder(string Value)
     internal const string EntityPrefix = "entity ";
     internal const string CallPrefix = "call ";
 
+    /// <summary>The holder that records a use which no erasure ends.</summary>
+    internal static FileHolder OtherUse { get; } = new(CallPrefix);
+
     /// <summary>Returns the holder for another peer.</summary>
     public static FileHolder Peer(string peerId) => new(PeerPrefix + peerId);
 
@@ -35,8 +38,8 @@ public sealed record FileHolder(string Value)
     /// <summary>Returns the holder that keeps a file until an entity, such as a task, is deleted from the journal.</summary>
     internal static FileHolder Entity(string persistenceId) => new(EntityPrefix + persistenceId);
 
-    /// <summary>Returns the holder that records a call's use of a file, for erasure. Calls without an end user's tag share one holder.</summary>
-    internal static FileHolder Call(ByteString tag) => new(CallPrefix + (tag.Length == PaidOutcomes.TagBytes ? Convert.ToHexStringLower(tag.Span) : ""));
+    /// <summary>Returns the holder that records a call's use of a file, for erasure.</summary>
+    internal static FileHolder Call(ByteString tag) => tag.Length == PaidOutcomes.TagBytes ? new(CallPrefix + Convert.ToHexStringLower(tag.Span)) : OtherUse;
 
     internal bool IsIn(ProjectScope scope) =>
         Value.Split(' ', 3) is [_, var audience, var tenant] && scope.Includes(new Audience(audience)) && scope.Owns(tenant.Length > 0 ? tenant : null);

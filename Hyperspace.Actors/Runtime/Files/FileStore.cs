@@ -364,6 +364,13 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
                     source == FileSource.Trusted ? 0 : 1,
                     Now
                 );
+
+                // Each of two parties has brought these bytes, so neither may erase them for the other.
+                if (rows == 0 && index.Scalar("SELECT 1 FROM holders WHERE hash = $0 AND holder = $1", file.Hash, holder.Value) is null)
+                {
+                    Grant(index, file.Hash, FileHolder.OtherUse);
+                }
+
                 Grant(index, file.Hash, holder);
                 return rows;
             });
@@ -410,7 +417,10 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         const string Oldest = "SELECT holder FROM holders WHERE hash = $0 AND holder GLOB $1 ORDER BY used_ms DESC LIMIT -1 OFFSET $2";
         const string Trim = $"DELETE FROM holders WHERE hash = $0 AND holder IN ({Oldest})";
         index.Execute(Trim, hash, FileHolder.PeerPrefix + "*", FileLimits.MaxPeersPerFile);
-        index.Execute(Trim, hash, FileHolder.CallPrefix + "?*", FileLimits.MaxCallsPerFile);
+        if (index.Execute(Trim, hash, FileHolder.CallPrefix + "?*", FileLimits.MaxCallsPerFile) > 0)
+        {
+            Grant(index, hash, FileHolder.OtherUse);
+        }
     }
 
     private void Load()

@@ -170,6 +170,23 @@ public sealed class FileResultTests : VirtualTimeTest
         }
     }
 
+    [Theory]
+    [InlineData("ann", 1, false)]
+    [InlineData("bob", 1, true)]
+    [InlineData("ann", FileLimits.MaxCallsPerFile + 1, true)]
+    public async Task Erasure_spares_another_senders_copy_and_a_file_whose_calls_are_not_all_recorded(string secondSender, int count, bool isKept)
+    {
+        var store = _buyer.Get<FileStore>();
+        var file = (await store.AddAsync(new MemoryStream([1]), null, null, FileHolder.Peer("ann"))).Value!;
+        await store.AddAsync(new MemoryStream([1]), null, null, FileHolder.Peer(secondSender));
+        var calls = Enumerable.Range(0, count).Select(tag => new FileHolder($"{FileHolder.CallPrefix}{tag}")).ToArray();
+        await store.GrantAsync([file], calls);
+
+        await store.EraseAsync(calls);
+
+        Assert.Equal(isKept, store.Holds(FileHolder.Peer("ann"), file));
+    }
+
     [Fact]
     public async Task File_that_a_strangers_tool_embeds_counts_against_the_strangers_quota()
     {
