@@ -48,6 +48,9 @@ internal static class PostgresConnection
             CommandTimeout = 15,
             Pooling = isPooled,
             Options = $"-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3 -c hyperspace.term={term}",
+
+            // TLS encrypts the connection. Trying Kerberos first prints an error wherever its library is missing, as in the Docker image.
+            GssEncryptionMode = GssEncryptionMode.Disable,
         };
         if (isPooled)
         {
