@@ -241,7 +241,8 @@ public static partial class SkillFormat
         """
             \G(?<!["'])
             ( (str(ing)?|bytes|None)[),:]{1,3}(\s|$) | [a-z]+([A-Z][a-z]+)+;(?<=\ =\ \w+;) | [a-z]+(\.[A-Za-z]+)+![,;)]
-            | (?![A-Z]?[a-z]+[(\[][0-9]{4} | [A-Z]\w{0,40}[0-9]\w{0,40}[(\[]) ((?<=\ )|(?=\w+\.|\w+\([A-Za-z_])) [$\#]?[A-Za-z_]\w{0,40}((\.\#?|::|->)[A-Za-z_]\w{0,40}){0,8}!?
+            | (?![A-Z]?[a-z]+[(\[][0-9]{4} | [A-Z]\w{0,40}[0-9]\w{0,40}[(\[])
+              ((?<=\ )|(?=\w+\.|\w+\([A-Za-z_])) [$\#]?[A-Za-z_]\w{0,40}((\.\#?|::|->)[A-Za-z_]\w{0,40}){0,8}!?
               (?=[^\n]{0,200}([)\]]|[(\[{,]\r?\n)) [(\[] (?!\S{0,64}[)\]][\w!@\#$%^&*])
             | (?<=[\n`]/[a-z]{1,16}:)[a-z-]+[\s`] | (?<=\barn:[\w:*-]{1,80}:secret:)   # A slash command, or a resource's name
             | [A-Za-z]+[:.]?\*\*:?\s | (?<=`--[\w-]{1,40}`:\ )[A-Za-z]+\ [A-Za-z] )   # The end of a bold label, or an option's description
@@ -257,7 +258,8 @@ public static partial class SkillFormat
     // A word that marks the value as unreal and the name of a credential, or a prefix and a mask.
     [GeneratedRegex(
         """
-            ^( (([a-z]{1,3}|v[0-9])[-_]){0,3} (your|example|dummy|fake|placeholder|change-?me) (([-_][a-z]{1,12}){0,3}[-_](key|token|secret|password|here))?
+            ^( (([a-z]{1,3}|v[0-9])[-_]){0,3} (your|example|dummy|fake|placeholder|change-?me)
+               (([-_][a-z]{1,12}){0,3}[-_](key|token|secret|password|here))?
              | ([a-z]{2}[-_])?test([-_](key|token|secret|password))? | [\w-]{0,12}(x{8,}|X{8,}) )$
             """,
         RegexOptions.IgnorePatternWhitespace
