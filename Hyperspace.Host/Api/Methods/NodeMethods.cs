@@ -74,7 +74,11 @@ internal sealed class NodeMethods(
         using var timeout = new TimedCancellation(DialTimeout, time, cancellationToken);
         try
         {
-            return new((await network.DialAsync(address, timeout.Token)).ToString());
+            var peer = await network.DialAsync(address, timeout.Token);
+
+            // A search asks only identified neighbors, and may be the caller's next request.
+            await IdentifyWaiter.WaitAsync(network, peer, time);
+            return new(peer.ToString());
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ArgumentException)
         {

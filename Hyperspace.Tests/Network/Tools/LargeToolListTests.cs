@@ -39,12 +39,15 @@ public sealed class LargeToolListTests : VirtualTimeTest
         Task ExpectAsync(int expected) => Network.PollAsync(() => teammate.CallAsync(new AgentTools()), tools => tools.Count == expected && tools.All(IsWhole));
     }
 
-    [Fact]
-    public async Task Stranger_finds_the_last_tool_and_fetches_its_schema_by_name()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(40)]
+    public async Task Stranger_finds_the_last_tool_and_fetches_its_schema_by_name(int delayMs)
     {
         var seller = await Network.StartAsync("seller");
         var stranger = await Network.StartAsync("stranger");
         await RegisterAsync(seller, 100);
+        Network.GetLink(seller, stranger).Delay = TimeSpan.FromMilliseconds(delayMs);
         await stranger.ConnectAsync(seller);
 
         Assert.True(IsWhole(Assert.Single(await stranger.CallAsync(new AgentTools([$"{seller.Id}/tool-99"])))));
