@@ -115,7 +115,11 @@ internal sealed class CallQueueState(string self)
         {
             turn.State.Breaker.OnSucceeded(turn.StartedAt, now);
         }
-        else if (outcome is TurnOutcome.Failed or TurnOutcome.Broken or TurnOutcome.Rejected or TurnOutcome.Declined && !isBadItem)
+        else if (isBadItem)
+        {
+            turn.State.BadItemAt = now;
+        }
+        else if (outcome is TurnOutcome.Failed or TurnOutcome.Broken or TurnOutcome.Rejected or TurnOutcome.Declined)
         {
             var pauses = outcome is TurnOutcome.Failed or TurnOutcome.Broken && error is not null;
             turn.State.OnFailed(pauses ? new(error!, work.Owner) : null, turn.StartedAt, now);

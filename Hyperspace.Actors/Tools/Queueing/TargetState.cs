@@ -58,8 +58,11 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>Whether the provider gets only probes, even if there is no other.</summary>
     public bool IsPaused => Breaker.IsOpen && Error is not null;
 
-    /// <summary>The time before which the provider gets no last attempt, or null.</summary>
-    public TimeSpan? DoubtedUntil => Error is null ? null : Breaker.DoubtedSince + QueueLimits.LastAttemptDelay;
+    /// <summary>The time of the latest failure that the work itself caused, or null.</summary>
+    public TimeSpan? BadItemAt { get; set; }
+
+    /// <summary>The time before which the provider gets no last attempt, or null. Failures beside a known bad item are likely bad items too.</summary>
+    public TimeSpan? DoubtedUntil => Error is null || BadItemAt >= Breaker.DoubtedSince ? null : Breaker.DoubtedSince + QueueLimits.LastAttemptDelay;
 
     /// <summary>The time before which a failing provider gets no probe while a healthy one is present.</summary>
     public TimeSpan YieldsUntil { get; private set; }

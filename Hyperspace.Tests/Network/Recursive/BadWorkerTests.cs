@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Tools.Queueing;
@@ -123,11 +124,18 @@ public sealed class BadWorkerTests : VirtualTimeTest
         Assert.InRange(broken.Tasks.Count, 20, 45);
     }
 
-    [Fact]
-    public async Task Bad_items_fail_alone_and_every_retry_backs_off()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4)]
+    public async Task Bad_items_fail_alone_and_every_retry_backs_off(int firstBad)
     {
         await StartAsync(1);
-        await ServeAsync(1, (_, task) => (int)task["data"]!["item"]! % 5 == 0 ? throw new IOException("Bad item.") : WorkAsync(0.1));
+
+        // Independent steps start in any order. Every fifth to arrive is bad, which in the second case includes the last.
+        var arrivals = -1;
+        var isBad = new ConcurrentDictionary<int, bool>();
+        bool IsBad(int item) => isBad.GetOrAdd(item, _ => Interlocked.Increment(ref arrivals) % 5 == firstBad);
+        await ServeAsync(1, (_, task) => IsBad((int)task["data"]!["item"]!) ? throw new IOException("Bad item.") : WorkAsync(0.1));
         var started = Network.Time.GetTimestamp();
 
         Assert.Equal(4, (await RunPlanAsync(20))["failures"]!.AsArray().Count);
