@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Memory;
+using Hyperspace.Actors.Network.Reputation;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
@@ -67,7 +68,18 @@ internal static class Topologies
         foreach (var peer in running)
         {
             await network.UntilAsync(() => running.All(other => other == peer || peer.Get<ISwitch>().ConnectedPeers.Contains(other.PeerId)));
-            await network.PollAsync(() => peer.CallAsync("memory.status"), status => (int)status["holders"]! >= ringSize);
+            await network.PollAsync(() => ReadRingAsync(peer), ring => ring.Size >= ringSize);
         }
+    }
+
+    // The description explains a timeout.
+    private static async Task<(int Size, string Description)> ReadRingAsync(TestPeer peer)
+    {
+        var size = (int)(await peer.CallAsync("memory.status"))["holders"]!;
+        var network = peer.Get<ISwitch>();
+        var neighbors = network.ConnectedPeers.Select(other =>
+            $"{network.Find(other)?.Protocols.Count} protocols and reputation {peer.Get<ITrust>().GetReputation(other.ToString()):F2}"
+        );
+        return (size, $"the neighbors of {peer} have {string.Join(", ", neighbors)}");
     }
 }
