@@ -97,6 +97,9 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
         )
         {
             var isOpen = method is RpcMethods.CircleJoin or RpcMethods.ChannelStatus or RpcMethods.ChannelClose or RpcMethods.ToolResult or RpcMethods.ToolStop;
+
+            // A former customer fetches a paid result's files as it fetches the result.
+            isOpen |= method == RpcMethods.FileGet;
             var head = RpcFrames.EncodeRequest(method, new byte[100_000], HangGuard.Timeout, null)[..40];
             Assert.Equal((method, isOpen ? RpcStatus.ResourceExhausted : RpcStatus.PermissionDenied), (method, await SendAsync(head)));
         }
