@@ -1,5 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Akka.Event;
+using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
@@ -79,6 +82,28 @@ public sealed class ConversationTests : VirtualTimeTest
             await gate.Task;
             return firstWorker == "fails" && worker.Name == first ? throw new InvalidOperationException("Broken.") : worker.Name;
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Restart_delays_a_turn_only_if_another_worker_has_not_answered(bool hasOpenTurn)
+    {
+        var peer = await Network.StartAsync("peer");
+        var identity = peer.Get<PeerIdentity>();
+        var options = peer.Options with { DataDirectory = Directory.CreateDirectory(Path.Combine(peer.DataDirectory, "own")).FullName };
+        var task = new Contracts.Tasks.TaskRequest("1", null, null, null, null, TimeSpan.Zero) { ConversationId = "1" };
+        using var attempt = new CancellationTokenSource();
+        using (var store = new ConversationStore(options, identity, Network.Time, NoLogger.Instance))
+        {
+            var kind = hasOpenTurn ? "draw" : "chat";
+            Assert.Null(store.TryClaim(task, kind, new($"a/task.{kind}"), lost: null, attempt.Token));
+            await Network.RunAsync(store.BindAsync(task, "chat", new("a/task.chat")));
+        }
+
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        using var restarted = new ConversationStore(options, identity, Network.Time, NoLogger.Instance);
+        Assert.Equal(hasOpenTurn, restarted.GetResumeDelay(task) > TimeSpan.Zero);
     }
 
     [Theory]

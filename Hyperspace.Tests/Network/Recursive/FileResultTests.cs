@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
@@ -118,6 +119,37 @@ public sealed class FileResultTests : VirtualTimeTest
 
         Assert.False((await session.GetAsync()).Trace[^1].Ok);
         Assert.Single(_buyer.Rpc.Calls, call => call.Method == RpcMethods.ToolResult);
+    }
+
+    [Fact]
+    public async Task Corrupt_file_keeps_the_claim_open_while_its_seller_may_still_refund()
+    {
+        var session = await _buyer.BeginAsync(_seller);
+        var outcome = new Contracts.Wire.ToolOutcome { Ok = true, Structured = $"{new FileRef(new('a', 64), 1).ToJson()}" };
+        var standing = new Contracts.Wire.ChannelStanding { RequestClaimable = true, RequestOutcome = outcome.ToByteString() };
+        _seller.Rpc.Replace(RpcMethods.FileGet, (_, _) => AsyncEnumerable.Repeat<ReadOnlyMemory<byte>>(new byte[] { 1 }, 1));
+        _seller.Rpc.Replace(RpcMethods.ToolResult, (_, _) => AsyncEnumerable.Repeat<ReadOnlyMemory<byte>>(standing.ToByteArray(), 1));
+
+        await _buyer.CallAsync(CreateCall(session.Id, "[1]"));
+
+        await Network.UntilAsync(() => _buyer.Rpc.Calls.Count(call => call.Method == RpcMethods.ToolResult) > 2);
+        Assert.False((await session.GetAsync()).Trace[^1].Ok);
+    }
+
+    [Fact]
+    public async Task Buyer_claims_no_refund_while_it_downloads_a_lost_result()
+    {
+        var session = await _buyer.BeginAsync(_seller);
+        _seller.Rpc.Replace(RpcMethods.FileGet, (_, _) => throw new RpcException(RpcStatus.Unavailable, "The disk is busy."));
+        await _buyer.CallAsync(CreateCall(session.Id, "[2000000]"));
+        Network.GetLink(_buyer, _seller).BytesPerSecond = 30_000;
+        _seller.Rpc.Restore(RpcMethods.FileGet);
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+        _buyer.Rpc.Calls.Clear();
+
+        await Network.PassAsync(TimeSpan.FromSeconds(50));
+        Assert.DoesNotContain(_buyer.Rpc.Calls, call => call.Method == RpcMethods.ChannelStatus);
+        await Network.PollAsync(session.GetAsync, view => view.Trace[^1].Ok);
     }
 
     [Fact]
