@@ -105,15 +105,20 @@ internal sealed record PeerEvidence
 
     /// <summary>Returns a view in which a worker's answer counts as it was rated. An unrated answer only offsets an error.</summary>
     /// <param name="outcomes">The answers that were rated right, and the attempts that failed or were rated wrong.</param>
-    /// <param name="recentlyWrong">The number of wrong answers among the latest ratings.</param>
-    public PeerEvidence WithRatedAnswers(Tally outcomes, double recentlyWrong)
+    /// <param name="latest">The latest ratings. Unlike <paramref name="outcomes"/>, they tell a wrong answer from a rejected input.</param>
+    /// <param name="accepted">The number of unrated answers that completed their step.</param>
+    public PeerEvidence WithRatedAnswers(Tally outcomes, Tally latest, double accepted)
     {
         const double RoundingError = 1e-6;
         var against = Math.Max(Calls.Against, Math.Min(outcomes.Against, Calls.Count));
-        var wrong = Math.Max(recentlyWrong, outcomes.Against - Calls.Against + ConfidentialFailures.Values.Sum());
+        var confidential = ConfidentialFailures.Values.Sum();
+
+        // The older ratings are taken to be no worse than the latest ones.
+        var maxWrong = Math.Max(confidential, latest.Against * (outcomes.For + 1) / (latest.For + 1));
+        var wrong = Math.Max(latest.Against, Math.Min(maxWrong, outcomes.Against - Calls.Against + confidential));
         var unrated = Math.Max(0, Answers - outcomes.For - wrong);
-        var right = Calls.Count - against - unrated;
-        var offset = Math.Clamp(against - wrong, 0, unrated);
+        var right = Math.Max(Calls.Count - against - unrated, Math.Min(outcomes.For, Calls.For));
+        var offset = Math.Clamp(against - wrong, 0, Math.Min(unrated, accepted + Calls.Against));
         return this with { Calls = new Tally(right > RoundingError ? right : 0, against - offset), Rejections = Math.Max(0, Rejections - unrated + offset) };
     }
 

@@ -292,12 +292,15 @@ internal sealed class ReputationState
         foreach (var peerId in _peers.Where(peer => peer.Value.Answers > 0 || byPeer.Contains(peer.Key)).Select(peer => peer.Key))
         {
             var days = byPeer[peerId].SelectMany(history => history.Days).ToLookup(day => day.Result, day => day.Count * GetWeight(day.Day));
-            var wrong = byPeer[peerId].SelectMany(history => history.Judgements).Where(rating => Outcome.ResultOf(rating.Score) == OutcomeResult.Failed);
-            var rated = new Tally(days[OutcomeResult.Succeeded].Sum(), days[OutcomeResult.Failed].Sum());
-            state = state.With(peerId, evidence => evidence.WithRatedAnswers(rated, wrong.Sum(rating => GetWeight(rating.Day))));
+            var latest = byPeer[peerId]
+                .SelectMany(history => history.Judgements)
+                .ToLookup(rating => Outcome.ResultOf(rating.Score), rating => GetWeight(rating.Day));
+            state = state.With(peerId, evidence => evidence.WithRatedAnswers(ToTally(days), ToTally(latest), days[OutcomeResult.Used].Sum()));
         }
 
         return state;
+
+        static Tally ToTally(ILookup<OutcomeResult, double> weights) => new(weights[OutcomeResult.Succeeded].Sum(), weights[OutcomeResult.Failed].Sum());
 
         double GetWeight(DateOnly day) => EvidenceDecay.GetFactor(TimeSpan.FromDays(outcomes.Today.DayNumber - day.DayNumber));
     }
