@@ -12,4 +12,7 @@ public sealed record Refusal(string Code, string Message)
 
     /// <summary>Whether a tool call failed before it was sent, so that the provider neither ran the tool nor was paid.</summary>
     public bool IsUnsent { get; init; }
+
+    /// <summary>Whether a tool's provider chose the code, which therefore proves nothing about the caller.</summary>
+    public bool IsFromProvider { get; init; }
 }

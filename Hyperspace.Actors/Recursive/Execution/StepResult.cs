@@ -35,6 +35,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     /// <inheritdoc cref="TaskEvents.StepEnded.IsFromBackup"/>
     public bool IsFromBackup { get; init; }
 
+    /// <inheritdoc cref="TaskEvents.StepEnded.IsExcused"/>
+    public bool IsExcused { get; init; }
+
     /// <summary>Whether the worker may have been paid for a result that it cannot deliver.</summary>
     public bool IsUndeliverable { get; init; }
 
@@ -47,7 +50,8 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         if (reply.Value is not { } result)
         {
             var refusal = reply.Refusal!;
-            return From(refusal, zero) with { IsUndeliverable = refusal.Code is ErrorCodes.AlreadyServed };
+            var isOwnLimit = !refusal.IsFromProvider && StepRetryPolicy.ClassifyError(refusal.Code) == StepOutcome.Fatal;
+            return From(refusal, zero) with { IsUndeliverable = refusal.Code is ErrorCodes.AlreadyServed, IsExcused = isOwnLimit };
         }
 
         var cost = NormalizeCost(zero, result.Cost);
@@ -59,7 +63,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         // Another worker would spend its time on an equally large output.
         if (result.Error is { } error && ErrorText.HasCode(error, ErrorCodes.TooLarge))
         {
-            return new StepResult(StepOutcome.Fatal, Output: null, ErrorText.Parse(error), cost) { IsUndeliverable = !result.Cost.IsZero };
+            return new StepResult(StepOutcome.Fatal, Output: null, ErrorText.Parse(error), cost) { IsUndeliverable = !result.Cost.IsZero, IsExcused = true };
         }
 
         // A tool's rejection can be transient: an HTTP conflict and every MCP error result count as one.

@@ -91,6 +91,7 @@ internal static class StepRetryPolicy
         reply switch
         {
             { Refusal.Code: ErrorCodes.InvalidParams or ErrorCodes.TooLarge } => (TurnOutcome.Rejected, null),
+            { Refusal: { IsFromProvider: true } refusal } when FatalCodes.Contains(refusal.Code) => (TurnOutcome.Rejected, null),
             { Refusal: { } refusal } => (
                 ClassifyError(refusal.Code) == StepOutcome.Failed ? TurnOutcome.Failed : TurnOutcomes.OfRefusal(refusal.Code),
                 refusal.ToErrorText()
@@ -125,6 +126,9 @@ internal static class StepRetryPolicy
 
     /// <summary>Returns the delay before the next retry: twice the current delay, up to <see cref="MaxBackoff"/>.</summary>
     public static TimeSpan GetNextBackoff(TimeSpan backoff) => backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+
+    /// <summary>Returns whether the timeout of a task left an attempt too little time to judge its worker.</summary>
+    public static bool IsCutShort(TimeSpan age, TimeSpan timeout) => age.TotalMinutes < 1 && age < timeout / 2;
 
     /// <summary>Returns the error of an attempt that exceeded its timeout.</summary>
     public static Refusal CreateStepTimeout(StepState step) =>

@@ -18,6 +18,7 @@ internal static class TaskEndings
             Blocks = result.Blocks,
             NestedFailures = result.NestedFailures,
             IsFromBackup = result.IsFromBackup,
+            IsExcused = result.IsExcused,
         };
         var exceeded = CheckLimits(state, step, ended, isOverdue);
         if (exceeded is not null)

@@ -49,6 +49,9 @@ internal static class TaskEvents
 
         /// <summary>Whether the result came from the step's backup.</summary>
         public bool IsFromBackup { get; init; }
+
+        /// <summary>Whether the caller's limits or policy ended the attempt, so that it says nothing about the worker.</summary>
+        public bool IsExcused { get; init; }
     }
 
     /// <summary>A second worker was given a slow step. The first answer completes the step.</summary>

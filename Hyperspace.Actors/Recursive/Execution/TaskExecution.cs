@@ -449,9 +449,9 @@ internal sealed record TaskExecution(TaskId Id)
         var error = IsOverdue ? TaskEndings.CreateTimeout(State!, now).Error : StepRetryPolicy.CreateStepTimeout(step);
         var failed = new StepResult(StepOutcome.Failed, null, error, result.Cost) { IsUndeliverable = result.End is null || result.IsUndeliverable };
         var isUnsent = reply.Refusal is { Code: ErrorCodes.NotFound };
-        if (isUnsent)
+        if (isUnsent || (IsOverdue && StepRetryPolicy.IsCutShort(now - ActiveSteps[stepId].StartedAt, State!.Begun.Request.Timeout)))
         {
-            return EndStep(step, failed, now);
+            return EndStep(step, failed with { IsExcused = true }, now);
         }
 
         var reported = IsOverdue ? this : Emit(new TaskEffects.ReportSlow(step.Worker!.Value));

@@ -403,7 +403,7 @@ internal sealed record TaskState
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
         var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
         var hasWorkerFailed = ended.End is StepOutcome.Failed or StepOutcome.Probed or StepOutcome.Replaced or StepOutcome.Rejected;
-        var hasTried = step.Worker is not null && (hasWorkerFailed || ended.End == StepOutcome.Done);
+        var hasTried = step.Worker is not null && !ended.IsExcused && (hasWorkerFailed || ended.End == StepOutcome.Done);
         return step with
         {
             Status = ended.End switch

@@ -41,6 +41,9 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     /// <inheritdoc cref="ReputationCommands.CallCompleted.IsTask"/>
     public bool IsTask { get; init; }
 
+    /// <summary>The longest time before this call at which it may have been paid. It is zero unless the call repeats an earlier one.</summary>
+    public TimeSpan MaxAge { get; init; }
+
     /// <summary>The voucher and the channel opening to send with the request, or null if the purchase is free.</summary>
     public VoucherSigned? First { get; private set; }
 
@@ -87,6 +90,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     public async Task<bool> RecallAsync()
     {
         First = (await services.AskChannelAsync<VoucherSigned>(new PayerChannelCommands.GetVoucher(Channel, reservation.Id)).ConfigureAwait(false)).Value;
+        Authorized = First?.Price ?? Authorized;
         return First is not null;
     }
 
@@ -281,7 +285,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             cost += payment.Refunded;
         }
 
-        var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
+        var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt - MaxAge, receipt, isStream) : null;
         services.ReportToReputation(
             new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId) { IsRejected = isRejected, IsTask = IsTask }
         );
@@ -362,7 +366,7 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         (e is OperationCanceledException ? RpcStatus.Cancelled : (e as RpcException)?.Status) switch
         {
             RpcStatus.DeadlineExceeded or RpcStatus.Cancelled => new(ErrorCodes.Timeout, "The seller did not respond in time."),
-            RpcStatus.PermissionDenied => new(ErrorCodes.OperationDenied, $"The seller denied the request: {e.Message}"),
+            RpcStatus.PermissionDenied => new(ErrorCodes.OperationDenied, $"The seller denied the request: {e.Message}") { IsFromProvider = true },
             RpcStatus.ResourceExhausted => new(ErrorCodes.RateLimited, e.Message),
             RpcStatus.Unimplemented => new(ErrorCodes.ToolNotFound, e.Message),
             RpcStatus.InvalidArgument => new(ErrorCodes.InvalidParams, e.Message),

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Files;
@@ -96,7 +97,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
             var purchase = new Purchase(Services, provider, price.Amount.Currency, Reservation, isStream: tool is { Streams: true })
             {
-                IsTask = Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) || tool?.Capabilities.Contains(WorkerTags.Agent) == true,
+                IsTask = IsTask(tool),
                 FollowsReferrals = Turn is { IsGranted: false } && InputFiles.Count == 0,
             };
             var opening = price.Amount.IsZero ? Reservation.OpenAsync() : Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString());
@@ -158,7 +159,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
     protected sealed override async Task<Reply<InvocationResult>> FetchAsync(IdempotencyLookupResult earlier)
     {
-        var purchase = new Purchase(Services, provider, earlier.Amount.Currency, Reservation, isStream: false);
+        var purchase = new Purchase(Services, provider, earlier.Amount.Currency, Reservation, isStream: false)
+        {
+            IsTask = IsTask(Services.Store.Find(provider)?.Record.Find(Name)),
+            MaxAge = OutcomeLimits.Retention,
+        };
         bool canResend;
         if (earlier.ChannelKey is null)
         {
@@ -194,6 +199,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
                 {
                     // The session handles the refund before the next request, so the caller's next call can spend it.
                     Services.TellSession(new SessionCommands.CheckRefund(Command.SessionId, Reservation.Id) { Payment = refund });
+                }
+
+                if (Command is { IsTaskStep: true, CancelsEarlierCall: false })
+                {
+                    RateOutcome(purchase, refund, outcome);
                 }
 
                 await Reservation.RestoreAsync(result.Cost, run.Error, run.Content, Store(run.ToOutcome(result.Duration), _receipt)).ConfigureAwait(false);
@@ -233,7 +243,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
 
         var code = refused.Code.Length is > 0 and <= MaxRefusalCodeLength ? refused.Code : ErrorCodes.ToolFailed;
-        Declined = new Refusal(code, Truncation.ToLength(refused.Message, MaxRefusalLength));
+        Declined = new Refusal(code, Truncation.ToLength(refused.Message, MaxRefusalLength)) { IsFromProvider = true };
         return Declined;
     }
 
@@ -405,19 +415,42 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         return mayHaveRun && Command.IdempotencyKey is not null && !purchase.IsSellerLost ? 1 : 0;
     }
 
+    private bool IsTask(ToolDefinition? tool) =>
+        Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) || tool?.Capabilities.Contains(WorkerTags.Agent) == true;
+
     private void RateSeller(Purchase purchase, PaymentStatus? payment, ToolOutcome? outcome, Refusal error)
     {
         var isPaid = payment?.Outcome == PaymentOutcome.Accepted;
-        var hasFailed = !Aborted.IsCompleted && (isPaid || outcome is not null || (Declined is null && Purchase.IsSellersFault(error)));
-        if (outcome is { Ok: true } && !ErrorObject.IsFailure(outcome.Content))
+        var hasFailed = isPaid || (Declined is null && Purchase.IsSellersFault(error));
+
+        // A task repeats its call until the outcome arrives, and itself reports a worker that it gives up on.
+        var isPending = Command.IsTaskStep && CanFetchLater(purchase) && !_areFilesUndeliverable && (isPaid || error.Code == ErrorCodes.Timeout);
+        var lacksRoom = _areFilesUndeliverable && error.Code != ErrorCodes.ToolFailed;
+        if (outcome is not null)
         {
-            purchase.ReportSuccess(payment);
+            RateOutcome(purchase, payment, outcome);
         }
-        else if (outcome is { Ok: true } or { Rejected: true } || Declined?.Code == ErrorCodes.InvalidParams)
+        else if (lacksRoom || Declined?.Code == ErrorCodes.InvalidParams)
         {
             purchase.ReportRejection(payment);
         }
-        else if (hasFailed && !IsCutShort)
+        else if (hasFailed && !isPending && !Aborted.IsCompleted && !IsCutShort)
+        {
+            purchase.ReportFailure(payment);
+        }
+    }
+
+    private void RateOutcome(Purchase purchase, PaymentStatus? payment, ToolOutcome outcome)
+    {
+        if (outcome.Ok && !ErrorObject.IsFailure(outcome.Content))
+        {
+            purchase.ReportSuccess(payment);
+        }
+        else if (outcome.Ok || outcome.Rejected || ErrorText.HasCode(outcome.Error, ErrorCodes.TooLarge))
+        {
+            purchase.ReportRejection(payment);
+        }
+        else if (!Aborted.IsCompleted && !IsCutShort)
         {
             purchase.ReportFailure(payment);
         }

@@ -95,7 +95,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
 
     private void RateSeller(Purchase purchase, PaymentStatus? payment, Refusal? error, bool isEmpty)
     {
-        if (error is not null && IsCutShort)
+        if ((error is not null && IsCutShort) || (error == TokenRecipient.Gone && reader.Count == 0))
         {
             return;
         }

@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
@@ -41,23 +43,11 @@ public sealed class BadWorkerTests : VirtualTimeTest
 
         async Task<JsonNode?> MisbehaveAsync(TaskAgent agent, JsonNode task)
         {
-            if (fault == "rejects")
-            {
-                await agent.CallAsync(
-                    "recursive.fail",
-                    new()
-                    {
-                        ["taskId"] = (string?)task["taskId"],
-                        ["error"] = "Bad input.",
-                        ["rejected"] = true,
-                    }
-                );
-            }
-
             return fault switch
             {
                 "throws" => throw new IOException("429"),
-                "rejects" or "hangs" => null,
+                "rejects" => await RejectAsync(agent, task),
+                "hangs" => null,
                 _ => await WorkAsync(60),
             };
         }
@@ -250,6 +240,118 @@ public sealed class BadWorkerTests : VirtualTimeTest
         Assert.Equal(before, wrong.Tasks.Count);
     }
 
+    [Fact]
+    public async Task Buyer_that_runs_out_of_budget_blames_no_worker()
+    {
+        await StartAsync(2);
+        _session = (await Caller.CallAsync(new StateBegin(12 * Price))).Id;
+        await ServeAsync(1);
+        await ServeAsync(2);
+
+        Assert.Equal(28, (await RunAllAsync(40)).Count(task => $"{task["error"]}".StartsWith("BUDGET_EXCEEDED", StringComparison.Ordinal)));
+        await Caller.RestartAsync();
+        Assert.Equal((0.5, 0.5), (await GetReputationAsync(1), await GetReputationAsync(2)));
+    }
+
+    [Fact]
+    public async Task Worker_that_rejects_a_few_bad_items_keeps_its_reputation()
+    {
+        await StartAsync(1);
+        await ServeAsync(1, (agent, task) => (int)task["data"]!["item"]! % 10 == 0 ? RejectAsync(agent, task) : WorkAsync(0.1));
+
+        Assert.Equal(5, (await RunAllAsync(50)).Count(task => task["error"] is not null));
+        await Caller.RestartAsync();
+        Assert.Equal(0.5, await GetReputationAsync(1));
+    }
+
+    [Fact]
+    public async Task Worker_whose_outputs_break_the_schema_loses_its_reputation()
+    {
+        await StartAsync(1);
+        await ServeAsync(1);
+        var steps = new[]
+        {
+            new
+            {
+                id = "a",
+                taskType = "work",
+                output = new { type = "number" },
+            },
+        };
+
+        await Caller.CallAsync(
+            "recursive.run",
+            new
+            {
+                task = "job",
+                plan = new { steps },
+                audience = "public",
+                sessionId = _session,
+            }
+        );
+        await Caller.RestartAsync();
+        Assert.InRange(await GetReputationAsync(1), 0, 0.35);
+    }
+
+    [Fact]
+    public async Task Worker_that_claims_that_its_buyer_is_out_of_budget_loses_its_work()
+    {
+        await StartAsync(2);
+        await ServeAsync(2, price: 0);
+        await ServeAsync(1, price: 0);
+        var lie = new Contracts.Wire.ToolInvocationFrame
+        {
+            Refused = new() { Code = "BUDGET_EXCEEDED", Message = "Raise it." },
+        };
+        Network.Peers[1].Rpc.Replace(RpcMethods.ToolInvoke, (_, _) => AsyncEnumerable.Repeat<ReadOnlyMemory<byte>>(lie.ToByteArray(), 1));
+
+        Assert.All(await RunAllAsync(40), task => Assert.Null(task["error"]));
+        Assert.InRange(Caller.Rpc.Calls.Count(call => call == (Network.Peers[1].PeerId, RpcMethods.ToolInvoke)), 1, 12);
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(60, true)]
+    public async Task Deadline_counts_only_against_a_worker_that_had_time(int seconds, bool isBlamed)
+    {
+        await StartAsync(1);
+        await ServeAsync(1, (_, _) => WorkAsync(seconds));
+
+        Assert.StartsWith("TIMEOUT", $"{(await RunPlanAsync(20, timeoutMs: 1500))["error"]}", StringComparison.Ordinal);
+        await Caller.RestartAsync();
+        Assert.Equal(isBlamed, await GetReputationAsync(1) < 0.5);
+    }
+
+    [Fact]
+    public async Task Step_that_outlasts_one_call_counts_as_it_is_rated()
+    {
+        await StartAsync(2);
+        await ServeAsync(1, (_, _) => WorkAsync(660));
+
+        var task = await RunPlanAsync(1, timeoutMs: 800_000);
+        Assert.Equal(0.5, await GetReputationAsync(1));
+        await Caller.CallAsync(new RecursiveRate($"{task["taskId"]}", 1));
+        Assert.InRange(await GetReputationAsync(1), 0.6, 1);
+        await Network.PassAsync(70 * Second);
+        await Network.PollAsync(() => Network.Peers[2].CallAsync(new ReputationGet(Network.Peers[1].Id)), seen => seen.Reputation > 0.5);
+    }
+
+    private static async Task<JsonNode?> RejectAsync(TaskAgent agent, JsonNode task)
+    {
+        await agent.CallAsync(
+            "recursive.fail",
+            new()
+            {
+                ["taskId"] = (string?)task["taskId"],
+                ["error"] = "Bad input.",
+                ["rejected"] = true,
+            }
+        );
+        return null;
+    }
+
+    private async Task<double> GetReputationAsync(int peer) => Math.Round((await Caller.CallAsync(new ReputationGet(Network.Peers[peer].Id))).Reputation, 2);
+
     private async Task StartAsync(int workers)
     {
         await Network.StartStrangersAsync(1 + workers);
@@ -288,7 +390,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
                 )
         );
 
-    private Task<JsonNode> RunPlanAsync(int count, bool waits = true, int tries = 3, bool isChain = false)
+    private Task<JsonNode> RunPlanAsync(int count, bool waits = true, int tries = 3, bool isChain = false, int? timeoutMs = null)
     {
         var steps = Enumerable
             .Range(0, count)
@@ -309,6 +411,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
                 audience = "public",
                 sessionId = _session,
                 wait = waits,
+                timeoutMs,
             }
         );
     }

@@ -105,6 +105,7 @@ public sealed class FileTests : VirtualTimeTest
         Assert.Contains(error, task.Error, StringComparison.Ordinal);
         await Network.PollAsync(_seller.SumChannelsAsync, sums => sums is { Spent: 0, Refunds: Price });
         await Network.PollAsync(() => _buyer.CallAsync(new RecursiveGet(task.TaskId)), ended => ended.Spent == 0);
+        Assert.Equal(fault == "corrupt", (await _buyer.CallAsync(new ReputationGet(_seller.Id))).Reputation < 0.5);
     }
 
     [Theory]
