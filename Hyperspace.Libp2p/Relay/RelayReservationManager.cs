@@ -110,8 +110,9 @@ public sealed class RelayReservationManager : IAsyncDisposable
             while (true)
             {
                 await UpdateEntriesAsync().ConfigureAwait(false);
-                Reconcile();
-                ticks.Change(_entries.Values.Min(GetCheckDelay) ?? Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                var now = _time.GetUtcNow();
+                Reconcile(now);
+                ticks.Change(_entries.Values.Min(entry => GetCheckDelay(entry, now)) ?? Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
                 await _wake.Reader.ReadAsync(_stop.Token).ConfigureAwait(false);
             }
         }
@@ -127,7 +128,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
     }
 
     // Events report everything except the end of a backoff, a request or a handover.
-    private TimeSpan? GetCheckDelay(Entry entry)
+    private static TimeSpan? GetCheckDelay(Entry entry, DateTimeOffset now)
     {
         if (entry.Attempt is { } attempt)
         {
@@ -135,9 +136,8 @@ public sealed class RelayReservationManager : IAsyncDisposable
             return isSettled ? null : CheckInterval;
         }
 
-        // A backoff that ended a moment ago gets one more check.
-        var untilRetry = entry.RetryAt - _time.GetUtcNow();
-        if (untilRetry <= -CheckInterval)
+        var untilRetry = entry.RetryAt - now;
+        if (untilRetry <= TimeSpan.Zero)
         {
             return null;
         }
@@ -180,9 +180,8 @@ public sealed class RelayReservationManager : IAsyncDisposable
         }
     }
 
-    private void Reconcile()
+    private void Reconcile(DateTimeOffset now)
     {
-        var now = _time.GetUtcNow();
         var wanted = Volatile.Read(ref _wanted);
 
         // Other peers know the addresses of the older reservations. Relays that this peer dialed come next, because anybody can connect to it.
@@ -237,7 +236,9 @@ public sealed class RelayReservationManager : IAsyncDisposable
         }
 
         var isAutomatic = entry.Configured.Length == 0;
-        var isKnownToRelay = connection is null ? entry.LastReservedAt != default : offer is not null;
+
+        // A reservation whose connection has just closed must end as lost. Releasing it would skip the backoff.
+        var isKnownToRelay = connection is null ? entry.LastReservedAt != default || entry.Attempt?.Listener is not null : offer is not null;
         if (isAutomatic && !isKnownToRelay)
         {
             return null;
