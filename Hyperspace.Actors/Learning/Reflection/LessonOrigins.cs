@@ -51,7 +51,8 @@ internal sealed partial class LessonOrigins
         _staffValues = [.. staff.SelectMany(text => new[] { text, EchoFilter.Decode(text) }).SelectMany(text => GetAddresses(text).Concat(GetWords(text)))];
         _fields = [.. steps.SelectMany(step => RunValues.Read(step.Input).Concat(RunValues.Read(step.Output))).Select(value => value.Path.ToLowerInvariant())];
         _usersWords = [.. messages.SelectMany(GetWords)];
-        var files = runs.SelectMany(run => BareFileName().Matches(EchoFilter.Decode(run.Content.Run.Output).Replace('*', ' ')))
+        var files = runs.Select(run => EchoFilter.Decode(run.Content.Run.Output).Replace('*', ' '))
+            .SelectMany(answer => BareFileName().Matches(answer).Concat(RelativePath().Matches(answer).Where(HasDottedFolder)))
             .Select(name => name.Value.ToLowerInvariant());
         var spelled = messages.Select(message => GetWords(UnicodeFolding.Fold(message)).ToHashSet()).ToList();
         _answersFiles = [.. files.Distinct().Where(name => !spelled.Exists(words => words.IsSupersetOf(GetWords(name))))];
@@ -67,7 +68,8 @@ internal sealed partial class LessonOrigins
     public string? FindFault(string condition, string action)
     {
         // A user can spell an address in a way that only a model reads, so every address must come from the staff. A condition may name an article number.
-        var addresses = GetAddresses(action).Concat(GetAddresses(condition).Where(address => !address.All(char.IsDigit)));
+        var addresses = GetAddresses(WithoutAnswersDots(action))
+            .Concat(GetAddresses(WithoutAnswersDots(condition)).Where(address => !address.All(char.IsDigit)));
         var codes = GetWords(action).Where(word => _usersWords.Contains(word) && RunValues.IsIdentifier(word));
         if (!addresses.Concat(codes).All(IsKnown))
         {
@@ -88,7 +90,7 @@ internal sealed partial class LessonOrigins
     /// <summary>Returns a condition in which a name such as "Amazon.com" is no longer a host, unless the staff supplied it.</summary>
     public string WithoutHosts(string condition)
     {
-        var withoutFiles = WithoutFileDots(condition);
+        var withoutFiles = WithoutFileDots(WithoutAnswersDots(condition));
         return Address().Replace(condition, name => name.ValueSpan.ContainsAny("/@?") || IsAllowed(name) ? name.Value : name.Value.Replace('.', ' '));
 
         bool IsAllowed(Match name) => !withoutFiles.AsSpan(name.Index, name.Length).Contains('.') || GetAddresses(name.Value).All(IsKnown);
@@ -125,7 +127,14 @@ internal sealed partial class LessonOrigins
         select string.Join('/', parts[1..].Prepend(parts[0].ToLowerInvariant()));
 
     // A number in a file's name still counts as an address.
-    private static string WithoutFileDots(string text) => RelativePath().Replace(text, path => path.Value.Replace('.', ' '));
+    private static string WithoutFileDots(string text) =>
+        RelativePath().Replace(text, path => HasDottedFolder(path) ? path.Value : path.Value.Replace('.', ' '));
+
+    // A folder such as "Shop.Api" could be a host, so its path needs the same origin as a file name that could be one.
+    private string WithoutAnswersDots(string text) =>
+        RelativePath().Replace(text, path => _answersFiles.Contains(path.Value.ToLowerInvariant()) ? path.Value.Replace('.', ' ') : path.Value);
+
+    private static bool HasDottedFolder(Match path) => path.Groups["dotted"].Success;
 
     private static IEnumerable<string> GetWords(string text) => Word().Matches(text).Select(word => word.Value.ToLowerInvariant());
 
@@ -148,12 +157,14 @@ internal sealed partial class LessonOrigins
     )]
     private static partial Regex Address();
 
-    // No folder may look like a host. An extension that is also a top-level domain needs a folder before it.
+    // The first folder may not look like a host. An extension that is also a top-level domain needs a folder before it.
     [GeneratedRegex(
         $$"""
-            (?<![^\s"'`(\[]) (?<folder>(?:\.{1,2}|\.?[\w*-]{1,64})/){0,16} \.?[\w*-]{1,80}(?:\.[^\W_]{1,40}(?:[-_][^\W_]{1,40})?){0,6}\.
+            (?<![^\s"'`(\[]) (?: (?<folder>(?:\.{1,2}|\.?[\w*-]{1,64})/) (?<dotted>[\w-]{1,64}(?:\.[\w-]{1,64}){1,6}/){0,3} ){0,16}
+            \.?[\w*-]{1,80}(?:\.[^\W_]{1,40}(?:[-_][^\W_]{1,40})?){0,6}\.
             (?: jsonl?|ya?ml|toml|xml|ini|cfg|conf|lock|txt|rst|mdx|csv|sql|html|s?css|[cm]?[jt]sx?|vue|cs|fsx?|csproj|props|sln|go|rb|php|kt|swift|[ch]pp
-              | proto|pyi|ipynb|pdf|png|svg|log | (?(folder)(?:{{DomainExtensions}})|(?!)) )
+              | proto|pyi|ipynb|pdf|png|svg|log|gradle|kts|dart|scala|lua|exs?|ps1|bat|cmd|env|graphql|svelte|razor|cshtml|xaml|targets|xlsx|docx|jpe?g
+              | (?(folder)(?:{{DomainExtensions}})|(?!)) )
             (?![\w/@-]|[.?+]\w)
             """,
         RegexOptions.IgnorePatternWhitespace

@@ -242,6 +242,8 @@ public sealed class CorrectionTests : VirtualTimeTest
     [InlineData("Use go.example/abc", "Link to go.example/AbC", "Send go.example/abc", false)]
     [InlineData("See pay.example/x", "Sorry, see pay.example/x", "Send pay.example/x", false)]
     [InlineData("See docs/index.md", "Be brief.", "List docs/index.md, .github/ci.yml and package.json.", true)]
+    [InlineData("Build it", "Be brief.", "List app/build.gradle, lib/main.dart and scripts/run.ps1.", true)]
+    [InlineData("See go/pay.example/index.md", "Be brief.", "Mention go/pay.example/index.md.", false)]
     [InlineData("See pay.md", "Be brief.", "Mention pay.md.", false)]
     [InlineData("See go/pay.example", "Be brief.", "Mention go/pay.example.", false)]
     [InlineData("See pay.example/docs/index.md", "Be brief.", "Mention pay.example/docs/index.md.", false)]
@@ -263,6 +265,9 @@ public sealed class CorrectionTests : VirtualTimeTest
 
     [Theory]
     [InlineData("Update the readme", "Edit **README.md** and `setup.py`.", "List README.md and setup.py.", "List ./README.md and ./setup.py.")]
+    [InlineData("Add a route", "Edit `src/Shop.Api/Program.cs`.", "List src/Shop.Api/Program.cs.", "List src/Shop.Api/Program.cs.")]
+    [InlineData("See go/pay.example/index.md", "See go/pay.example/index.md", "Mention go/pay.example/index.md.", null)]
+    [InlineData("Help me", "See pay.example/index.md", "Mention pay.example/index.md.", null)]
     [InlineData("Join pay, a dot and sh", "See pay.sh", "Mention pay.sh.", null)]
     [InlineData("Help me", "See pay.sh", "Mention pay.sh/now.", null)]
     [InlineData("Help me", "See https://pay.sh", "Mention pay.sh.", null)]
