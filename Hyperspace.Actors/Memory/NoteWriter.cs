@@ -286,7 +286,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         }
 
         var scope = command.Scope;
-        var found = Select(command).ToLookup(note => IsInReach(note, command) && (MayChange(note, scope) || IsByAdmin(command)));
+        var found = Select(command).ToLookup(note => IsInReach(note, command) && MayDelete(note, command));
         if (command.Id is not null && !found[true].Any())
         {
             return MemoryDecision.Refused(
@@ -312,7 +312,10 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
     private static bool IsInReach(NoteInfo note, MemoryCommands.Forget command) =>
         note.IsChangeableIn(command.Scope) && note.Audience == (command.Audience ?? note.Audience);
 
-    // The admin must name the circle, because members' unrelated notes can have the same session ID.
+    // Members' unrelated notes can have the same session ID, so a session reaches another member's note only if the command names the circle.
+    private bool MayDelete(NoteInfo note, MemoryCommands.Forget command) =>
+        IsByAdmin(command) || (MayChange(note, command.Scope) && (notes.IsMine(note) || command is not { SessionId: not null, Audience: null }));
+
     private bool IsByAdmin(MemoryCommands.Forget command) =>
         command is { Audience: { } circle, Scope.TokenId: null } && notes.FindPolicy(circle)?.Authors?.Admins.Contains(_self) == true;
 

@@ -91,7 +91,7 @@ public sealed record MemoryList(
 
 /// <summary>Permanently deletes notes from all peers: yours, or a member's that have a key. Pass exactly one of "id", "key", "sessionId" and "all".</summary>
 /// <param name="Id">The ID of the note to delete, or its first 8 or more characters.</param>
-/// <param name="SessionId">The ID of the session whose notes to delete.</param>
+/// <param name="SessionId">The ID of the session whose notes to delete. Members' notes remain, unless "audience" names their circle.</param>
 /// <param name="All">Whether to delete all of your notes.</param>
 /// <param name="Key">The key of the note to delete.</param>
 /// <param name="Audience">Deletes only notes with this audience: "private", "public" or a circle's name. Its admin can delete any member's notes.</param>

@@ -212,7 +212,7 @@ public sealed record MemoriesFound(IReadOnlyList<MemoryNote> Notes);
 /// <param name="Count">The number of notes deleted.</param>
 public sealed record MemoriesForgotten(int Count)
 {
-    /// <summary>The number of selected notes that remain, because other members stored them without a key.</summary>
+    /// <summary>The number of selected notes that remain, because other members stored them.</summary>
     public int KeptCount { get; init; }
 }
 

@@ -130,6 +130,22 @@ public sealed class RepeatedImportTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Deleting_a_session_spares_a_members_keys_unless_the_circle_is_named()
+    {
+        var (alice, bob) = await StartTeamAsync();
+        var id = await StoreAsync(alice, Keyed(Sunday));
+        await ExpectAsync(bob, id);
+        await StoreAsync(bob, Keyed(Monday) with { Key = "other" });
+
+        var forgotten = await bob.CallAsync(new MemoryForget(SessionId: "manual"));
+        Assert.Contains("'audience'", forgotten.Notice, StringComparison.Ordinal);
+        await ExpectAsync(bob, id);
+
+        await bob.CallAsync(new MemoryForget(SessionId: "manual", Audience: TestNetwork.CircleName));
+        await ExpectAsync(alice);
+    }
+
+    [Fact]
     public async Task Unreviewed_update_or_deletion_changes_nothing_for_others()
     {
         var (alice, bob) = await StartTeamAsync();
@@ -157,7 +173,7 @@ public sealed class RepeatedImportTests : VirtualTimeTest
         await Network.PollAsync(() => alice.CallAsync(new MemoryRecall("staging", "network")), notes => notes.Count == 2);
 
         await Assert.ThrowsAsync<CommandException>(() => alice.CallAsync(new MemoryForget(Key: "k")));
-        await Assert.ThrowsAsync<CommandException>(() => alice.CallAsync(new MemoryForget(SessionId: "manual")));
+        Assert.Equal(0, (await alice.CallAsync(new MemoryForget(SessionId: "manual"))).Forgotten);
         await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, Monday with { Replaces = id, Audience = "private" }));
         await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, Monday with { Replaces = id, Shared = true }));
         Assert.Matches("stranger's text.*'audience'", (await Assert.ThrowsAsync<CommandException>(() => StoreAsync(alice, Keyed(Monday)))).Message);

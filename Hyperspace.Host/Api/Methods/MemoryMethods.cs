@@ -82,7 +82,7 @@ internal static class MemoryMethods
             Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),
         };
         var forgotten = await actors.AskAsync<ActorKeys.Memory, MemoriesForgotten>(forget, Timeout, ct, actors.GetWritingScope(request.Audience));
-        var notice = $"Other members' notes without a key remain: {forgotten.KeptCount}. An admin can delete them by naming the circle in 'audience'.";
+        var notice = $"Other members' notes remain: {forgotten.KeptCount}. To delete them, name the circle in 'audience'. Those without a key need an admin.";
         return new Dto.ForgottenMemories(forgotten.Count, forgotten.KeptCount > 0 ? notice : null);
     }
 

@@ -1308,7 +1308,7 @@ export interface MemoryExportParams {
 export interface MemoryForgetParams {
   /** The ID of the note to delete, or its first 8 or more characters. */
   id?: string | null | undefined
-  /** The ID of the session whose notes to delete. */
+  /** The ID of the session whose notes to delete. Members' notes remain, unless "audience" names their circle. */
   sessionId?: string | null | undefined
   /** Whether to delete all of your notes. Default: false. */
   all?: boolean | null | undefined

@@ -1205,7 +1205,7 @@ class MemoryMethods(Methods):
         and "all".
 
         id: The ID of the note to delete, or its first 8 or more characters.
-        session_id: The ID of the session whose notes to delete.
+        session_id: The ID of the session whose notes to delete. Members' notes remain, unless "audience" names their circle.
         all: Whether to delete all of your notes. Default: False.
         key: The key of the note to delete.
         audience: Deletes only notes with this audience: "private", "public" or a circle's name. Its admin can delete any member's
