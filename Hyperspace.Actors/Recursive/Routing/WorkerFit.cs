@@ -18,6 +18,7 @@ internal sealed class WorkerFit
     private const double MinSimilarity = 0.2;
     private const double MinScore = 0.4;
     private const int MaxListedWorkers = 3;
+    private const string GeneralPurpose = "general purpose";
 
     // The words that describe an agent without naming a subject. Embeddings cannot tell "an AI assistant" from "an AI assistant that summarizes".
     private static readonly FrozenSet<string> GeneralWords = SearchTokenizer
@@ -61,9 +62,14 @@ internal sealed class WorkerFit
 
     private static bool IsGeneral(DiscoveredTool tool)
     {
-        var sentence = tool.Definition.Description.Split('.', '!', '\n')[0].Replace('-', ' ');
-        var words = SearchTokenizer.GetStems(sentence).ToList();
-        return sentence.Contains("general purpose", StringComparison.OrdinalIgnoreCase) || (words.Count > 0 && words.TrueForAll(GeneralWords.Contains));
+        // The later lines of an A2A agent's description list its skills.
+        var description = tool.Definition.Description.Split('\n')[0].Replace('-', ' ');
+        var sentence = description.Split('.', '!')[0];
+
+        // "A general-purpose agent built on Llama" is general, and "a general-purpose summarizer" is not.
+        var at = sentence.IndexOf(GeneralPurpose, StringComparison.OrdinalIgnoreCase);
+        var words = at < 0 ? SearchTokenizer.GetStems(description) : SearchTokenizer.GetStems(sentence[(at + GeneralPurpose.Length)..]).Take(1);
+        return words.Any() ? words.All(GeneralWords.Contains) : at >= 0;
     }
 
     private static bool NamesType(string task, DiscoveredTool tool)

@@ -17,10 +17,13 @@ public sealed class UntypedTaskTests : VirtualTimeTest
         (_buyer, _seller, _) = await Network.StartTradeAsync(areStrangers: true);
     }
 
-    [Fact]
-    public async Task Strangers_summarizer_gets_a_translation_only_by_name_or_in_its_conversation()
+    [Theory]
+    [InlineData("An AI assistant that summarizes a text.")]
+    [InlineData("AI assistant. Summarizes a text.")]
+    [InlineData("A general-purpose summarizer.")]
+    public async Task Strangers_summarizer_gets_a_translation_only_by_name_or_in_its_conversation(string description)
     {
-        await using var worker = await ServeAsync(_seller, "summarize-text", "An AI assistant that summarizes a text.");
+        await using var worker = await ServeAsync(_seller, "summarize-text", description);
         var id = $"{_seller.Id}/task.summarize-text";
         Assert.Matches($"Nothing was sent or paid.*{id}.*taskType", (await RunAsync(Translation)).ToJsonString());
         Assert.Empty(worker.Tasks);
