@@ -1,3 +1,6 @@
+using System.IO.Compression;
+using System.Text;
+using Google.Protobuf;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Journal;
 using Hyperspace.Actors.Recursive.Listing;
@@ -14,6 +17,11 @@ namespace Hyperspace.Actors.Recursive;
 /// <summary>Maps task events and snapshots to their journal messages (<c>tasks_journal.proto</c>).</summary>
 internal static class TasksJournal
 {
+    // An input is over half of a task's disk space. Brotli's fastest levels halve prose, and gain little on short text.
+    private const int MinCompressedLength = 2_048;
+    private const int BrotliQuality = 1;
+    private const int BrotliWindowBits = 18;
+
     private static readonly RecordMapper Mapper = new RecordMapper()
         .Convert<Refusal, string>(error => error.ToErrorText(), ErrorText.Parse)
         .Except<TaskRequest>(nameof(TaskRequest.Budget), nameof(TaskRequest.IsShared), nameof(TaskRequest.HasDeadline))
@@ -34,11 +42,31 @@ internal static class TasksJournal
             .Map<TaskListEvents.Removed, TaskRemovedV1>("task-removed:1")
             .Map<TaskListState, TaskListSnapshotV1>("task-list:1", ToMessage, ToRecord);
 
-    private static TaskBegunV1 ToMessage(TaskEvents.Begun begun) =>
-        Mapper.Write(begun, new TaskBegunV1 { IsPrivate = !begun.Request.IsShared, MeasuresStandstill = !begun.Request.HasDeadline });
+    private static TaskBegunV1 ToMessage(TaskEvents.Begun begun)
+    {
+        var message = Mapper.Write(begun, new TaskBegunV1 { IsPrivate = !begun.Request.IsShared, MeasuresStandstill = !begun.Request.HasDeadline });
+        if (message.Input.Length >= MinCompressedLength)
+        {
+            var input = Encoding.UTF8.GetBytes(message.Input);
+            var compressed = new byte[input.Length];
+            if (BrotliEncoder.TryCompress(input, compressed, out var length, BrotliQuality, BrotliWindowBits))
+            {
+                message.BrotliInput = UnsafeByteOperations.UnsafeWrap(compressed.AsMemory(0, length));
+                message.Input = "";
+            }
+        }
+
+        return message;
+    }
 
     private static TaskEvents.Begun ToRecord(TaskBegunV1 m)
     {
+        if (!m.BrotliInput.IsEmpty)
+        {
+            using var reader = new StreamReader(new BrotliStream(new MemoryStream(m.BrotliInput.ToByteArray()), CompressionMode.Decompress));
+            m.Input = reader.ReadToEnd();
+        }
+
         var begun = Mapper.Read<TaskEvents.Begun>(m);
         var lineage = begun.Request.Lineage with { IsPrivate = m.IsPrivate };
         return begun with
