@@ -61,7 +61,13 @@ internal sealed partial record SessionState
         var operations = IdempotentOperations.Values.Select(known =>
             known is { Answer: { } answer } && known.Step < first ? known with { Answer = ToReceiptOnly(answer) } : known
         );
-        var trimmed = this with { Trace = Trace.ExpireTextBefore(first) };
+
+        // A closed account can still hold text. It expires with the step that it became.
+        var kept = Trace.Steps.Where(step => step.Index >= first).Select(step => step.Name).ToHashSet();
+        var expired = ClosedAccounts
+            .Where(task => Accounts[task].Begun.Parent == Begun.Id ? !kept.Contains(task) : steps == 0)
+            .Select(task => KeyValuePair.Create(task, Accounts[task].WithPayloadsOfNewest(0)));
+        var trimmed = this with { Trace = Trace.ExpireTextBefore(first), Accounts = Accounts.SetItems(expired) };
         return trimmed.WithIdempotentOperations([.. operations]);
     }
 

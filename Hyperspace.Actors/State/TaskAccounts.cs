@@ -173,7 +173,7 @@ internal static class TaskAccounts
             return session;
         }
 
-        // An account that has not ended belongs to a task that was never persisted. The refund of a lost call can still be claimed with its key.
+        // An account that has not ended belongs to a task that was never persisted.
         var summary = new SessionState
         {
             Begun = account.Begun with { Context = null },
@@ -182,7 +182,10 @@ internal static class TaskAccounts
             Reserved = account.Reserved,
             Trace = new() { Dropped = account.Trace.Count, HasPrivateSteps = account.Trace.HasPrivateSteps },
         };
-        var accounts = session.Accounts.SetItem(task, account.GetLostOperations().Any() ? account : summary);
+
+        // The refund of a lost call can still be claimed with its key, and only the trace names a recovered result.
+        var isNeeded = account.GetLostOperations().Any() || account.Trace.Steps.Exists(TraceText.IsRecovered);
+        var accounts = session.Accounts.SetItem(task, isNeeded ? account : summary);
         var closed = session.ClosedAccounts.Remove(task).Add(task);
         return closed.Count > SessionLimits.MaxClosedAccounts
             ? session with

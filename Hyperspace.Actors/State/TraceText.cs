@@ -32,11 +32,14 @@ internal static class TraceText
     /// <summary>Replaces a step's input and output with a placeholder. The line that names a recovered result stays, because the result was paid for.</summary>
     public static TraceStep DropText(TraceStep step)
     {
-        var isRecovered = step.Output?.StartsWith(TraceStep.RecoveredPrefix, StringComparison.Ordinal) == true;
-        return step with { Input = Drop(step.Input), Output = isRecovered ? Truncate(step.Output!.Split('\n')[0], MaxRecoveredLineBytes) : Drop(step.Output) };
+        var output = IsRecovered(step) ? Truncate(step.Output!.Split('\n')[0], MaxRecoveredLineBytes) : Drop(step.Output);
+        return step with { Input = Drop(step.Input), Output = output };
 
         static string? Drop(string? text) => GetByteCount(text) == 0 ? text : OmittedPlaceholder;
     }
+
+    /// <summary>Returns whether a step's output names a result that was lost, and that the seller sent instead of a refund.</summary>
+    public static bool IsRecovered(TraceStep step) => step.Output?.StartsWith(TraceStep.RecoveredPrefix, StringComparison.Ordinal) == true;
 
     /// <summary>Removes recognized credentials from a text.</summary>
     public static string? Redact(string? text) => text is null or TraceStep.TaskReference ? text : Redactor.Apply(text, Audience.Private);

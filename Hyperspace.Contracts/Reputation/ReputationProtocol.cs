@@ -89,7 +89,7 @@ public static class ReputationCommands
     /// <param name="Value">The rating, from −1 (bad) to 1 (good).</param>
     public sealed record Rate(string? PeerId, SessionId? SessionId, string? RequestId, double Value)
     {
-        /// <summary>The peers that worked on the session's tasks. They were paid from the tasks' own sessions, if at all.</summary>
+        /// <summary>The peers that worked on the session's tasks. They were paid from the tasks' accounts, if at all.</summary>
         public IReadOnlyList<string> Workers { get; init; } = [];
     }
 

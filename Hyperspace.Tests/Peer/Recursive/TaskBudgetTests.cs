@@ -36,6 +36,27 @@ public class TaskBudgetTests
         Assert.Equal(tasks.Count - 1000 + SessionLimits.MaxClosedAccounts, session.State.Accounts.Count);
     }
 
+    [Fact]
+    public void Settled_account_names_its_recovered_result_until_the_tasks_step_expires()
+    {
+        const string Recovered = TraceStep.RecoveredPrefix + "resultId 1]";
+        var session = new Journal(1);
+        var task = Open(1, Root, 1, draws: true);
+        session.Send(task);
+        session.Send(new SessionCommands.Reserve(task.SessionId, "call", Micro(1), "tool", "channel", "hash") { IdempotencyKey = "key" });
+        session.Send(new SessionCommands.Commit(task.SessionId, "call", Micro(1), Step with { Ok = false }) { MayBeRefunded = true });
+        session.Send(End(task.SessionId));
+        session.Add(new SessionEvents.InAccount("task_1", new SessionEvents.Refunded("call", Micro(0)) { Output = Recovered }));
+        session.Add(new SessionEvents.Refunded("task_1", Micro(0)));
+        session.Recover(fromSnapshot: true);
+
+        Assert.Equal(["task_1"], session.State.ClosedAccounts);
+        Assert.Equal(Recovered, GetOutput(session.State.WithPayloadsOfNewest(1)));
+        Assert.Equal(TraceText.ExpiredPlaceholder, GetOutput(session.State.WithPayloadsOfNewest(0)));
+
+        string? GetOutput(SessionState state) => Assert.Single(state.Find(task.SessionId)!.Trace.Steps).Output;
+    }
+
     private static Amount Micro(long units) => Amount.MicroUsdc((ulong)units);
 
     private static SessionCommands.Begin Open(int number, SessionId payer, long budget, bool draws)
@@ -62,6 +83,12 @@ public class TaskBudgetTests
             _events.AddRange(events);
             State = events.Aggregate(State, TaskAccounts.Apply);
             return refusal is null;
+        }
+
+        public void Add(ISessionEvent evt)
+        {
+            _events.Add(evt);
+            State = TaskAccounts.Apply(State, evt);
         }
 
         public void Recover(bool fromSnapshot) =>
