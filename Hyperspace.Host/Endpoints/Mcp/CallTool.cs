@@ -222,7 +222,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     private async Task<CallToolResult> StreamAsync(AgentRun run, string toolId, JsonElement parameters, CancellationToken cancellationToken)
     {
         var session = await run.GetSessionIdAsync(cancellationToken);
-        var remaining = (await run.Api.CallAsync(new StateGet(session, From: -1), cancellationToken)).Budget.Remaining;
+        var remaining = (await run.Api.CallAsync(new StateGet(session, From: -1, TaskText: false), cancellationToken)).Budget.Remaining;
         var isStranger = Caller.Directory.IsStrangerTool(toolId);
         StreamResult result;
         try

@@ -27,7 +27,7 @@ internal sealed class LessonRecorder(AgentCaller caller, AgentRun run, IReadOnly
     /// <summary>Creates a recorder for the run's current task.</summary>
     public static async Task<LessonRecorder> CreateAsync(AgentCaller caller, AgentRun run, CancellationToken cancellationToken)
     {
-        var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken)), cancellationToken);
+        var session = await run.Api.CallAsync(new StateGet(await run.GetSessionIdAsync(cancellationToken), TaskText: false), cancellationToken);
         return new(caller, run, session.Trace!);
     }
 

@@ -53,7 +53,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
     {
         var outcome = LessonArguments.Read(arguments, ReadArguments<Arguments>);
         var session = await run.GetSessionIdAsync(cancellationToken);
-        var trace = (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Trace!;
+        var trace = (await run.Api.CallAsync(new StateGet(session, TaskText: false), cancellationToken)).Trace!;
         var tasks = trace.Where(s => s.Kind == StepKinds.Task).TakeLast(MaxSteps).ToList();
         var steps = trace.Where(s => s.Kind is StepKinds.Tool or StepKinds.Private).TakeLast(MaxSteps).ToList();
         if (Validate(outcome, hasCalls: steps.Count + tasks.Count > 0) is { } error)

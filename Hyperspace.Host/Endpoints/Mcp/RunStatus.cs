@@ -40,7 +40,7 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
         }
 
         var sessionId = await run.GetSessionIdAsync(cancellationToken);
-        var session = await run.Api.CallAsync(new StateGet(sessionId, From: -MaxCalls), cancellationToken);
+        var session = await run.Api.CallAsync(new StateGet(sessionId, From: -MaxCalls, TaskText: false), cancellationToken);
         var budget = session.Budget;
         var calls = session.Trace.Select(step => $"\n{step.Name}: {DescribeOutcome(step)}, {step.Cost} {budget.Currency}");
         var omitted = session.Steps > MaxCalls ? $"\nNot shown: {session.Steps - MaxCalls} earlier calls." : "";
