@@ -134,9 +134,17 @@ internal sealed class FollowerListener : IDisposable
     // The headers stay as the load balancer sent them.
     private async Task ForwardAsync(HttpContext context)
     {
-        if (await _proxy.SendAsync(context, "http://leader", _leader, Settings, HttpTransformer.Empty) != ForwarderError.None && !context.Response.HasStarted)
+        if (await _proxy.SendAsync(context, "http://leader", _leader, Settings, HttpTransformer.Empty) == ForwarderError.None || context.Response.HasStarted)
         {
-            await RejectAsync(context);
+            return;
         }
+
+        // Clients repeat any request after a 503, so only a request that never left gets that status.
+        var isUnsent =
+            context.GetForwarderErrorFeature()?.Exception
+            is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError }
+                or OperationCanceledException { InnerException: TimeoutException };
+        const string Lost = "The connection to the peer's leader was lost. The request may have run, so check its outcome before you retry.";
+        await (isUnsent ? RejectAsync(context) : ApiServer.WriteErrorAsync(context, HttpStatusCode.BadGateway, Lost));
     }
 }

@@ -85,6 +85,32 @@ public sealed class FollowerAgentTests(PostgresServer server)
         await AssertBodyIsNotAwaitedAsync(agent.Address.Url, local);
     }
 
+    [ThoroughFact]
+    public async Task Follower_reports_a_request_as_not_started_only_if_it_never_reached_the_leader()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server, [], pay: null, new(new IPEndPoint(IPAddress.Loopback, 0)) { IsBehindProxy = true });
+        var follower = await cluster.JoinAsync();
+        using var owner = await ConnectOwnerAsync(cluster.Leader.Process);
+        var token = await owner.CallAsync(new TokenCreate("shop", "agent", TaskTypes: ["shop"], Remote: true));
+        using var http = new HttpClient { BaseAddress = follower.Services.GetRequiredService<RemoteListener>().Url };
+        http.DefaultRequestHeaders.Authorization = new("Bearer", token.Secret);
+
+        var waiting = RunAsync();
+        await Eventually.PollAsync(() => owner.CallAsync(new RecursiveList()), tasks => tasks.Count == 1);
+        await cluster.Leader.Process.Services.GetRequiredService<RemoteListener>().StopAsync(default);
+
+        Assert.Equal(HttpStatusCode.BadGateway, await waiting);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await RunAsync());
+
+        async Task<HttpStatusCode> RunAsync()
+        {
+            const string Call = """{"jsonrpc":"2.0","id":1,"method":"recursive.run","params":{"task":"Wait.","taskType":"unserved"}}""";
+            using var content = new StringContent(Call, Encoding.UTF8, "application/json");
+            using var response = await http.PostAsync("rpc", content);
+            return response.StatusCode;
+        }
+    }
+
     private static async Task<ApiClient> ConnectOwnerAsync(PeerProcess leader) =>
         new(new HttpClient { DefaultRequestHeaders = { { RequestScope.UserHeader, "person" } } }, leader.Api, await File.ReadAllTextAsync(leader.TokenFile));
 
