@@ -13,8 +13,7 @@ internal sealed class CallLimiter(PeerRoute route)
     private readonly int _maxLong = route == PeerRoute.Https ? MaxLongHttpsRequests : MaxLongRequests;
 
     /// <summary>Returns whether a request lasts until its task ends.</summary>
-    public static bool WaitsForTask(IRequest request) =>
-        request is RecursiveRun { Wait: true } or RecursiveGet { Wait: true } or RecursiveAnswer { Wait: true } or RecursiveResume { Wait: true };
+    public static bool WaitsForTask(IRequest request) => request is RecursiveRun { Wait: true } or RecursiveGet { Wait: true };
 
     /// <summary>Sends a request in its turn.</summary>
     public async Task<T> RunAsync<T>(IRequest request, Func<Task<T>> send, CancellationToken cancellationToken)

@@ -48,7 +48,12 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
     /// <summary>Returns a request's result. A null timeout selects the client's.</summary>
     /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable.</exception>
     public Task<JsonNode?> CallAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken) =>
-        _limiter.RunAsync(request, () => SendAsync(request, connectTimeout, cancellationToken), cancellationToken);
+        request switch
+        {
+            RecursiveAnswer { Wait: true } answer => ContinueTaskAsync(answer with { Wait = false }, connectTimeout, cancellationToken),
+            RecursiveResume { Wait: true } resume => ContinueTaskAsync(resume with { Wait = false }, connectTimeout, cancellationToken),
+            _ => _limiter.RunAsync(request, () => SendAsync(request, connectTimeout, cancellationToken), cancellationToken),
+        };
 
     /// <summary>Yields a call's messages up to its result. A subscription never ends by itself, and has a result for each connection.</summary>
     /// <param name="createRequest">Returns the request for the next connection.</param>
@@ -113,6 +118,20 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
                 },
             Clock
         );
+
+    // An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer.
+    private async Task<JsonNode?> ContinueTaskAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        var taskId = (string)(await CallAsync(request, connectTimeout, cancellationToken).ConfigureAwait(false))!["taskId"]!;
+        try
+        {
+            return await CallAsync(new RecursiveGet(taskId, Wait: true), connectTimeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (HyperspaceException e) when (e.Code == HyperspaceException.NoPeer)
+        {
+            throw new HyperspaceException($"{e.Message} Task {taskId} continues. Wait for it with recursive.get.", HyperspaceException.ConnectionLost, e);
+        }
+    }
 
     private async Task<JsonNode?> SendAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
     {

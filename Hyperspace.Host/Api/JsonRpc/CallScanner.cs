@@ -17,7 +17,14 @@ internal static class CallScanner
 
     /// <summary>Returns whether a request waits for something that continues after a restart of the peer.</summary>
     public static bool OnlyWaits(ReadOnlySpan<byte> call) =>
-        FindMethod(call) is "recursive.run" or "recursive.get" or "recursive.answer" or "recursive.resume" or "tool.drain" or "lessons.poll";
+        FindMethod(call) switch
+        {
+            "recursive.run" or "recursive.get" or "tool.drain" or "lessons.poll" => true,
+
+            // A client cannot repeat these, so it needs their confirmation.
+            "recursive.answer" or "recursive.resume" => Find(call, "wait"u8, depth: 2).TokenType != JsonTokenType.False,
+            _ => false,
+        };
 
     /// <summary>Returns the bytes that a request occupies with its parsed document. Many small values take several times their text.</summary>
     public static int GetParsedSize(ReadOnlySpan<byte> call)
@@ -42,6 +49,20 @@ internal static class CallScanner
 
     public static string? FindString(ReadOnlySpan<byte> call, ReadOnlySpan<byte> name, int depth)
     {
+        try
+        {
+            return Find(call, name, depth) is { TokenType: JsonTokenType.String } value ? value.GetString() : null;
+        }
+        catch (InvalidOperationException)
+        {
+            // The dispatcher describes the error.
+            return null;
+        }
+    }
+
+    /// <summary>Returns a reader at a member's value, or a reader without a token.</summary>
+    private static Utf8JsonReader Find(ReadOnlySpan<byte> call, ReadOnlySpan<byte> name, int depth)
+    {
         var reader = new Utf8JsonReader(call);
         try
         {
@@ -49,7 +70,7 @@ internal static class CallScanner
             {
                 if (reader.TokenType == JsonTokenType.PropertyName && reader.CurrentDepth == depth && reader.ValueTextEquals(name) && reader.Read())
                 {
-                    return reader.GetString();
+                    return reader;
                 }
             }
         }
@@ -58,6 +79,6 @@ internal static class CallScanner
             // The dispatcher describes the error.
         }
 
-        return null;
+        return default;
     }
 }

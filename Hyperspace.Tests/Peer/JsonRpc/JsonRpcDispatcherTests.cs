@@ -31,6 +31,13 @@ public class JsonRpcDispatcherTests
     public async Task Response_contains_the_result_and_the_request_id(string request, string reply) => Assert.Equal(reply, await DispatchAsync(request));
 
     [Theory]
+    [InlineData("""{"method":"recursive.answer","params":{"wait":false}}""", false)]
+    [InlineData("""{"method":"recursive.resume","params":{"wait":false}}""", false)]
+    [InlineData("""{"method":"recursive.answer","params":{"input":{"wait":false}}}""", true)]
+    public void Stop_aborts_an_answer_or_a_resumption_only_if_it_waits(string request, bool isAborted) =>
+        Assert.Equal(isAborted, CallScanner.OnlyWaits(Encoding.UTF8.GetBytes(request)));
+
+    [Theory]
     [InlineData("", -32700)]
     [InlineData("{", -32700)]
     [InlineData("[]", -32600)]

@@ -63,13 +63,23 @@ export class Connection {
   async call(method: Method, params: object = {}, options: CallOptions = {}): Promise<unknown> {
     const uploaded = sendsFiles.test(method) && uploadAll(this, params, options)
     if (uploaded instanceof Promise) params = await uploaded
+    const { toolId, taskType, sessionId, handlerSessionId, wait } = params as Partial<RecursiveRunParams> & { toolId?: string }
+    if (wait !== false && (method === 'recursive.answer' || method === 'recursive.resume')) return this.#continueTask(method, params, options)
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
-    const { toolId, taskType, sessionId, handlerSessionId, wait } = params as Partial<RecursiveRunParams> & { toolId?: string }
     // Each method, tool and task type has its own line, so none delays another. A subtask must not wait behind the task whose handler awaits it.
-    if (!(wait ?? /^(recursive\.(run|answer|resume)|tool\.(invoke|drain)|lessons\.poll)$/.test(method))) return this.#short.run(method, options.signal, send)
+    if (!(wait ?? /^(recursive\.run|tool\.(invoke|drain)|lessons\.poll)$/.test(method))) return this.#short.run(method, options.signal, send)
     if (method !== 'recursive.run') return this.#long.run(`${method} ${toolId}`, options.signal, send)
     return this.#long.run(`task ${taskType} ${handlerSessionId ?? sessionId}`, options.signal, () => this.#watchTask(call, params, send))
+  }
+
+  /** An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer. */
+  async #continueTask(method: Method, params: object, options: CallOptions): Promise<unknown> {
+    const { taskId } = (await this.call(method, { ...params, wait: false }, options)) as TaskResult
+    return this.call('recursive.get', { taskId, wait: true }, options).catch((cause: unknown) => {
+      if (!(cause instanceof HyperspaceError) || cause.code !== 'NO_PEER') throw cause
+      throw new HyperspaceError('CONNECTION_LOST', `The peer is unreachable. Task ${taskId} continues. Wait for it with recursive.get.`, { method, cause })
+    })
   }
 
   /** Sends a task, and warns if it has no worker. One task is watched on behalf of all that need the same workers. */

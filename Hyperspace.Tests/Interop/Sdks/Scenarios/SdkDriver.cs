@@ -10,7 +10,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 
-/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest" or "wait".</summary>
+/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "ask" or "wait".</summary>
 internal sealed record ScriptInput(string Step, int Value = 0, StoredFile? File = null);
 
 internal sealed record ScriptOutput(int Value = 0, int Version = 0, string? Conversation = null, StoredFile? File = null);
@@ -63,7 +63,7 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options)
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<ScriptOutput> HandleAsync(ScriptInput input, int version, TaskContext? task)
+    private async Task<object> HandleAsync(ScriptInput input, int version, TaskContext? task)
     {
         Interlocked.Increment(ref _started);
         switch (input.Step)
@@ -74,15 +74,17 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options)
                 throw new HyperspaceException("unwanted");
             case "shout":
                 var text = Encoding.UTF8.GetString(await _client.DownloadAsync(input.File!));
-                return new(File: await _client.UploadAsync(Encoding.UTF8.GetBytes(text.ToUpperInvariant()), "loud.txt"));
+                return new ScriptOutput(File: await _client.UploadAsync(Encoding.UTF8.GetBytes(text.ToUpperInvariant()), "loud.txt"));
             case "nest":
                 return (await _client.RunTaskAsync(name, input with { Step = "echo" })).GetOutput<ScriptOutput>();
+            case "ask":
+                return task!.Ask("Which step?");
             case "wait":
                 await Task.WhenAll(task?.ReportProgressAsync("halfway") ?? Task.CompletedTask, _gate.Task);
                 break;
         }
 
-        return new(input.Value, version, task?.ConversationId);
+        return new ScriptOutput(input.Value, version, task?.ConversationId);
     }
 }
 

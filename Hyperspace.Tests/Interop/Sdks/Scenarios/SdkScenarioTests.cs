@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 
@@ -119,6 +120,29 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         await bed.Peer.RestartAsync();
         await Task.WhenAll(tasks, calls, notes);
         await EachAsync(async sdk => Assert.Equal(49, await sdk.CountStartedAsync()));
+    }
+
+    [ThoroughFact]
+    public async Task Waiting_answer_and_resumption_survive_a_restart_of_the_peer()
+    {
+        bed.Package.SkipIfUnavailable();
+        var running = new ConcurrentBag<ISdkDriver>();
+        var waits = EachAsync(async sdk =>
+        {
+            var canceled = (await sdk.CallAsync(new RecursiveRun(ApiJson.From(new ScriptInput("wait", 1)), sdk.Name, Wait: false)))[0].TaskId;
+            await sdk.CallAsync(new RecursiveCancel(canceled));
+            await sdk.CallAsync(new RecursiveGet(canceled, Wait: true));
+            await sdk.ServeAsync();
+            var answer = new RecursiveAnswer((await RunAsync(sdk, "ask"))[0].TaskId, ApiJson.From(new ScriptInput("wait")));
+            var (answered, resumed) = (sdk.CallAsync(answer), sdk.CallAsync(new RecursiveResume(canceled)));
+            await Eventually.PollAsync(sdk.CountStartedAsync, count => count == 3);
+            running.Add(sdk);
+            AssertEchoed([.. await answered, .. await resumed]);
+        });
+        await Eventually.TrueAsync(() => running.Count == bed.Drivers.Count || waits.IsCompleted);
+        await bed.Peer.RestartAsync();
+        await EachAsync(sdk => sdk.ReleaseAsync());
+        await waits;
     }
 
     [ThoroughFact]

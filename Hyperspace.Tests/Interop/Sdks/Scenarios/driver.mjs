@@ -12,6 +12,7 @@ async function handle({ step, value, file }, name, version, task) {
   if (step === 'reject') throw new TaskError('unwanted')
   if (step === 'shout') return { file: new File([(await file.text()).toUpperCase()], 'loud.txt') }
   if (step === 'nest') return (await client.recursive.run({ task: { step: 'echo', value }, taskType: name })).output
+  if (step === 'ask') return task.ask('Which step?')
   if (step === 'wait') await Promise.all([task?.progress('halfway'), gate])
   return { value, version, conversation: task?.conversationId }
 }

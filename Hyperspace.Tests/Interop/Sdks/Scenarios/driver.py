@@ -26,6 +26,8 @@ class Driver:
                 return {"file": File((await file.read()).upper(), name="loud.txt")}
             if step == "nest":
                 return (await self.client.recursive.run({"step": "echo", "value": value}, name)).output
+            if step == "ask":
+                return task.ask("Which step?")
             if step == "wait":
                 if task:
                     await task.progress("halfway")

@@ -120,6 +120,8 @@ class Caller:
     def _send_in_turn(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
         """Each method, tool and task type has its own line, so none delays another."""
         waits = method in _WAITS_BY_DEFAULT and params.get("wait", _WAITS_BY_DEFAULT[method])
+        if waits and method in ("recursive.answer", "recursive.resume"):
+            return self._continue_task(method, params, timeout)
         if not waits and method not in ("tool.invoke", "tool.drain", "lessons.poll"):
             with self._line(method, _MAX_SHORT_REQUESTS):
                 return self._send(method, params, timeout)
@@ -130,6 +132,16 @@ class Caller:
         # A subtask must not wait behind the task whose handler awaits it.
         with self._line(f"task {params.get('taskType')} {params.get('handlerSessionId') or params.get('sessionId')}", limit):
             return self._run_task(params, timeout or _TASK_TIMEOUT)
+
+    def _continue_task(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
+        """An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer."""
+        task_id = (self._send_in_turn(method, {**params, "wait": False}, timeout))["taskId"]
+        try:
+            return self._send_in_turn("recursive.get", {"taskId": task_id, "wait": True}, timeout)
+        except HAPError as error:
+            if error.code != "NO_PEER":
+                raise
+            raise HAPError("CONNECTION_LOST", f"{error.advice} Task {task_id} continues. Wait for it with recursive.get.", method=method) from error
 
     def _run_task(self, params: Dict[str, Any], timeout: Optional[float]) -> Any:
         """Send a task, and warn if it has no worker. One task is watched on behalf of all that need the same workers."""
