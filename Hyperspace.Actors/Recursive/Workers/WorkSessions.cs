@@ -48,6 +48,13 @@ internal static class WorkSessions
         var name = origin is { Task: { } task, Step: { } step }
             ? $"{assignment.Peer}/{task}/{step}/{assignment.TaskType}"
             : $"{assignment.Peer}/{assignment.WorkId}";
+
+        // A local step has no session per turn. Its answer needs an id that differs from the question's, also after a restart.
+        if (isLocal && assignment.Message.ReplyTo is { } question)
+        {
+            name += $"/{question}/{assignment.Message.ToValue()}";
+        }
+
         var workId = "work_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, 16));
         if (isLocal && origin?.Task is { } localTaskId)
         {

@@ -138,6 +138,7 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
             await Eventually.PollAsync(sdk.CountStartedAsync, count => count == 3);
             running.Add(sdk);
             AssertEchoed([.. await answered, .. await resumed]);
+            Assert.Equal(3, await sdk.CountStartedAsync());
         });
         await Eventually.TrueAsync(() => running.Count == bed.Drivers.Count || waits.IsCompleted);
         await bed.Peer.RestartAsync();
