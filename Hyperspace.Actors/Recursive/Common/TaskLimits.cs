@@ -68,6 +68,12 @@ internal static class TaskLimits
     /// <summary>The minimum time after which a stranger's step gets a backup.</summary>
     public static readonly TimeSpan MinBackupDelay = TimeSpan.FromSeconds(5);
 
+    /// <summary>The minimum time without any answer from a worker after which its step can get a backup at a worker with worse or no ratings.</summary>
+    public static readonly TimeSpan MinUnprovenBackupDelay = TimeSpan.FromMinutes(2);
+
+    /// <summary>The time without any answer from a stranger after which its price counts as higher in the usual price, in proportion to that time.</summary>
+    public static readonly TimeSpan SilentPriceDelay = TimeSpan.FromSeconds(30);
+
     /// <summary>The time for which the slower of a step's two workers can still answer and be paid. It is then stopped, and refunds its price.</summary>
     public static readonly TimeSpan SlowerCallGracePeriod = TimeSpan.FromMinutes(5);
 

@@ -65,15 +65,29 @@ internal sealed class RecentSteps(TimeProvider time)
             var answered = siblings.Where(call => call.Duration is not null).CountBy(call => call.Worker.Id).ToDictionary();
 
             // Short steps end first, so running ones count with their age. Workers that never answer cannot vouch for each other.
-            var durations = siblings
-                .Where(call => answered.ContainsKey(call.Worker.Id))
-                .Select(call => call.Duration ?? time.GetElapsedTime(call.StartedAt))
-                .Order()
-                .ToList();
-            return durations.Count > 0
-                && age > durations[(int)(Percentile * durations.Count)] * (TaskLimits.SlowStepRatio + (RatioForOneSibling / answered.Values.Sum()));
+            var durations = siblings.Where(call => answered.ContainsKey(call.Worker.Id)).Select(call => call.Duration ?? time.GetElapsedTime(call.StartedAt));
+            return answered.Count > 0 && age > GetSlowAge([.. durations], answered.Values.Sum());
         }
     }
+
+    /// <summary>Returns the time for which a worker has held steps without answering any. Returns zero if its earlier answers explain that time.</summary>
+    public TimeSpan GetSilence(ToolId worker)
+    {
+        lock (_gate)
+        {
+            if (_calls.FirstOrDefault(call => call.Duration is null && call.Worker.Id == worker) is not { } oldest)
+            {
+                return TimeSpan.Zero;
+            }
+
+            var silence = time.GetElapsedTime(_answers.TryGetValue(worker, out var last) ? Math.Max(last.At, oldest.StartedAt) : oldest.StartedAt);
+            var own = _calls.Where(call => !call.HasFailed && call.Worker.Id == worker).Select(call => call.Duration).OfType<TimeSpan>().ToList();
+            return own.Count == 0 || silence > GetSlowAge(own, own.Count) ? silence : TimeSpan.Zero;
+        }
+    }
+
+    private static TimeSpan GetSlowAge(List<TimeSpan> durations, int answers) =>
+        durations.Order().ElementAt((int)(Percentile * durations.Count)) * (TaskLimits.SlowStepRatio + (RatioForOneSibling / answers));
 
     private void End(Call call, bool isAnswered)
     {

@@ -29,10 +29,10 @@ internal static class WorkerRanking
     public static bool IsWellRated((double Sum, double Count) ratings) => ratings.Count >= MinProvingRatings && ratings.Sum / ratings.Count >= GoodScore;
 
     /// <summary>Returns the lower median of some workers' prices in micro-units, or null if all are free. A free worker says nothing about prices.</summary>
-    public static ulong? GetUsualPrice(IEnumerable<DiscoveredTool> workers)
+    public static decimal? GetUsualPrice(IEnumerable<decimal> prices)
     {
-        var prices = workers.Select(worker => worker.Definition.Price.MicroUnits).Where(price => price > 0).Order().ToList();
-        return prices.Count == 0 ? null : prices[(prices.Count - 1) / 2];
+        var paid = prices.Where(price => price > 0).Order().ToList();
+        return paid.Count == 0 ? null : paid[(paid.Count - 1) / 2];
     }
 
     /// <summary>Returns the workers whose ratings do not show that another is better. Errors say nothing about quality, and do not count.</summary>

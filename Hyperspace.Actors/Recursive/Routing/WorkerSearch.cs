@@ -101,6 +101,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     private ProjectScope Scope => Request.Scope with { TokenId = Request.TokenId };
     private List<DiscoveredTool> Allowed => [.. _listed.Concat(_bidders).DistinctBy(tool => tool.Id).Where(MayReceive)];
 
+    // A backup's worker must also stand comparison with the slow one, in price and in ratings.
+    private List<DiscoveredTool> SlowWorker => query.IsBackup ? Allowed.FindAll(tool => tool.Id == query.Step.Worker) : [];
+
     /// <summary>Returns the workers, best first. Returns a refusal if there are workers, but waiting for them cannot help.</summary>
     public async Task<Reply<IReadOnlyList<QueueCandidate>>> RunAsync()
     {
@@ -142,12 +145,13 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         var ofKind = usable.FindAll(IsOfKind);
         var fairlyPriced = ofKind.Count == 0 ? [] : await RemoveOverpricedAsync(ofKind).ConfigureAwait(false);
         HasOnlyOverpriced = fairlyPriced.Count == 0 && ofKind.Count > 0;
-        if (HasOnlyOverpriced && query.Excluded.Count > 0)
+        var eligible = query.IsBackup && fairlyPriced.Count > 0 ? FindBackupWorkers(fairlyPriced) : fairlyPriced;
+        if (eligible.Count == 0 && ofKind.Count > 0 && query.Excluded.Count > 0)
         {
             return ExplainUnusable(allowed);
         }
 
-        return fairlyPriced.Count == 0 ? [] : Rank(fairlyPriced, favorites);
+        return eligible.Count == 0 ? [] : Rank(eligible, favorites);
     }
 
     /// <summary>Returns whether a worker is in the task's audience. A tool's name never selects a stranger.</summary>
@@ -241,7 +245,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     private async Task<List<DiscoveredTool>> RemoveOverpricedAsync(List<DiscoveredTool> workers)
     {
         var proven = recent.ListRecentWorkers(workers[0].Definition.Name).Where(tool => MayReceive(tool) && !query.Excluded.Contains(tool.Id));
-        var market = workers.Concat(proven).DistinctBy(tool => tool.Id).ToList();
+        var market = workers.Concat(SlowWorker).Concat(proven).DistinctBy(tool => tool.Id).ToList();
         var lowest = market.Select(GetPrice).Where(price => price > 0).DefaultIfEmpty().Min();
         if (workers.TrueForAll(tool => IsFair(tool, lowest)))
         {
@@ -258,11 +262,28 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             }
         }
 
-        var usual = WorkerRanking.GetUsualPrice(credible.Where(IsTrusted)) ?? WorkerRanking.GetUsualPrice(credible);
+        var usual = GetUsualPrice(credible.Where(IsTrusted)) ?? GetUsualPrice(credible);
         return usual is { } price ? workers.FindAll(tool => IsFair(tool, price)) : workers;
 
-        bool IsFair(DiscoveredTool tool, ulong usualPrice) =>
-            GetPrice(tool) <= (decimal)usualPrice * TaskLimits.MaxPriceRatio || GetPrice(tool) <= _approvedPriceMicro;
+        bool IsFair(DiscoveredTool tool, decimal usualPrice) =>
+            GetPrice(tool) <= usualPrice * TaskLimits.MaxPriceRatio || GetPrice(tool) <= _approvedPriceMicro;
+    }
+
+    private decimal? GetUsualPrice(IEnumerable<DiscoveredTool> workers) => WorkerRanking.GetUsualPrice(workers.Select(GetEffectivePrice));
+
+    // A cheap stranger that hangs looks like an honest one with long steps, so a higher price becomes acceptable only gradually.
+    private decimal GetEffectivePrice(DiscoveredTool tool)
+    {
+        var silence = IsTrusted(tool) || WorkerRanking.IsWellRated(GetRatings(tool)) ? TimeSpan.Zero : recent.GetSilence(tool.Id);
+        return GetPrice(tool) * (decimal)Math.Max(1, silence / TaskLimits.SilentPriceDelay);
+    }
+
+    // Instant wrong answers make every honest step look slow. A worker that ranks below the slow one therefore steps in only if that one seems to hang.
+    private List<DiscoveredTool> FindBackupWorkers(List<DiscoveredTool> workers)
+    {
+        var contenders = FindContenders([.. workers, .. SlowWorker]);
+        var seemsToHang = recent.GetSilence(query.Step.Worker!.Value) >= TaskLimits.MinUnprovenBackupDelay;
+        return workers.FindAll(tool => contenders.Contains(tool) || (seemsToHang && !IsMostlyWrong(tool)));
     }
 
     /// <summary>Returns the workers that get a full share: those that could be the best, without the unrated strangers if another is well rated.</summary>
@@ -277,7 +298,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     private List<QueueCandidate> Rank(List<DiscoveredTool> workers, List<DiscoveredTool> favorites)
     {
         var contenders = FindContenders(Prefer(workers, IsResponsive));
-        var maxUnratedPrice = Math.Max((decimal)(WorkerRanking.GetUsualPrice(contenders) ?? 0) * TaskLimits.MaxUnratedPriceRatio, _approvedPriceMicro!.Value);
+        var maxUnratedPrice = Math.Max((GetUsualPrice(contenders) ?? 0) * TaskLimits.MaxUnratedPriceRatio, _approvedPriceMicro!.Value);
         contenders = Prefer(contenders, tool => GetPrice(tool) <= maxUnratedPrice || IsTrusted(tool) || GetRatings(tool).Count > 0);
         var untried = Prefer(contenders, IsUntried);
         var first = WorkerRanking.Choose(Prefer(untried, favorites.Contains), tool => Weigh(tool, countsErrors: true), random);
@@ -300,14 +321,10 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
                 return new(tool, Preference.Standby);
             }
 
-            var (sum, count) = GetRatings(tool);
             var share = promising.Contains(tool)
                 ? TaskLimits.UnprovenShare / promising.Count
                 : TaskLimits.LaggingShare / (workers.Count - contenders.Count - promising.Count);
-            return new(tool, IsKnownBad(tool) || sum < count / 2 ? Preference.LastResort : Preference.Standby)
-            {
-                TrialShare = query.Step.FailedWorkers.IsEmpty ? share : 0,
-            };
+            return new(tool, IsMostlyWrong(tool) ? Preference.LastResort : Preference.Standby) { TrialShare = query.Step.FailedWorkers.IsEmpty ? share : 0 };
         }
     }
 
@@ -328,6 +345,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         var own = services.Outcomes.Find(OutcomeKind.Worker, tool.Id.Value).Where(history => history.Reporter == services.Outcomes.Self);
         return count == 0 ? !IsKnownBad(tool) : own.SelectMany(history => history.Judgements.Take(1)).Any(latest => latest.Score > (1 + (sum / count)) / 2);
     }
+
+    private bool IsMostlyWrong(DiscoveredTool tool) => IsKnownBad(tool) || (GetRatings(tool) is var (sum, count) && sum < count / 2);
 
     private (double Sum, double Count) GetRatings(DiscoveredTool tool) => Weigh(tool, countsErrors: false);
 

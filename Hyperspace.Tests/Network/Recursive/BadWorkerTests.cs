@@ -155,6 +155,66 @@ public sealed class BadWorkerTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Instant_wrong_stranger_gets_no_backups_of_a_well_rated_worker_with_long_steps()
+    {
+        await StartAsync(2);
+        await ServeAsync(1, (_, _) => WorkAsync(30));
+        await RateAsync(await RunAllAsync(4));
+        var cheat = await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>("wrong"));
+
+        await RateAsync(await RunAllAsync(24));
+        Assert.Equal(2, cheat.Tasks.Count);
+        Assert.All(await RunAllAsync(8), task => Assert.Equal("done", $"{task["output"]}"));
+        await AssertSpentAsync(36 * Price);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Well_rated_worker_that_hangs_gets_a_backup_at_an_unrated_stranger_but_not_at_a_wrong_one(bool isWrong)
+    {
+        await StartAsync(2);
+        var seconds = 1;
+        await ServeAsync(1, (_, _) => WorkAsync(seconds));
+        await RateAsync(await RunAllAsync(4));
+        await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>(isWrong ? "wrong" : "done"));
+        var trials = await RunAllAsync(24);
+        await RateAsync(isWrong ? trials : []);
+        seconds = 400;
+        var started = Network.Time.GetTimestamp();
+
+        Assert.All(await RunAllAsync(4), task => Assert.Equal("done", $"{task["output"]}"));
+        Assert.Equal(isWrong, Network.Time.GetElapsedTime(started) > 150 * Second);
+    }
+
+    [Theory]
+    [InlineData(3, 100)]
+    [InlineData(10, 200)]
+    public async Task Cheap_stranger_that_hangs_does_not_exclude_an_honest_one(int priceRatio, int maxSeconds)
+    {
+        await StartAsync(2);
+        await ServeAsync(1, price: priceRatio * Price / 10);
+        await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>(null), Price / 10);
+        var started = Network.Time.GetTimestamp();
+
+        Assert.All(await RunAllAsync(12), task => Assert.Equal("done", $"{task["error"] ?? task["output"]}"));
+        Assert.InRange(Network.Time.GetElapsedTime(started), Second, maxSeconds * Second);
+    }
+
+    [Fact]
+    public async Task Overcharger_gets_neither_steps_nor_backups_beside_an_honest_worker_with_long_steps()
+    {
+        await StartAsync(2);
+        var overcharger = await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>("done"), 30 * Price);
+        await RunAllAsync(1);
+        var runs = 0;
+        await ServeAsync(1, (_, _) => WorkAsync(Interlocked.Increment(ref runs) <= 4 ? 540 : 1), 0.3m * Price);
+
+        Assert.All(await RunAllAsync(8), task => Assert.Null(task["error"]));
+        Assert.Single(overcharger.Tasks);
+    }
+
+    [Fact]
     public async Task Backup_survives_a_crash_of_its_caller_and_is_paid_once()
     {
         await StartAsync(2);
@@ -220,9 +280,6 @@ public sealed class BadWorkerTests : VirtualTimeTest
         }
 
         Assert.InRange(newcomer.Tasks.Count, 20, 100);
-
-        Task RateAsync(JsonNode[] tasks) =>
-            Task.WhenAll(tasks.Select(task => Caller.CallAsync(new RecursiveRate($"{task["taskId"]}", $"{task["output"]}" == "done" ? 1 : 0))));
     }
 
     [Fact]
@@ -352,6 +409,9 @@ public sealed class BadWorkerTests : VirtualTimeTest
 
     private async Task<double> GetReputationAsync(int peer) => Math.Round((await Caller.CallAsync(new ReputationGet(Network.Peers[peer].Id))).Reputation, 2);
 
+    private Task RateAsync(JsonNode[] tasks) =>
+        Task.WhenAll(tasks.Select(task => Caller.CallAsync(new RecursiveRate($"{task["taskId"]}", $"{task["output"]}" == "done" ? 1 : 0))));
+
     private async Task StartAsync(int workers)
     {
         await Network.StartStrangersAsync(1 + workers);
@@ -402,7 +462,11 @@ public sealed class BadWorkerTests : VirtualTimeTest
                 after = isChain && item > 0 ? [$"s{item - 1}"] : Array.Empty<string>(),
                 tries,
             });
-        return Caller.CallAsync(
+        return RunStepsAsync(steps, waits, timeoutMs);
+    }
+
+    private Task<JsonNode> RunStepsAsync(IEnumerable<object> steps, bool waits = true, int? timeoutMs = null) =>
+        Caller.CallAsync(
             "recursive.run",
             new
             {
@@ -414,7 +478,6 @@ public sealed class BadWorkerTests : VirtualTimeTest
                 timeoutMs,
             }
         );
-    }
 
     private async Task AssertSpentAsync(decimal amount)
     {
