@@ -108,10 +108,16 @@ internal static class StepRetryPolicy
         result switch
         {
             { End: StepOutcome.Declined } => (result, step.Worker is not null && !MayWait(step, result.Error!.Code)),
-            _ when step.Step.Tries == 1 || step.Question is not null || !result.Cost.IsZero => (result, false),
-            { End: StepOutcome.Failed } or { Error.Code: ErrorCodes.LoopDetected } when call.IsProbe => (result with { End = StepOutcome.Probed }, false),
+            _ when step.Step.Tries == 1 || step.Question is not null => (result, false),
+            { End: StepOutcome.Failed } or { Error.Code: ErrorCodes.LoopDetected } when call.IsProbe && result.Cost.IsZero => (
+                result with
+                {
+                    End = StepOutcome.Probed,
+                },
+                false
+            ),
 
-            // No stranger has the last word on a step while another worker can be asked.
+            // No stranger has the last word on a step while another worker can be asked, even if it keeps the price.
             { End: StepOutcome.Rejected or StepOutcome.Fatal } when call.IsStranger => (result with { End = StepOutcome.Failed }, true),
             _ => (result, false),
         };

@@ -215,6 +215,20 @@ public sealed class BadWorkerTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Stranger_that_keeps_the_price_of_a_rejected_step_does_not_have_the_last_word()
+    {
+        await StartAsync(2);
+        Network.Peers[2].Options = Network.Peers[2].Options with { RefundsFailedCalls = false };
+        await Network.Peers[2].RestartAsync();
+        await ServeAsync(1);
+        var cheat = await ServeAsync(2, RejectAsync);
+
+        Assert.All(await RunAllAsync(16), task => Assert.Equal("done", $"{task["error"] ?? task["output"]}"));
+        Assert.NotEmpty(cheat.Tasks);
+        await AssertSpentAsync((16 + cheat.Tasks.Count) * Price);
+    }
+
+    [Fact]
     public async Task Backup_survives_a_crash_of_its_caller_and_is_paid_once()
     {
         await StartAsync(2);
