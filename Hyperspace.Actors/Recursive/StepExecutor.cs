@@ -40,6 +40,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private static readonly TimeSpan EndCallTimeout = TaskLimits.DeadlineGracePeriod - TimeSpan.FromSeconds(2);
     private static readonly TimeSpan EndCallRetryDelay = TimeSpan.FromSeconds(1);
 
+    /// <inheritdoc cref="BudgetClaims"/>
+    public BudgetClaims Claims { get; } = new(workers);
+
     /// <summary>Selects the worker for a step, and waits until that worker has a slot.</summary>
     /// <param name="state">The state of the task.</param>
     /// <param name="route">The step, and the workers that have declined it.</param>
@@ -432,13 +435,15 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         if (turn.Provider is WorkerCandidate { Tool: { Definition.Price: { IsZero: false } price } tool })
         {
-            var check = new SessionCommands.Check(state.SessionId, tool.Id.Value, isBackup ? StepBackups.GetRequiredBudget(state, price) : price);
-            var verdict = await services.AskSessionAsync<GuardVerdict>(check).ConfigureAwait(false);
             var exceedsStepBudget = isBackup && step.Step.Budget?.MicroUnits < step.PriceMicro + price.MicroUnits;
-            if (verdict.Value is not { Allowed: true } || exceedsStepBudget)
+            foreach (var (session, required) in isBackup ? Claims.GetRequiredBudgets(state, step, price) : [(state.SessionId, price)])
             {
-                turn.Dispose();
-                return verdict.Refusal ?? new Refusal(ErrorCodes.BudgetExceeded, "The session cannot pay another worker.");
+                var verdict = await services.AskSessionAsync<GuardVerdict>(new SessionCommands.Check(session, tool.Id.Value, required)).ConfigureAwait(false);
+                if (verdict.Value is not { Allowed: true } || exceedsStepBudget)
+                {
+                    turn.Dispose();
+                    return verdict.Refusal ?? new Refusal(ErrorCodes.BudgetExceeded, "The session cannot pay another worker.");
+                }
             }
         }
 

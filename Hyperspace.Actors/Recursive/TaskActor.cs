@@ -132,6 +132,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
+        _executor.Claims.Remove(_id);
         _attempts.EndAll();
         SetAwaited(false);
         _stopping.Cancel();
@@ -161,6 +162,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void OnRecovered()
     {
+        _executor.Claims.Add(_id, () => _execution.State);
         SchedulePassivation();
         Execute(_execution.OnRecovered(Now));
     }

@@ -31,13 +31,6 @@ internal static class StepBackups
             }
             : null;
 
-    /// <summary>Returns the amount that a budget must have left for a backup. The steps that have not started have the first claim on it.</summary>
-    public static Amount GetRequiredBudget(TaskState task, Amount price) =>
-        new(
-            (ulong)Math.Min((decimal)price.MicroUnits * (1 + task.Steps.Count(step => step.Status == WorkStatus.Waiting)), Amount.MaxMicroUnits),
-            price.Currency
-        );
-
     public static StepState Start(StepState step, TaskEvents.BackupStarted started) =>
         step with
         {

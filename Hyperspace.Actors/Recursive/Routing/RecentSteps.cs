@@ -56,6 +56,16 @@ internal sealed class RecentSteps(TimeProvider time)
         }
     }
 
+    /// <summary>Returns the highest price of the latest calls in micro-units, by the name of their workers.</summary>
+    public Dictionary<string, ulong> GetHighestPrices()
+    {
+        lock (_gate)
+        {
+            var byName = _calls.GroupBy(call => call.Worker.Definition.Name, call => call.Worker.Definition.Price.MicroUnits);
+            return byName.ToDictionary(prices => prices.Key, prices => prices.Max());
+        }
+    }
+
     /// <summary>Returns whether a step has taken far longer than its siblings, which are the job's steps of the same type at other workers.</summary>
     public bool IsSlow(string job, string name, ToolId worker, TimeSpan age)
     {

@@ -106,6 +106,9 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     public Action<bool>? BeginCall(TaskEvents.Begun task, QueueTurn? turn) =>
         turn?.Provider is WorkerCandidate worker ? _recent.Begin(GetJob(task.Id, task.Request), worker.Tool) : null;
 
+    /// <inheritdoc cref="RecentSteps.GetHighestPrices"/>
+    public Dictionary<string, ulong> GetHighestPrices() => _recent.GetHighestPrices();
+
     /// <inheritdoc cref="RecentSteps.IsSlow"/>
     public bool IsSlow(TaskEvents.Begun task, StepState step, TimeSpan age) =>
         _recent.IsSlow(GetJob(task.Id, task.Request), GetToolName(step.Step.Work), step.Worker!.Value, age);

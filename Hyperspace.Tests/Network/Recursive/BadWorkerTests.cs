@@ -154,6 +154,74 @@ public sealed class BadWorkerTests : VirtualTimeTest
         await AssertSpentAsync(16 * Price);
     }
 
+    [Theory]
+    [InlineData("work", true)]
+    [InlineData(null, false)]
+    public async Task Slow_step_gets_no_backup_in_a_conversation_or_without_a_task_type(string? taskType, bool isConversation)
+    {
+        await StartAsync(2);
+        var fast = await ServeAsync(1, price: 0);
+        var slow = await ServeAsync(2, (_, _) => WorkAsync(60), price: 0);
+        var runs = Enumerable
+            .Range(0, 16)
+            .Select(item => new
+            {
+                task = "work",
+                taskType,
+                audience = "public",
+                sessionId = _session,
+                conversationId = isConversation ? $"conversation{item}" : null,
+            });
+
+        Assert.All(await Task.WhenAll(runs.Select(run => Caller.CallAsync("recursive.run", run))), task => Assert.Null(task["error"]));
+        Assert.NotEmpty(slow.Tasks);
+        Assert.Equal(16, fast.Tasks.Count + slow.Tasks.Count);
+    }
+
+    [Theory]
+    [InlineData("plan", 0, 0)]
+    [InlineData("plan", 2, 0)]
+    [InlineData("plan", 4, 4)]
+    [InlineData("parent", 0, 0)]
+    [InlineData("session", 0, 0)]
+    public async Task Waiting_step_has_the_first_claim_on_the_budget(string waitsIn, int spare, int backups)
+    {
+        await StartAsync(3);
+        _session = (await Caller.CallAsync(new StateBegin((22 + spare) * Price))).Id;
+        await ServeAsync(1);
+        await ServeAsync(2, (_, _) => WorkAsync(60));
+        await TaskAgent.ServeAsync(Network.Peers[3], "merge", (_, _) => WorkAsync(1), (double)(10 * Price));
+        await TaskAgent.ServeAsync(Caller, "pause", (_, _) => WorkAsync(70), 0);
+        await Caller.DiscoverAsync($"{Network.Peers[3].Id}/task.merge");
+        var ids = Enumerable.Range(0, 12).Select(item => $"s{item}").ToArray();
+        object[] map = [.. ids.Select(id => new { id, taskType = "work" })];
+        object[][] plans = waitsIn switch
+        {
+            "plan" =>
+            [
+                [.. map, Merge(ids)],
+            ],
+            "parent" =>
+            [
+                [new { id = "map", plan = new { steps = map } }, Merge("map")],
+            ],
+            _ => [map, [new { id = "pause", taskType = "pause" }, Merge("pause")]],
+        };
+
+        Assert.All(await Task.WhenAll(plans.Select(steps => RunStepsAsync(steps))), task => Assert.Null((string?)task["error"]));
+        await Network.PassAsync(TaskLimits.SlowerCallGracePeriod);
+        await AssertSpentAsync((22 + backups) * Price);
+
+        static object Merge(params string[] after) =>
+            new
+            {
+                id = "merge",
+                taskType = "merge",
+                budget = 10 * Price,
+                after,
+            };
+    }
+
     [Fact]
     public async Task Instant_wrong_stranger_gets_no_backups_of_a_well_rated_worker_with_long_steps()
     {
