@@ -17,8 +17,8 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
         "Many recent calls to this tool failed, so the provider accepts calls slowly. Nothing was charged. Check the arguments, and try again shortly."
     );
 
-    // Waiting work must get a turn before its standstill timeout.
-    private static readonly TimeSpan MaxDebt = QueueLimits.StandstillTimeout / 2;
+    // A turn costs a new identity nothing, so reserved turns must not keep later callers out for long.
+    private static readonly TimeSpan MaxTurnDelay = QueueLimits.StandstillTimeout / 2;
     private static readonly TimeSpan Burst = QueueLimits.StrangerRefundBurst * QueueLimits.StrangerRefundInterval;
 
     // A success can end a pause early.
@@ -38,24 +38,25 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
         {
             var known = _callers.GetValueOrDefault((caller, tool));
             var own = known is { Breaker.IsOpen: true } ? known.Breaker.ProbeAt : default;
-            var shared = SharesRate(caller, known) && known is not { HasWaited: true } ? _strangersWaitUntil.GetValueOrDefault(tool) : default;
+            var shared = SharesRate(caller, known) ? _strangersWaitUntil.GetValueOrDefault(tool) : default;
+            shared = known?.TurnAt < shared ? known.TurnAt.Value : shared;
             return (own > shared ? own : shared) - Now;
         }
     }
 
-    /// <summary>Waits until a caller may make one call. Later failures of other strangers do not extend the wait.</summary>
+    /// <summary>Waits until a caller may make one call. A stranger reserves its turn, so that later failures of others do not extend the wait.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public async Task WaitAsync(PayerId caller, string tool, CancellationToken cancellationToken)
     {
+        while (!TryReserveTurn(caller, tool))
+        {
+            await Task.Delay(PollInterval, time, cancellationToken).ConfigureAwait(false);
+        }
+
         var until = GetDelay(caller, tool) + Now;
         while (GetDelay(caller, tool) > TimeSpan.Zero && until - Now is { Ticks: > 0 } left)
         {
             await Task.Delay(left < PollInterval ? left + TimeSpan.FromMilliseconds(1) : PollInterval, time, cancellationToken).ConfigureAwait(false);
-        }
-
-        lock (_gate)
-        {
-            GetCaller(caller, tool).HasWaited = true;
         }
     }
 
@@ -67,7 +68,8 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
             var mayStart = GetDelay(caller, tool) <= TimeSpan.Zero;
             if (mayStart && _callers.TryGetValue((caller, tool), out var known))
             {
-                known.HasWaited = false;
+                known.RunningTurns += known.TurnAt is null ? 0 : 1;
+                known.TurnAt = null;
                 known.Breaker.OnStarted(Now);
             }
 
@@ -82,8 +84,15 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
         {
             var now = Now;
             var known = GetCaller(caller, tool);
+            var hadTurn = known.RunningTurns > 0;
+            known.RunningTurns -= hadTurn ? 1 : 0;
             if (outcome == TurnOutcome.Served)
             {
+                if (hadTurn && _strangersWaitUntil.ContainsKey(tool))
+                {
+                    _strangersWaitUntil[tool] -= QueueLimits.StrangerRefundInterval;
+                }
+
                 known.Breaker.OnSucceeded(now, now);
                 known.Balance = Math.Min(known.Balance + 1, QueueLimits.StrangerRefundBurst);
                 return;
@@ -94,7 +103,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
                 known.Breaker.OnFailed(now, now);
             }
 
-            if (SharesRate(caller, known))
+            if (!hadTurn && SharesRate(caller, known))
             {
                 SpendSharedRate(tool, now);
             }
@@ -116,6 +125,30 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
 
     private bool SharesRate(PayerId caller, Caller? known) => known is not { Balance: > 0 } && isStranger(caller.Value);
 
+    // A turn spends the shared rate in advance, and a success returns it.
+    private bool TryReserveTurn(PayerId caller, string tool)
+    {
+        lock (_gate)
+        {
+            var now = Now;
+            var known = GetCaller(caller, tool);
+            var next = _strangersWaitUntil.GetValueOrDefault(tool);
+            if (known.TurnAt is not null || !SharesRate(caller, known))
+            {
+                return true;
+            }
+
+            if (next > now + MaxTurnDelay)
+            {
+                return false;
+            }
+
+            known.TurnAt = next;
+            SpendSharedRate(tool, now);
+            return true;
+        }
+    }
+
     private void SpendSharedRate(string tool, TimeSpan now)
     {
         foreach (var recovered in _strangersWaitUntil.Where(entry => entry.Value < now - Burst).ToList())
@@ -123,8 +156,7 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
             _strangersWaitUntil.Remove(recovered.Key);
         }
 
-        var until = _strangersWaitUntil.GetValueOrDefault(tool, now - Burst) + QueueLimits.StrangerRefundInterval;
-        _strangersWaitUntil[tool] = until < now + MaxDebt ? until : now + MaxDebt;
+        _strangersWaitUntil[tool] = _strangersWaitUntil.GetValueOrDefault(tool, now - Burst) + QueueLimits.StrangerRefundInterval;
     }
 
     private Caller GetCaller(PayerId caller, string tool)
@@ -151,7 +183,11 @@ internal sealed class RefundThrottle(Predicate<string> isStranger, TimeProvider 
         /// <summary>The number of recent successes that no later refund has offset.</summary>
         public int Balance { get; set; }
 
-        public bool HasWaited { get; set; }
+        /// <summary>The time of the turn that the caller has reserved in the strangers' shared rate, or null.</summary>
+        public TimeSpan? TurnAt { get; set; }
+
+        /// <summary>The number of running calls that started with a reserved turn.</summary>
+        public int RunningTurns { get; set; }
 
         public TimeSpan SeenAt { get; set; }
     }

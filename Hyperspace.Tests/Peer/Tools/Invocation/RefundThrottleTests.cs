@@ -48,6 +48,32 @@ public sealed class RefundThrottleTests
         Assert.Equal((false, true), (Call("another", TurnOutcome.Served), Call("newcomer", TurnOutcome.Served)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Identities_that_wait_together_share_the_rate_unless_their_calls_succeed(bool fail)
+    {
+        Assert.Contains(Enumerable.Range(0, 200), identity => !Call($"early{identity}", TurnOutcome.Failed));
+        var identities = Enumerable.Range(0, 100).Select(identity => $"{identity}").ToList();
+        var waits = identities.ConvertAll(identity => _throttle.WaitAsync(new(identity), "tool", default));
+        _time.Advance(10 * QueueLimits.StrangerRefundInterval);
+        await Task.WhenAll(waits.Take(10));
+        Assert.Equal(10, identities.Take(10).Count(identity => Call(identity, fail ? TurnOutcome.Failed : TurnOutcome.Served)));
+        Assert.DoesNotContain(identities.Skip(10), identity => Call(identity, TurnOutcome.Failed));
+        Assert.True(Call("member", TurnOutcome.Failed));
+
+        Assert.Equal((fail ? 91 : 81) * QueueLimits.StrangerRefundInterval, _throttle.GetDelay(new("late"), "tool"));
+    }
+
+    [Fact]
+    public void Every_refund_of_concurrent_calls_counts_towards_the_shared_rate()
+    {
+        var started = Enumerable.Range(0, 1000).Where(identity => _throttle.TryStart(new($"{identity}"), "tool")).ToList();
+        started.ForEach(identity => _throttle.Record(new($"{identity}"), "tool", TurnOutcome.Failed));
+
+        Assert.Equal((1000 - QueueLimits.StrangerRefundBurst) * QueueLimits.StrangerRefundInterval, _throttle.GetDelay(new("late"), "tool"));
+    }
+
     private bool Call(string caller, TurnOutcome outcome)
     {
         var hasStarted = _throttle.TryStart(new(caller), "tool");
