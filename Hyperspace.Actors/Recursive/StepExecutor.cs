@@ -78,7 +78,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             OwnBudgetMicro = GetOwnBudget(state, step),
         };
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
-        if (step.IsPinned && (route.Excluded.Contains(pinned) || (step.Question is null && step.Failures > 0)))
+        if (step.IsPinned && (route.Excluded.Contains(pinned) || await HasNamedToolFailedAsync(state, step, cancellationToken).ConfigureAwait(false)))
         {
             var cause = (step.Error is { Code: ErrorCodes.ToolFailed } ? step.Error.Message : step.Error?.ToErrorText()) ?? "The tool is unreachable.";
             return new Refusal(ErrorCodes.ToolFailed, step.Question is null ? cause : $"The worker declined the answer. {cause}");
@@ -410,6 +410,11 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
         Task<Reply<TaskView>> GetAsync(TaskId task) => services.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(task), GracePeriod);
     }
+
+    // A named agent is retried like a selected one. Any other named tool may have side effects, and gets one attempt.
+    private async ValueTask<bool> HasNamedToolFailedAsync(TaskState state, StepState step, CancellationToken cancellationToken) =>
+        step is { Question: null, Failures: > 0 }
+        && (await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false))?.Capabilities.Contains(WorkerTags.Agent) != true;
 
     // The lost worker keeps its step if it responds again before another worker has a slot.
     private async Task<Reply<QueueTurn>> WaitForReplacementAsync(TaskId task, WorkerQuery query, CancellationToken cancellationToken)

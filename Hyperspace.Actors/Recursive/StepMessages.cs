@@ -29,7 +29,7 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
     /// <summary>Returns the definition of the tool that a step names by its ID, or null if the step names none or its provider does not list it.</summary>
     public async ValueTask<ToolDefinition?> FindNamedAsync(TaskState state, StepState step, CancellationToken cancellationToken)
     {
-        if (!step.NamesWorker || ToolDefinitionValidation.ParseId(new(step.Step.Work)) is not var (provider, name))
+        if (!step.Step.NamesWorker || ToolDefinitionValidation.ParseId(new(step.Step.Work)) is not var (provider, name))
         {
             return null;
         }

@@ -66,8 +66,8 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
             return new StepResult(StepOutcome.Fatal, Output: null, ErrorText.Parse(error), cost) { IsUndeliverable = !result.Cost.IsZero, IsExcused = true };
         }
 
-        // A tool's rejection can be transient: an HTTP conflict and every MCP error result count as one.
-        var failure = result.IsRejected && step.Kind != StepKind.Tool ? StepOutcome.Rejected : StepOutcome.Failed;
+        // A tool's rejection can be transient: an HTTP conflict and every MCP error result count as one. Another provider may then succeed.
+        var failure = result.IsRejected && (step.Kind != StepKind.Tool || step.NamesWorker) ? StepOutcome.Rejected : StepOutcome.Failed;
         StepOutcome? end = result.IsLost ? null : failure;
         return new StepResult(end, Output: null, ErrorText.Parse(result.Error ?? ErrorCodes.ToolFailed), cost);
     }

@@ -51,9 +51,6 @@ internal sealed record StepState(
     /// <summary>The attempts whose worker was replaced.</summary>
     public ImmutableList<(int Attempt, ToolId Worker)> Replaced { get; init; } = [];
 
-    /// <summary>Whether the step names one tool by its full ID, so that no other worker can run it.</summary>
-    public bool NamesWorker => Step.Kind == StepKind.Tool && Step.Work.Contains('/', StringComparison.Ordinal);
-
     /// <summary>The attempts that were executed, each with its worker and whether it succeeded.</summary>
     public ImmutableList<(ToolId Worker, bool Ok)> Outcomes { get; init; } = [];
 
@@ -100,7 +97,7 @@ internal sealed record StepState(
     public TaskEvents.SubtaskAsked? SubtaskQuestions { get; init; }
 
     /// <summary>Whether the step must stay with its worker. True if the step names the worker, or if the call answers a question from that worker.</summary>
-    public bool IsPinned => NamesWorker || Question is not null;
+    public bool IsPinned => Step.NamesWorker || Question is not null;
 
     /// <summary>Returns the step's open questions.</summary>
     public IEnumerable<TaskQuestion> GetQuestions() =>

@@ -42,6 +42,9 @@ internal sealed record PlanStep(
 {
     /// <summary>The timeout of each attempt, or null to use the default.</summary>
     public TimeSpan? Timeout { get; init; }
+
+    /// <summary>Whether the step names one tool by its full ID, so that no other worker can run it.</summary>
+    public bool NamesWorker => Kind == StepKind.Tool && Work.Contains('/', StringComparison.Ordinal);
 }
 
 /// <summary>The steps that make up a task.</summary>

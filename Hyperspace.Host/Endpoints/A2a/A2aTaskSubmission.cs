@@ -153,17 +153,7 @@ internal sealed record A2aTaskSubmission(TaskId TaskId, TaskRequest Request, Upl
     }
 
     private static string CreatePlan(ToolId worker) =>
-        new JsonObject
-        {
-            ["steps"] = new JsonArray(
-                new JsonObject
-                {
-                    ["id"] = "agent",
-                    ["tool"] = worker.Value,
-                    ["tries"] = 1,
-                }
-            ),
-        }.ToJsonString();
+        new JsonObject { ["steps"] = new JsonArray(new JsonObject { ["id"] = "agent", ["tool"] = worker.Value }) }.ToJsonString();
 
     // Clients can put metadata in the request or in the message.
     private static JsonElement? ReadMetadata(JsonElement parameters, string name) =>

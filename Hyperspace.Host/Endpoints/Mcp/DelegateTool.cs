@@ -119,7 +119,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         var request = new RecursiveRun(
             args.ToInput(),
             isId ? null : args.Agent,
-            isId ? new TaskPlan([new TaskStep("task", Tool: args.Agent, Tries: 1)]) : null,
+            isId ? new TaskPlan([new TaskStep("task", Tool: args.Agent)]) : null,
             session,
             args.MaxCost ?? DefaultMaxCost,
             Wait: false,

@@ -296,6 +296,30 @@ public sealed class BadWorkerTests : VirtualTimeTest
         await AssertSpentAsync((16 + cheat.Tasks.Count) * Price);
     }
 
+    [Theory]
+    [InlineData(3, false, 3)]
+    [InlineData(1, false, 1)]
+    [InlineData(3, true, 1)]
+    public async Task Named_worker_uses_its_tries_like_a_selected_one(int tries, bool rejects, int runs)
+    {
+        await StartAsync(1);
+        var worker = await ServeAsync(1, (agent, task) => rejects ? RejectAsync(agent, task) : throw new IOException("429"));
+
+        Assert.NotNull(
+            (
+                await RunStepsAsync([
+                    new
+                    {
+                        id = "a",
+                        tool = $"{Network.Peers[1].Id}/task.work",
+                        tries,
+                    },
+                ])
+            )["error"]
+        );
+        Assert.Equal(runs, worker.Tasks.Count);
+    }
+
     [Fact]
     public async Task Backup_survives_a_crash_of_its_caller_and_is_paid_once()
     {

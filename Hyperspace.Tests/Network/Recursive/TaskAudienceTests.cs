@@ -161,6 +161,29 @@ public sealed class TaskAudienceTests : VirtualTimeTest
         Assert.Contains("Nothing else was shared", text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("MCP")]
+    [InlineData("A2A")]
+    public async Task Named_worker_is_retried_on_every_entry(string entry)
+    {
+        var runs = 0;
+        await using var flaky = await TaskAgent.ServeAsync(Member, "flaky", (_, _) =>
+            Interlocked.Increment(ref runs) < 3 ? throw new IOException("429") : Task.FromResult<JsonNode?>("recovered")
+        );
+        var agent = await FindAsync(Caller, "flaky");
+
+        Assert.Contains("recovered", await (entry == "MCP" ? DelegateAsync(new { task = "x", agent }) : SendAsync()), StringComparison.Ordinal);
+
+        async Task<string> SendAsync()
+        {
+            using var http = Caller.CreateHttpClient();
+            http.DefaultRequestHeaders.Authorization = new("Bearer", Caller.Api.Address.Token);
+            using var body = new StringContent("""{"message":{"parts":[{"text":"x"}]}}""", null, "application/json");
+            using var response = await Network.RunAsync(http.PostAsync($"a2a/{agent}/message:send", body));
+            return await response.Content.ReadAsStringAsync();
+        }
+    }
+
     [Fact]
     public async Task Concurrent_delegations_share_the_sessions_budget()
     {
