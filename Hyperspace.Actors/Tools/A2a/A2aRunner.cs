@@ -83,6 +83,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             return ToolRunResult.Failure(ErrorCodes.InvalidParams, "Invalid 'files': each file must have either 'data' in base64 or 'uri'.");
         }
 
+        var wasSent = false;
         try
         {
             var sent = TaskMessage.FromParameters(parameters, call?.Key.Caller ?? "");
@@ -90,7 +91,8 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             var message = sent with { Parts = [.. sent.Parts.Where(part => attached.Count == 0 || part.Text != ""), .. attached] };
             var mask = new CredentialMask(agent.Headers);
             var report = ProgressReports.ForMessages(call?.OnProgress);
-            var response = await CallAgentAsync(agent, message, text => report?.Invoke(mask.Apply(text)), cancellationToken).ConfigureAwait(false);
+            var response = await CallAgentAsync(agent, message, text => report?.Invoke(mask.Apply(text)), () => wasSent = true, cancellationToken)
+                .ConfigureAwait(false);
             var run = A2aResultConverter.ToResult(response, message.ReplyTo is not null, arguments.RootElement.GetStringOrNull("contextId")).Mask(mask);
             return run with { Backend = response.Error is { } error ? FailureReasons.Classify((HttpStatusCode)error.Code) : BackendStatus.Up };
         }
@@ -99,6 +101,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent is unreachable: {FailureReasons.Describe(e)}") with
             {
                 Backend = BackendStatus.Down,
+                IsUnsent = !wasSent && FailureReasons.IsUnsent(e),
             };
         }
     }
@@ -138,6 +141,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         A2aConfiguration agent,
         TaskMessage message,
         Action<string> onProgress,
+        Action onSent,
         CancellationToken cancellationToken
     )
     {
@@ -166,6 +170,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 }
 
                 var response = await sending.ConfigureAwait(false);
+                onSent();
                 if (response.Error is not { IsUnsupported: true } || task.Id is not null)
                 {
                     response = await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);

@@ -11,6 +11,10 @@ internal static class FailureReasons
     public static bool IsHttpFailure(Exception failure) =>
         failure is HttpRequestException or IOException or InvalidDataException or InvalidOperationException { Source: "System.IO.Compression.Brotli" };
 
+    /// <summary>Returns whether an HTTP request failed before it had a connection, so that the server has certainly not received it.</summary>
+    public static bool IsUnsent(Exception failure) =>
+        failure is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError };
+
     /// <summary>Returns the state of a server that responded with a status.</summary>
     public static BackendStatus Classify(HttpStatusCode status) =>
         status switch

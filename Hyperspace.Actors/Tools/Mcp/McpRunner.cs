@@ -177,7 +177,8 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
 
             if (connection is null)
             {
-                return ToFailure(refusal!);
+                // The call was never delivered. It is not sent again to a buyer's instance that cannot start, because PrepareAsync would not stop it.
+                return ToFailure(refusal!) with { IsUnsent = attempt > 0 || server.Spec.Buyer is null };
             }
 
             try

@@ -120,7 +120,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
             return ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The endpoint is unreachable: {FailureReasons.Describe(e)}") with
             {
                 Backend = BackendStatus.Down,
-                IsUnsent = e is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError },
+                IsUnsent = FailureReasons.IsUnsent(e),
             };
         }
     }

@@ -54,6 +54,20 @@ public class McpInteropTests(McpServersFixture partner) : IClassFixture<McpServe
     }
 
     [ThoroughFact]
+    public async Task Stopped_http_server_has_not_run_the_call()
+    {
+        await using var bridge = new McpBridge();
+        string echo;
+        await using (var server = await partner.StartHttpAsync())
+        {
+            echo = (await bridge.RegisterAsync(server.Spec)).Single(n => n.EndsWith(".echo", StringComparison.Ordinal));
+        }
+
+        var result = await bridge.CallAsync(echo, new { message = "one" });
+        Assert.True(result.IsUnsent, result.Error);
+    }
+
+    [ThoroughFact]
     [Partner("MCP filesystem server")]
     public async Task Server_filesystem_reads_inside_its_folder_and_reports_errors_as_failures()
     {

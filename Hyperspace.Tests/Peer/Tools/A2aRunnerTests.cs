@@ -97,6 +97,31 @@ public sealed class A2aRunnerTests : IDisposable
     }
 
     [Fact]
+    public async Task Stopped_agent_has_not_run_the_call()
+    {
+        var result = await CallAsync("http://127.0.0.1:1/", """{"message":"go"}""");
+        Assert.Equal((false, true), (result.Ok, result.IsUnsent));
+    }
+
+    [Fact]
+    public async Task Agent_that_stops_during_a_task_may_have_run_it()
+    {
+        var requests = 0;
+        const string Working = """{"result":{"task":{"id":"1","status":{"state":"TASK_STATE_WORKING"}}}}""";
+        await using var site = await LoopbackSite.StartAsync(app => app.Map("/{**path}", () =>
+            {
+                Interlocked.Increment(ref requests);
+                return Results.Text(Working, "application/json");
+            }));
+        var call = CallAsync(site.Urls.Single(), """{"message":"go"}""", time: new ShortDelays());
+        await Eventually.TrueAsync(() => Volatile.Read(ref requests) > 1);
+        await site.StopAsync();
+
+        var result = await call;
+        Assert.Equal((BackendStatus.Down, false), (result.Backend, result.IsUnsent));
+    }
+
+    [Fact]
     public async Task Header_that_is_not_a_credential_is_not_masked()
     {
         await using var site = await LoopbackSite.StartAsync(app =>
@@ -284,10 +309,18 @@ public sealed class A2aRunnerTests : IDisposable
             );
     }
 
-    private async Task<ToolRunResult> CallAsync(
+    private Task<ToolRunResult> CallAsync(
         WebApplication agent,
         string parameters,
         string? authorization = null,
+        CancellationToken cancellationToken = default
+    ) => CallAsync(agent.Urls.Single(), parameters, authorization, time: null, cancellationToken);
+
+    private async Task<ToolRunResult> CallAsync(
+        string url,
+        string parameters,
+        string? authorization = null,
+        TimeProvider? time = null,
         CancellationToken cancellationToken = default
     )
     {
@@ -297,15 +330,21 @@ public sealed class A2aRunnerTests : IDisposable
             headers["Authorization"] = authorization;
         }
 
-        var where = new AgentInterface(agent.Urls.Single(), IsRest: false, IsLegacy: false, "", Streams: true);
+        var where = new AgentInterface(url, IsRest: false, IsLegacy: false, "", Streams: true);
         var tool = new ToolDefinition("agent", "", [], A2aRunner.InputSchema, Amount.MicroUsdc(0));
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(HangGuard.Timeout);
-        return await new A2aRunner(_http, TimeProvider.System).RunAsync(
+        return await new A2aRunner(_http, time ?? TimeProvider.System).RunAsync(
             tool,
             new A2aConfiguration(where, headers, false).ToString(),
             parameters,
             timeout.Token
         );
+    }
+
+    private sealed class ShortDelays : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime / 50, period);
     }
 }
