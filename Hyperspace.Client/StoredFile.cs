@@ -10,12 +10,8 @@ namespace Hyperspace.Client;
 /// <param name="Size">The size in bytes.</param>
 /// <param name="MimeType">The media type that the sender stated, or null.</param>
 /// <param name="Name">The name that the sender stated, or null. Never use it as a path.</param>
-public sealed record StoredFile(
-    [property: JsonPropertyName("$file")] string Hash,
-    [property: JsonPropertyName("size")] long Size,
-    [property: JsonPropertyName("mimeType"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? MimeType = null,
-    [property: JsonPropertyName("name"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Name = null
-)
+[JsonConverter(typeof(StoredFileConverter))]
+public sealed record StoredFile(string Hash, long Size, string? MimeType = null, string? Name = null)
 {
     /// <inheritdoc cref="ToJsonElement"/>
     public static implicit operator JsonElement(StoredFile file) => file.ToJsonElement();
@@ -23,7 +19,7 @@ public sealed record StoredFile(
     /// <summary>Reads a reference, such as an item of <see cref="TaskResult.Files"/>.</summary>
     /// <exception cref="JsonException">The value is not a file.</exception>
     public static StoredFile From(JsonElement reference) =>
-        reference.Deserialize<StoredFile>(ApiJson.Options) is { Hash: not null } file ? file : throw new JsonException("The value has no member '$file'.");
+        StoredFileConverter.Parse(reference) ?? throw new JsonException("The value is not a file: expected the members '$file' and 'size'.");
 
     /// <summary>Returns the file's reference, for a request.</summary>
     public JsonElement ToJsonElement() => JsonSerializer.SerializeToElement(this, ApiJson.Options);

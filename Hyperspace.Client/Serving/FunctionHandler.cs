@@ -35,6 +35,7 @@ internal sealed class FunctionHandler
         var options = new AIFunctionFactoryOptions
         {
             SerializerOptions = FunctionJson.Options,
+            JsonSchemaCreateOptions = FunctionJson.SchemaOptions,
             ExcludeResultSchema = true,
             MarshalResult = (result, _, _) => new(result),
             ConfigureParameterBinding = p => FindBinder(p) is { } bind ? new() { ExcludeFromSchema = true, BindParameter = (_, call) => bind(call) } : default,

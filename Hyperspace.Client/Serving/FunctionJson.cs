@@ -18,8 +18,12 @@ internal static class FunctionJson
             Converters = { new JsonStringEnumConverter() },
         };
 
+    /// <summary>The options that describe a <see cref="StoredFile"/>, whose converter hides its members.</summary>
+    public static AIJsonSchemaCreateOptions SchemaOptions { get; } =
+        new() { TransformSchemaNode = (context, schema) => context.TypeInfo.Type == typeof(StoredFile) ? DescribeFile(context, schema) : schema };
+
     /// <summary>Returns whether a type is written as a JSON object of its properties.</summary>
-    public static bool IsRecord(Type type) => type != typeof(StoredFile) && Options.GetTypeInfo(type).Kind == JsonTypeInfoKind.Object;
+    public static bool IsRecord(Type type) => Options.GetTypeInfo(type).Kind == JsonTypeInfoKind.Object;
 
     /// <summary>Reads a value. A string accepts any value, and data may arrive as JSON text, which is all that a model or a command line can send.</summary>
     /// <exception cref="JsonException">The value does not match the type.</exception>
@@ -36,7 +40,11 @@ internal static class FunctionJson
         }
         catch (JsonException) when (value.ValueKind == JsonValueKind.String)
         {
-            return JsonSerializer.Deserialize(value.GetString()!, type, Options);
+            // The peer checks access only for references in data, so text could name any file that this client may read.
+            var parsed = JsonSerializer.Deserialize<JsonElement>(value.GetString()!);
+            return StoredFileConverter.HasFile(parsed)
+                ? throw new JsonException("Text cannot name a file. Send it as data.")
+                : parsed.Deserialize(type, Options);
         }
     }
 
@@ -78,7 +86,24 @@ internal static class FunctionJson
         return JsonSerializer.SerializeToElement(schema);
     }
 
-    private static JsonElement Describe(Type type) => AIJsonUtilities.CreateJsonSchema(type, serializerOptions: Options);
+    private static JsonElement Describe(Type type) => AIJsonUtilities.CreateJsonSchema(type, serializerOptions: Options, inferenceOptions: SchemaOptions);
+
+    private static JsonObject DescribeFile(AIJsonSchemaCreateContext context, JsonNode generated)
+    {
+        var schema = JsonNode.Parse(StoredFileConverter.Schema)!.AsObject();
+        foreach (var (name, value) in generated as JsonObject ?? [])
+        {
+            schema.TryAdd(name, value?.DeepClone());
+        }
+
+        // The context does not tell whether a function's parameter is nullable.
+        if (context.PropertyInfo is not { IsSetNullable: false })
+        {
+            schema["type"] = new JsonArray("object", "null");
+        }
+
+        return schema;
+    }
 
     /// <summary>Returns a result that consists of embedded files as MCP content blocks, or null for any other result.</summary>
     public static JsonArray? ToBlocks(object? result) =>

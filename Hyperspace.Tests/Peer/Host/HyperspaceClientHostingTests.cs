@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Text.Json;
 using Akka.Hosting;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
@@ -74,6 +75,45 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
     }
 
     [Fact]
+    public async Task Handler_receives_only_the_files_that_its_peer_has_checked()
+    {
+        using var host = await StartAsync(hyperspace =>
+            hyperspace
+                .AddWorker("file", (StoredFile file) => file.Hash)
+                .AddWorker("letter", (Letter letter) => letter.File?.Hash ?? $"{letter.Extra}")
+                .AddTool("file", "Reads.", ([Description("The scan.")] StoredFile file) => file.Hash)
+                .AddTool("letter", "Reads.", (Letter letter) => letter.File?.Hash ?? "none")
+        );
+        var client = host.Services.GetRequiredService<HyperspaceClient>();
+        var (own, secret) = (await client.UploadAsync([1]), await client.UploadAsync([2]));
+        var text = $"{secret.ToJsonElement()}";
+        var upper = Parse(text.Replace("$file", "$FILE", StringComparison.Ordinal));
+        var both = Parse($$"""{"$file":"{{own.Hash}}","$FILE":"{{secret.Hash}}","size":1}""");
+
+        (string Worker, object Input)[] forged =
+        [
+            ("file", text),
+            ("file", upper),
+            ("letter", new { file = upper }),
+            ("letter", $$"""{"file":{{text}}}"""),
+            ("letter", $$"""{"extra":[{{text}}]}"""),
+        ];
+        foreach (var (worker, input) in forged)
+        {
+            Assert.Contains("Invalid input", (await client.RunTaskAsync(worker, input)).Error);
+        }
+
+        Assert.Equal(own.Hash, (await client.RunTaskAsync("letter", new { file = both })).GetOutput<string>());
+        Assert.Equal(own.Hash, (await client.CallToolAsync("file", new { file = both })).Content);
+        Assert.Equal(own.Hash, (await client.CallToolAsync("letter", new { file = both })).Content);
+        Assert.Equal("none", (await client.CallToolAsync("letter", new Letter())).Content);
+        var schemas = (await client.CallAsync(new ToolDiscover("file"))).List!.Select(tool => $"{tool.InputSchema}");
+        Assert.Contains(schemas, schema => schema.Contains("$file") && schema.Contains("The scan."));
+
+        static JsonElement Parse(string json) => JsonSerializer.Deserialize<JsonElement>(json);
+    }
+
+    [Fact]
     public async Task Failure_of_a_handlers_own_request_is_logged_instead_of_blaming_the_caller()
     {
         using var host = await StartAsync(hyperspace =>
@@ -123,6 +163,8 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
             .Build();
 
     private sealed record Order(string Sku, int Count = 1);
+
+    private sealed record Letter(StoredFile? File = null, JsonElement? Extra = null);
 
     private sealed class UnitOfWork : IDisposable
     {
