@@ -82,8 +82,7 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
 
         if (result.Blocks.Count > 0 && WorkerQuestion.Parse(result.Structured) is null)
         {
-            var source = tools.Components.Seller.IsStranger(worker.Value.Split('/')[0]) ? FileSource.StrangersResult : FileSource.Trusted;
-            reply = await FileBlocks.StoreAsync(files, result, TaskFiles.GetHolder(state.Begun.Id), source).ConfigureAwait(false);
+            reply = await FileBlocks.StoreAsync(files, result, TaskFiles.GetHolder(state.Begun.Id)).ConfigureAwait(false);
         }
 
         var failure = reply.Refusal ?? await HoldAsync(state, reply.Value!.Structured).ConfigureAwait(false);

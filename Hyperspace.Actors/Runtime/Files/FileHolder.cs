@@ -10,7 +10,7 @@ public enum FileSource
     /// <summary>This peer, a member or a trusted peer.</summary>
     Trusted,
 
-    /// <summary>A result that this peer requested from a stranger.</summary>
+    /// <summary>A result that this peer ordered from a stranger. It is the user's data, and only its transfer counts as a stranger's.</summary>
     StrangersResult,
 
     /// <summary>A stranger's request. Such files can fill only half of the strangers' quota.</summary>

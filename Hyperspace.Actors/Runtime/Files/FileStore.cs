@@ -65,6 +65,8 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
 
     private long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
+    private long EvictableBefore => Now - (long)FileLimits.MinRetention.TotalMilliseconds;
+
     private string Folder => Path.Combine(options.DataDirectory, _database is null ? FolderName : CacheFolderName);
 
     /// <summary>Returns the refusal for a file that is missing or that the caller may not read. The two cases look the same.</summary>
@@ -83,7 +85,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
             lock (_gate)
             {
                 Load();
-                if (GetUsage(source).Writes >= FileLimits.MaxOpenWrites / (source == FileSource.StrangersRequest ? 2 : 1))
+                if (GetSenders(source).Writes >= FileLimits.MaxOpenWrites / (source == FileSource.StrangersRequest ? 2 : 1))
                 {
                     return new Refusal(ErrorCodes.RateLimited, "The peer is receiving too many files at once. Try again shortly.");
                 }
@@ -94,7 +96,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
                 }
 
                 var writer = new FileWriter(this, source, CreatePartialPath());
-                GetUsage(source).Writes++;
+                GetSenders(source).Writes++;
                 return writer;
             }
         }
@@ -254,7 +256,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
             DeleteContents([.. stored.Where(FileRef.IsHash).Except(known).Except(_pins.Keys)]);
 
             // Cached files must not make the disk limit shorten the retention of tasks.
-            Evict(Now - (long)FileLimits.MinRetention.TotalMilliseconds, onlyStrangers: false, _trusted.Bytes + _strangers.Bytes - (MaxDisk / 2));
+            Evict(EvictableBefore, onlyStrangers: false, _trusted.Bytes + _strangers.Bytes - (MaxDisk / 2));
         }
     }
 
@@ -295,7 +297,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
             var moved = _index.Write(index => files.Sum(file => index.Execute(Move, file.Hash) * (file.Size + FileLimits.OverheadBytes)));
             _trusted.Bytes -= moved;
             _strangers.Bytes += moved;
-            return moved == 0 ? null : MakeRoom(0, FileSource.StrangersResult);
+            return moved == 0 ? null : MakeStrangersRoom(0, MaxDisk / 2) ?? MakeRoom(0, FileSource.Trusted);
         }
     }
 
@@ -304,7 +306,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     {
         lock (_gate)
         {
-            return _strangers.Bytes > MaxDisk / 2 ? MakeRoom(0, FileSource.StrangersResult) : null;
+            return MakeStrangersRoom(0, MaxDisk / 2);
         }
     }
 
@@ -335,7 +337,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         lock (_gate)
         {
             GetUsage(source).Bytes -= bytes;
-            GetUsage(source).Writes--;
+            GetSenders(source).Writes--;
         }
     }
 
@@ -361,7 +363,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
                     "INSERT OR IGNORE INTO files VALUES ($0, $1, $2, $3)",
                     file.Hash,
                     file.Size,
-                    source == FileSource.Trusted ? 0 : 1,
+                    source == FileSource.StrangersRequest ? 1 : 0,
                     Now
                 );
 
@@ -390,7 +392,10 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     [LoggerMessage(EventId = 3450, Level = LogLevel.Warning, Message = "The file storage failed: {Reason}")]
     private static partial void LogFailure(ILogger logger, string reason);
 
-    private Usage GetUsage(FileSource source) => source == FileSource.Trusted ? _trusted : _strangers;
+    private Usage GetUsage(FileSource source) => source == FileSource.StrangersRequest ? _strangers : _trusted;
+
+    // A slow stranger must not hold the open writes of trusted senders.
+    private Usage GetSenders(FileSource source) => source == FileSource.Trusted ? _trusted : _strangers;
 
     private string GetPath(string hash) => FileRef.IsHash(hash) ? Path.Combine(Folder, hash) : throw new ArgumentException("Invalid hash.", nameof(hash));
 
@@ -463,20 +468,23 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         }
     }
 
-    private Refusal? MakeRoom(long bytes, FileSource source)
-    {
-        var cutoff = Now - (long)FileLimits.MinRetention.TotalMilliseconds;
-        var quota = MaxDisk / (source == FileSource.StrangersRequest ? 4 : 2);
-        if (source != FileSource.Trusted && !Evict(cutoff, onlyStrangers: true, _strangers.Bytes + bytes - quota))
-        {
-            return new(
+    private Refusal? MakeStrangersRoom(long bytes, long quota) =>
+        Evict(EvictableBefore, onlyStrangers: true, _strangers.Bytes + bytes - quota)
+            ? null
+            : new(
                 ErrorCodes.StrangerQuotaExceeded,
                 $"The peer's quota of {quota} bytes for strangers' files is full. Try again later, or have its operator raise max-disk or trust the sender."
             );
+
+    private Refusal? MakeRoom(long bytes, FileSource source)
+    {
+        if (source == FileSource.StrangersRequest && MakeStrangersRoom(bytes, MaxDisk / 4) is { } refusal)
+        {
+            return refusal;
         }
 
         // One input may exceed the disk limit, because only an excess makes retention delete old tasks with their files.
-        return Evict(cutoff, onlyStrangers: false, _trusted.Bytes + _strangers.Bytes + bytes - MaxBytes - Math.Min(MaxDisk, long.MaxValue / 2))
+        return Evict(EvictableBefore, onlyStrangers: false, _trusted.Bytes + _strangers.Bytes + bytes - MaxBytes - Math.Min(MaxDisk, long.MaxValue / 2))
             ? null
             : new(ErrorCodes.TooLarge, $"The peer's files exceed its disk limit of {MaxDisk} bytes. Try again later, or have its operator raise max-disk.");
     }

@@ -74,12 +74,12 @@ public static class FileBlocks
     }
 
     /// <summary>Stores the files that a result embeds, and returns the whole result as one value in <see cref="InvocationResult.Structured"/>.</summary>
-    internal static async ValueTask<Reply<InvocationResult>> StoreAsync(FileStore store, InvocationResult result, FileHolder holder, FileSource source)
+    internal static async ValueTask<Reply<InvocationResult>> StoreAsync(FileStore store, InvocationResult result, FileHolder holder)
     {
         var parts = new List<MessagePart>();
         foreach (var block in result.Blocks)
         {
-            var part = await ToPartAsync(store, block, holder, source).ConfigureAwait(false);
+            var part = await ToPartAsync(store, block, holder).ConfigureAwait(false);
             if (part.IsRefused)
             {
                 return part.Refusal;
@@ -98,7 +98,7 @@ public static class FileBlocks
         return result with { Content = result.TruncationNote is null ? value : result.Content, Structured = value, Blocks = [] };
     }
 
-    private static async Task<Reply<MessagePart>> ToPartAsync(FileStore store, ContentBlock block, FileHolder holder, FileSource source)
+    private static async Task<Reply<MessagePart>> ToPartAsync(FileStore store, ContentBlock block, FileHolder holder)
     {
         using var document = StrictJson.Parse(block.Json);
         var root = document.RootElement;
@@ -115,7 +115,7 @@ public static class FileBlocks
         }
 
         using var content = new MemoryStream(inner.GetStringOrNull("text") is { } text ? Encoding.UTF8.GetBytes(text) : block.Data.ToByteArray());
-        var stored = await store.AddAsync(content, root.GetStringOrNull("name") ?? GetName(uri), mimeType, holder, source).ConfigureAwait(false);
+        var stored = await store.AddAsync(content, root.GetStringOrNull("name") ?? GetName(uri), mimeType, holder).ConfigureAwait(false);
         return stored.IsRefused ? stored.Refusal : MessagePart.FromFile(stored.Value);
     }
 

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
@@ -219,20 +220,27 @@ public sealed class FileResultTests : VirtualTimeTest
         Assert.Equal(isKept, store.Holds(FileHolder.Peer("ann"), file));
     }
 
-    [Fact]
-    public async Task File_that_a_strangers_tool_embeds_counts_against_the_strangers_quota()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Results_bought_from_a_stranger_fill_the_disk_limit_and_not_the_strangers_quota(bool isEmbedded)
     {
-        var site = await Network.StartSiteAsync(app => app.MapPost("/", () => Microsoft.AspNetCore.Http.Results.Bytes(new byte[2_000_000], "application/pdf")));
-        var tool = await _seller.OfferAsync(new(site.Urls.First()), "render", 0);
-        Assert.Null(Reserve());
-
-        Assert.Single((await _buyer.CallAsync(new RecursiveRun(ToJson(new { }), Worker: tool))).Files);
-
-        Assert.Equal(ErrorCodes.StrangerQuotaExceeded, Reserve());
-
-        string? Reserve()
+        var site = await Network.StartSiteAsync(app =>
+            app.MapPost("/", () => Microsoft.AspNetCore.Http.Results.Bytes(RandomNumberGenerator.GetBytes(2_200_000), "application/pdf"))
+        );
+        var tool = isEmbedded ? await _seller.OfferAsync(new(site.Urls.First()), "render", 0) : Tool;
+        for (var i = 0; i < 6; i++)
         {
-            var begun = _buyer.Get<FileStore>().BeginWrite(FileSource.StrangersRequest, 2_000_000);
+            var input = isEmbedded ? ToJson(new { }) : ToJson($"[{2_200_000 + i}]");
+            Assert.Single((await _buyer.CallAsync(new RecursiveRun(input, Worker: tool, Budget: 1m))).Files);
+        }
+
+        Assert.Null(Reserve(FileSource.StrangersRequest, 1_000_000));
+        Assert.Equal(ErrorCodes.TooLarge, Reserve(FileSource.StrangersResult, 2_200_000));
+
+        string? Reserve(FileSource source, int bytes)
+        {
+            var begun = _buyer.Get<FileStore>().BeginWrite(source, bytes);
             begun.Value?.Dispose();
             return begun.Refusal?.Code;
         }
