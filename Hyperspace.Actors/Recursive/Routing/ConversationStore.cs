@@ -1,4 +1,3 @@
-using System.Text;
 using Akka.Event;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
@@ -6,6 +5,7 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Persistence.SharedTables;
 using Hyperspace.Actors.Runtime.Persistence.Sqlite;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -39,11 +39,8 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
 
     private static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["workers", "claims"]);
 
-    /// <summary>Returns the ID that workers receive, or null outside a conversation. It needs this peer's key, so no other tenant can derive it.</summary>
-    public string? GetId(TaskRequest task) =>
-        task.ConversationId is { } id
-            ? TaskMessage.ToUuid(identity.Keys.Sign(Encoding.UTF8.GetBytes($"hyperspace conversation\n{task.Owner.Value}\n{task.Tenant}\n{id}")))
-            : null;
+    /// <summary>Returns the ID that workers receive, or null outside a conversation.</summary>
+    public string? GetId(TaskRequest task) => task.ConversationId is { } id ? identity.DeriveConversationId(task.Owner, task.Tenant, id) : null;
 
     /// <summary>Returns the worker that has served a task type in a task's conversation, or null.</summary>
     public ToolId? FindWorker(TaskRequest task, string kind) => GetId(task) is { } id ? FindWorker(id, kind) : null;

@@ -28,7 +28,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         "files":{"type":"array","description":"Files for the agent. Each has either data (base64) or uri. Default: none.",
         "items":{"type":"object","properties":{"name":{"type":"string"},"mimeType":{"type":"string"},"data":{"type":"string"},
         "uri":{"type":"string"}},"additionalProperties":false}},
-        "contextId":{"type":"string","maxLength":256,"description":"Conversation id, 16 to 256 characters. Generate a UUID to start
+        "contextId":{"type":"string","maxLength":256,"description":"Conversation id, up to 256 characters. Generate a UUID to start
          a conversation and reuse it in later messages. Default: the message is not part of a conversation."},
         "taskId":{"type":"string","maxLength":256,"description":"To reply to a question from the agent, pass the taskId returned
          with that question (16 to 256 characters). Default: the message starts a new task."}
@@ -86,7 +86,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         var wasSent = false;
         try
         {
-            var sent = TaskMessage.FromParameters(parameters, call?.Key.Caller ?? "");
+            var sent = TaskMessage.FromParameters(parameters, call?.ConversationOwner ?? "");
             var attached = arguments.RootElement.GetArrayOrEmpty("files").Select(ToPart).ToList();
             var message = sent with { Parts = [.. sent.Parts.Where(part => attached.Count == 0 || part.Text != ""), .. attached] };
             var mask = new CredentialMask(agent.Headers);

@@ -527,6 +527,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
             ResultTag = ResultTag,
+            ConversationTag = ConversationTag,
             MaxFileBytes = Math.Min(Services.Files.Store.MaxBytes, Command.NeedsInlineFiles ? Runtime.Files.FileLimits.MaxInlineBytes : long.MaxValue),
             WantsProgress = OnProgress is not null,
         };

@@ -103,6 +103,10 @@ internal abstract class ToolCall : IDisposable
     protected ByteString ResultTag =>
         Reservation.ServesEndUsers ? field ??= ResultTags.Compute(LocalKey.Caller, Command.Scope, Command.IdempotencyKey ?? Reservation.Id) : ByteString.Empty;
 
+    /// <summary>Ties the call's <c>contextId</c> to its tenant. Empty without one, and for a task's step, whose ID is already tied.</summary>
+    protected string ConversationTag =>
+        field ??= FindContextId() is { } id ? Services.Peer.Identity.DeriveConversationId(Command.Scope.Audience, Command.Scope.Tenant, id) : "";
+
     private TimeSpan Elapsed => Services.Peer.Time.GetElapsedTime(_started);
 
     /// <summary>Creates a call, which is a stream if it has a reader. Returns a refusal if the command is invalid or the tool is outside its scope.</summary>
@@ -316,6 +320,17 @@ internal abstract class ToolCall : IDisposable
 
     private static Refusal ExplainExpired(Amount cost) =>
         new(ErrorCodes.AlreadyServed, $"This call was already made and cost {cost}, but its result is no longer stored. Make a new call to run it again.");
+
+    private string? FindContextId()
+    {
+        if (Command.IsTaskStep || !Command.Params.Contains("contextId", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        using var parameters = StrictJson.Parse(Command.Params);
+        return parameters.RootElement.GetStringOrNull("contextId");
+    }
 
     // A caller's own key promises the exact result even after a restart.
     private bool IsSecret(ToolOutcome outcome) =>

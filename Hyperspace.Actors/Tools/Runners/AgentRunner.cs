@@ -65,7 +65,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 
         var peer = task.GetStringOrNull("peer") ?? "";
         var workId = task.GetStringOrNull("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N");
-        var message = TaskMessage.FromParameters(parameters, call?.Key.Caller ?? peer);
+        var message = TaskMessage.FromParameters(parameters, call?.ConversationOwner ?? peer);
         var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), message, task.GetRawText())
         {
             OnProgress = ProgressReports.ForMessages(call?.OnProgress),

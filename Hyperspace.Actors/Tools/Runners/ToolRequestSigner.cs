@@ -14,6 +14,12 @@ internal sealed record PricedCall(CallKey Key, ToolPrice Price)
 {
     /// <summary>Receives the tool's progress reports, or null if the caller wants none. The callback must not block.</summary>
     public Action<ToolProgress>? OnProgress { get; init; }
+
+    /// <inheritdoc cref="Sales.ToolOrder.ConversationTag"/>
+    public string ConversationTag { get; init; } = "";
+
+    /// <summary>The party to which the call's conversation belongs.</summary>
+    public string ConversationOwner => ConversationTag.Length == 0 ? Key.Caller : $"{Key.Caller} {ConversationTag}";
 }
 
 /// <summary>

@@ -395,7 +395,11 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
 
         var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
-        var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
+        var call = new PricedCall(Key, ToolPrice.From(Tool.Definition))
+        {
+            OnProgress = OnProgress is null ? null : progress => OnProgress(progress),
+            ConversationTag = order.ConversationTag,
+        };
         var parameters = runner.WithCaller(Parameters, order.Caller);
         var run = await FileCalls
             .RunAsync(seller.Files, runner, parameters, json => runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, json, call, stop))

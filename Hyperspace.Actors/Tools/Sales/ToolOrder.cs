@@ -26,6 +26,9 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
     /// <summary>The caller's tag from <see cref="Guard.ResultTags"/>, or empty.</summary>
     public ByteString ResultTag { get; init; } = ByteString.Empty;
 
+    /// <summary>The value with which the calling peer separates its tenants' conversations, or empty.</summary>
+    public string ConversationTag { get; init; } = "";
+
     /// <summary>The maximum total size of the result's files, in bytes, or null if the buyer cannot fetch files.</summary>
     public long? MaxFileBytes { get; init; }
 

@@ -6,7 +6,9 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
+using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.Recursive;
 
@@ -39,6 +41,45 @@ public sealed class ConversationTests : VirtualTimeTest
         ]);
 
         static Task<JsonNode?> ReplyAsync(TaskAgent _, JsonNode task) => Task.FromResult(task["conversationId"]);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task Conversation_of_a_direct_call_belongs_to_its_tenant(bool isRemote, bool isA2a)
+    {
+        var peers = await Network.StartCircleAsync(isRemote ? 2 : 1);
+        await using var worker = await TaskAgent.ServeAsync(peers[^1], "chat", (_, task) => Task.FromResult(task["conversationId"]));
+        var tool = isA2a ? await AnnounceAsync() : $"{peers[^1].Id}/task.chat";
+        await peers[0].DiscoverAsync(tool);
+        using var acme = await ConnectAsync("acme");
+        using var rival = await ConnectAsync("rival");
+
+        var id = await InvokeAsync(acme);
+
+        Assert.Equal(id, await InvokeAsync(acme));
+        Assert.Distinct([id, await InvokeAsync(rival), await InvokeAsync(peers[0].Api)]);
+
+        async Task<string> AnnounceAsync()
+        {
+            var site = await Network.StartSiteAsync(app =>
+                app.MapPost("/", (JsonNode call) => new { parts = new[] { new { text = call["params"]!["message"]!["contextId"] } } })
+            );
+            var agentCard = new { name = "echo", url = site.Urls.First() };
+            return (string)(await peers[^1].CallAsync("bridge.announceA2AAgent", new { agentCard }))["toolId"]!;
+        }
+
+        async Task<ApiClient> ConnectAsync(string name) =>
+            new(peers[0].CreateHttpClient(), peers[0].Api.Address.Url, (await peers[0].CallAsPersonAsync(new TokenCreate(name, Limit: 1m))).Secret);
+
+        async Task<Guid> InvokeAsync(ApiClient caller)
+        {
+            var session = await Network.RunAsync(caller.CallAsync(new StateBegin(0.1m)));
+            var call = new ToolInvoke(tool, session.Id, ApiJson.From(new { message = "Hello", contextId = "chat" }));
+            return Guid.Parse((await Network.RunAsync(caller.CallAsync(call))).GetOutput<string>());
+        }
     }
 
     [Theory]
