@@ -115,13 +115,22 @@ public sealed class RouteTableTests : RealTimeTest
         var conversation = await RunAsync(first, $"(?<=text=hello seats= topic={(entry is McpEntry ? "" : "travel")} .*)conversation=[0-9a-f-]+;");
         await RunAsync(first with { Text = "again" }, $"text=again [^;]*{conversation}");
         Assert.NotEqual(conversation, await RunAsync(new(worker, "book") { Data = new { seats = 2 } }, "(?<=seats=2 .*)conversation=[0-9a-f-]+;"));
-        await RunAsync(new(worker, "count"), @"total\S*: ?1250");
+
+        // Many A2A clients read only text parts.
+        await RunAsync(new(worker, "count"), entry is A2aEntry ? @"""text"":""[{]\S*total\S*: ?1250" : @"total\S*: ?1250");
         await RunAsync(new(worker, "reverse") { File = [0x80, 2, 3, 4, 5, 0] }, Convert.ToBase64String([0, 5, 4, 3, 2, 0x80]));
         await RunAsync(new(worker, "fail"), "The archive is closed");
 
         var asking = await StartAsync("ask", "Which city");
         await entry.AnswerAsync(asking, "Oslo");
         await ExpectAsync(entry, asking, "text=Oslo [^;]*answer=1");
+        if (entry is IFileAnswers answers)
+        {
+            asking = await StartAsync("ask", "Which city");
+            await answers.AnswerAsync(asking, "reverse", [0x81, 7, 8, 9, 10, 0]);
+            await ExpectAsync(entry, asking, Convert.ToBase64String([0, 10, 9, 8, 7, 0x81]));
+        }
+
         await entry.CancelAsync(await StartAsync("ask", "Which city"));
         await UntilOpenAsync(0);
 

@@ -36,8 +36,14 @@ internal interface ITaskEntry
     Task CancelAsync(string id);
 }
 
+/// <summary>An entry whose answers can carry a file.</summary>
+internal interface IFileAnswers
+{
+    Task AnswerAsync(string id, string text, byte[] file);
+}
+
 /// <summary>The SDK, over HTTP or Akka.Remote.</summary>
-internal sealed class ApiEntry(IHyperspaceApi api) : ITaskEntry
+internal sealed class ApiEntry(IHyperspaceApi api) : ITaskEntry, IFileAnswers
 {
     public async Task<string> StartAsync(EntryRequest request)
     {
@@ -56,6 +62,9 @@ internal sealed class ApiEntry(IHyperspaceApi api) : ITaskEntry
     }
 
     public Task AnswerAsync(string id, string text) => api.CallAsync(new RecursiveAnswer(id, ToJson(text)));
+
+    public async Task AnswerAsync(string id, string text, byte[] file) =>
+        await api.CallAsync(new RecursiveAnswer(id, ToJson(new object[] { text, await api.UploadAsync(file) })));
 
     public Task CancelAsync(string id) => api.CallAsync(new RecursiveCancel(id));
 
@@ -91,7 +100,7 @@ internal sealed class CommandEntry(string data, string folder) : ITaskEntry
 }
 
 /// <summary>MCP with the Tasks extension. A model passes on the reference of a file that the peer already has.</summary>
-internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry
+internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry, IFileAnswers
 {
     private const string Revision = "2026-07-28";
 
@@ -113,6 +122,16 @@ internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry
     public async Task<string> ReadAsync(string id) => (await CallAsync("tasks/get", id, new { taskId = id })).ToJsonString();
 
     public Task AnswerAsync(string id, string text) => DelegateAsync(new { task = text, task_id = id });
+
+    public async Task AnswerAsync(string id, string text, byte[] file) =>
+        await DelegateAsync(
+            new
+            {
+                task = text,
+                task_id = id,
+                data = await api.UploadAsync(file),
+            }
+        );
 
     public Task CancelAsync(string id) => CallAsync("tasks/cancel", id, new { taskId = id });
 
@@ -154,7 +173,7 @@ internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry
 }
 
 /// <summary>A2A over HTTP+JSON.</summary>
-internal sealed class A2aEntry(HttpClient http) : ITaskEntry
+internal sealed class A2aEntry(HttpClient http) : ITaskEntry, IFileAnswers
 {
     public async Task<string> StartAsync(EntryRequest request)
     {
@@ -179,20 +198,21 @@ internal sealed class A2aEntry(HttpClient http) : ITaskEntry
     public Task AnswerAsync(string id, string text) =>
         http.PostJsonAsync("a2a/message:send", new { message = new { taskId = id, parts = new[] { new { text } } } });
 
+    public Task AnswerAsync(string id, string text, byte[] file) =>
+        http.PostJsonAsync("a2a/message:send", new { message = new { taskId = id, parts = new object[] { new { text }, new { raw = file } } } });
+
     public Task CancelAsync(string id) => http.PostJsonAsync($"a2a/tasks/{id}:cancel", new { });
 }
 
 /// <summary>The Agent Protocol. An ID is the path of a run.</summary>
-internal sealed class AgentProtocolEntry(HttpClient http) : ITaskEntry
+internal sealed class AgentProtocolEntry(HttpClient http) : ITaskEntry, IFileAnswers
 {
     /// <summary>A setting of the client that no worker may receive.</summary>
     public const string Setting = "ada-lovelace";
 
     public async Task<string> StartAsync(EntryRequest request)
     {
-        object content = request.File is null
-            ? request.Text
-            : new object[] { new { type = "text", text = request.Text }, new { type = "file", base64 = request.File } };
+        var content = CreateContent(request.Text, request.File);
         var input = request.Data ?? new { messages = new { content, metadata = request.Metadata } };
         var config = new { configurable = new { user = Setting }, metadata = new { user = Setting } };
         var runs = $"agent-protocol/threads/{request.Conversation}/runs";
@@ -213,7 +233,13 @@ internal sealed class AgentProtocolEntry(HttpClient http) : ITaskEntry
 
     public Task AnswerAsync(string id, string text) => http.PostJsonAsync(id[..id.LastIndexOf('/')], new { command = new { resume = text } });
 
+    public Task AnswerAsync(string id, string text, byte[] file) =>
+        http.PostJsonAsync(id[..id.LastIndexOf('/')], new { input = new { messages = new { content = CreateContent(text, file) } } });
+
     public Task CancelAsync(string id) => http.PostJsonAsync($"{id}/cancel", new { });
+
+    private static object CreateContent(string text, byte[]? file) =>
+        file is null ? text : new object[] { new { type = "text", text }, new { type = "file", base64 = file } };
 }
 
 internal static class JsonPosts
