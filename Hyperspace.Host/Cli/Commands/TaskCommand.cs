@@ -28,7 +28,7 @@ internal static class TaskCommand
     {
         var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
         var folder = ResultFiles.CreateOutOption();
-        var files = new Option<string[]>("--file") { Description = "A file to send with the task. Repeat the option for several.", HelpName = "PATH" };
+        var files = new Option<string[]>("--file") { Description = "A file to send. Repeat the option for several.", HelpName = "PATH" };
         return new("task", "Delegate tasks to other agents, or serve their tasks.")
         {
             new ApiCommand<RecursiveRun>("run", "Delegate a task to other agents.") { noWait, files, folder }
@@ -50,11 +50,14 @@ internal static class TaskCommand
             new ApiCommand<RecursiveGet>("get", "Show a task's status and result.") { folder }
                 .With(r => r.Wait)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, r.Wait)),
-            new ApiCommand<RecursiveAnswer>("answer", "Answer a task's question, or approve or deny a step.") { noWait, folder }
+            new ApiCommand<RecursiveAnswer>("answer", "Answer a task's question, or approve or deny a step.") { noWait, files, folder }
                 .Argument(r => r.TaskId)
                 .Argument(r => r.Input, "ANSWER", parse: Values.JsonOrText)
                 .Option(r => r.StepId, help: "The step that asked (default: the step with the only open question).")
-                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
+                .Runs(
+                    async (cli, r) =>
+                        await FollowAsync(cli, Attach(r with { Wait = false }, await UploadAsync(cli, cli.Get(files) ?? [])), waits: !cli.Get(noWait))
+                ),
             new ApiCommand<RecursiveResume>("resume", "Continue a failed or canceled task without repeating its completed steps.") { noWait, folder }
                 .With(r => r.Budget, r => r.SessionId)
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, in seconds (default: the task's timeout).", ToMilliseconds)
@@ -101,6 +104,13 @@ internal static class TaskCommand
         }
 
         return files;
+    }
+
+    private static RecursiveAnswer Attach(RecursiveAnswer answer, List<JsonElement> files)
+    {
+        var message = Contracts.Tasks.TaskMessage.FromValue(answer.Input.GetRawText());
+        message = message with { Parts = [.. message.Parts, .. files.Select(file => new Contracts.Tasks.MessagePart(file.GetRawText()))] };
+        return files.Count == 0 ? answer : answer with { Input = JsonSerializer.Deserialize<JsonElement>(message.ToValue()) };
     }
 
     private static JsonNode ToMilliseconds(string text)

@@ -124,12 +124,9 @@ public sealed class RouteTableTests : RealTimeTest
         var asking = await StartAsync("ask", "Which city");
         await entry.AnswerAsync(asking, "Oslo");
         await ExpectAsync(entry, asking, "text=Oslo [^;]*answer=1");
-        if (entry is IFileAnswers answers)
-        {
-            asking = await StartAsync("ask", "Which city");
-            await answers.AnswerAsync(asking, "reverse", [0x81, 7, 8, 9, 10, 0]);
-            await ExpectAsync(entry, asking, Convert.ToBase64String([0, 10, 9, 8, 7, 0x81]));
-        }
+        asking = await StartAsync("ask", "Which city");
+        await entry.AnswerAsync(asking, "reverse", [0x81, 7, 8, 9, 10, 0]);
+        await ExpectAsync(entry, asking, Convert.ToBase64String([0, 10, 9, 8, 7, 0x81]));
 
         await entry.CancelAsync(await StartAsync("ask", "Which city"));
         await UntilOpenAsync(0);

@@ -33,17 +33,13 @@ internal interface ITaskEntry
 
     Task AnswerAsync(string id, string text);
 
+    Task AnswerAsync(string id, string text, byte[] file);
+
     Task CancelAsync(string id);
 }
 
-/// <summary>An entry whose answers can carry a file.</summary>
-internal interface IFileAnswers
-{
-    Task AnswerAsync(string id, string text, byte[] file);
-}
-
 /// <summary>The SDK, over HTTP or Akka.Remote.</summary>
-internal sealed class ApiEntry(IHyperspaceApi api) : ITaskEntry, IFileAnswers
+internal sealed class ApiEntry(IHyperspaceApi api) : ITaskEntry
 {
     public async Task<string> StartAsync(EntryRequest request)
     {
@@ -94,13 +90,20 @@ internal sealed class CommandEntry(string data, string folder) : ITaskEntry
 
     public Task AnswerAsync(string id, string text) => RunAsync("answer", id, text);
 
+    public async Task AnswerAsync(string id, string text, byte[] file)
+    {
+        var path = Path.Combine(folder, "answer");
+        await File.WriteAllBytesAsync(path, file);
+        await RunAsync("answer", id, text, "--file", path, "--no-wait");
+    }
+
     public Task CancelAsync(string id) => RunAsync("cancel", id);
 
     private Task<CliResult> RunAsync(params string[] arguments) => Cli.RunAsync(null, ["task", .. arguments, "--data", data]);
 }
 
 /// <summary>MCP with the Tasks extension. A model passes on the reference of a file that the peer already has.</summary>
-internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry, IFileAnswers
+internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry
 {
     private const string Revision = "2026-07-28";
 
@@ -173,7 +176,7 @@ internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry
 }
 
 /// <summary>A2A over HTTP+JSON.</summary>
-internal sealed class A2aEntry(HttpClient http) : ITaskEntry, IFileAnswers
+internal sealed class A2aEntry(HttpClient http) : ITaskEntry
 {
     public async Task<string> StartAsync(EntryRequest request)
     {
@@ -205,7 +208,7 @@ internal sealed class A2aEntry(HttpClient http) : ITaskEntry, IFileAnswers
 }
 
 /// <summary>The Agent Protocol. An ID is the path of a run.</summary>
-internal sealed class AgentProtocolEntry(HttpClient http) : ITaskEntry, IFileAnswers
+internal sealed class AgentProtocolEntry(HttpClient http) : ITaskEntry
 {
     /// <summary>A setting of the client that no worker may receive.</summary>
     public const string Setting = "ada-lovelace";
