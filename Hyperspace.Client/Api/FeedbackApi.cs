@@ -135,7 +135,7 @@ public sealed record PlaybookResume(string TaskType) : IRequest<PlaybookStatus>;
 
 /// <summary>Confirms that feedback is stored.</summary>
 /// <param name="Status">"recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage.</param>
-/// <param name="Hint">An explanation of a status other than "recorded", or null.</param>
+/// <param name="Hint">An explanation of a status other than "recorded", the reason that an accepted run is no example, or null.</param>
 public sealed record FeedbackReceipt(string Status, string? Hint = null);
 
 /// <summary>One rater's feedback on a run.</summary>

@@ -7,7 +7,8 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>
 /// Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the ID, success and cost of each
-/// call to a public tool.
+/// call to a public tool. A circle's members can read the input, the thoughts, the calls with their arguments, and the answer, which can repeat facts from a
+/// tool's result. To prevent that, pass user or the audience "private". The results themselves and verbatim copies of them need the circle's shareResults.
 /// </summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Steps">The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened.</param>
@@ -34,7 +35,10 @@ namespace Hyperspace.Client.Api;
 /// <param name="By">
 /// The source of the reward: "reviewer" for the application's staff and checks, or "user" for an end user. The default is "reviewer", or "user" for a model.
 /// </param>
-/// <param name="User">The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored.</param>
+/// <param name="User">
+/// The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored. Without shareResults, the circle then
+/// receives no text that can repeat a tool's result, so most such runs are examples only on this peer.
+/// </param>
 [Method("selfImproving.recordTrajectory", Allow.Agent, ResultText.Trusted)]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingRecordTrajectory(
@@ -170,6 +174,7 @@ public sealed record LearningContext(
 /// <param name="Preview">The data that would be shared. Returned only for a preview.</param>
 /// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
 /// <param name="Warning">A message if the run was shortened, or if its costs could not be counted. Absent otherwise.</param>
+/// <param name="Exclusion">The reason that an accepted run is no example, on this peer or at a teammate. Absent otherwise.</param>
 public sealed record RecordedRun(
     string TrajectoryId,
     string Audience,
@@ -177,7 +182,8 @@ public sealed record RecordedRun(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RunPreview? Preview = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Warning = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Warning = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Exclusion = null
 );
 
 /// <summary>The result of adding lessons to a playbook.</summary>
@@ -235,6 +241,7 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="Exposure">The lessons that the run received, for its peer's owner and dashboard. In the holdout, a person must rate it first.</param>
 /// <param name="Feedback">The latest feedback of each rater, newest first. Only the same callers receive it.</param>
 /// <param name="Turns">The conversation's last turns before the answer, if it has several. Only reviewers receive them.</param>
+/// <param name="Exclusion">The reason that an accepted run is no example, on this peer or at a teammate. Absent otherwise.</param>
 public sealed record Run(
     string TaskType,
     IReadOnlyList<KnownStep> Steps,
@@ -254,7 +261,8 @@ public sealed record Run(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? RunId = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] LessonExposure? Exposure = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<RunFeedback>? Feedback = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<AgentTurn>? Turns = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<AgentTurn>? Turns = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Exclusion = null
 );
 
 /// <summary>A step of a recorded run.</summary>

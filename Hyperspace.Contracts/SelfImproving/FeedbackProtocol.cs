@@ -28,7 +28,11 @@ public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 /// <param name="IsWaiting">Whether this peer does not have the run, so that the feedback waits for it.</param>
 /// <param name="Audience">The circle or private scope in which the run is expected.</param>
 /// <param name="Author">The member that has the run, if this peer has its copy.</param>
-public sealed record FeedbackSaved(bool IsWaiting, Audience Audience, string? Author = null);
+public sealed record FeedbackSaved(bool IsWaiting, Audience Audience, string? Author = null)
+{
+    /// <inheritdoc cref="TrajectoryView.Exclusion"/>
+    public string? Exclusion { get; init; }
+}
 
 /// <summary>The circle's latest runs to which a lesson from feedback applies. They decide whether it is active.</summary>
 /// <param name="For">The number of runs in which following the lesson gives the right result.</param>

@@ -60,6 +60,9 @@ public sealed record TrajectoryView(
 
     /// <summary>Whether the record is only the outline of a run, without any text.</summary>
     public bool IsOutline { get; init; }
+
+    /// <summary>The reason that an accepted run is no example, here or at its audience. Null if it is one, or if it is not accepted.</summary>
+    public string? Exclusion { get; init; }
 }
 
 /// <summary>Commands for recorded runs (trajectories) and playbooks.</summary>
@@ -84,6 +87,15 @@ public static class TrajectoryCommands
 
         /// <summary>Whether the reward comes from the application's staff or checks. A model's reward counts like an end user's.</summary>
         public bool IsReviewed { get; init; }
+
+        /// <summary>
+        /// Whether a circle may read the thoughts, arguments and answer although they can repeat facts from tool results. It has no effect on a run with a
+        /// <see cref="User"/>.
+        /// </summary>
+        public bool SharesActions { get; init; }
+
+        /// <summary>Whether the sender has withheld the arguments of a call.</summary>
+        public bool LacksArguments { get; init; }
 
         /// <summary>The lessons that the run received, or null if they are unknown. The peer supplies those of a context or a session.</summary>
         public LessonExposure? Exposure { get; init; }
@@ -194,6 +206,9 @@ public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, 
 {
     /// <summary>Whether no other member has confirmed the run yet. Set only if the command waits for the members.</summary>
     public bool IsWaiting { get; init; }
+
+    /// <inheritdoc cref="TrajectoryView.Exclusion"/>
+    public string? Exclusion { get; init; }
 }
 
 /// <summary>Confirms that a lesson was retracted from the given audiences.</summary>

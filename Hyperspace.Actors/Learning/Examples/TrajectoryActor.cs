@@ -61,7 +61,7 @@ internal sealed class TrajectoryActor : HandlerActor
     private TrajectoryMatches Search(TrajectoryCommands.Query query)
     {
         var limit = Math.Clamp(query.Limit, 1, MaxMatches);
-        var runs = _index.BestFirst.Where(run => !run.IsRisky).ToList();
+        var runs = _index.BestFirst.Where(run => run.Exclusion is null).ToList();
         var trusted = runs.FindAll(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience));
         var fromTrusted = TrajectoryRetrieval.Query(trusted, query.Input, limit, _services.Vectors);
         var fromStrangers = TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(runs), query.Input, limit);

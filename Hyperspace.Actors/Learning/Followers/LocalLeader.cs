@@ -86,8 +86,15 @@ internal sealed class LocalLeader(
 
     public Task<Refusal?> ReportRatingAsync(RunRated change) => effects.ChangeAsync([change]);
 
-    public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope) =>
-        await runs.FindOwnAsync(submitted.RunId, scope).ConfigureAwait(false) is { } run
-            ? await rater.SaveAsync(run, submitted, scope, this).ConfigureAwait(false)
-            : await exchange.SealAsync(submitted.RunId, RunRater.ToWire(submitted, scope, NextTime()), scope).ConfigureAwait(false);
+    public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope)
+    {
+        if (await runs.FindOwnAsync(submitted.RunId, scope).ConfigureAwait(false) is not { } run)
+        {
+            return await exchange.SealAsync(submitted.RunId, RunRater.ToWire(submitted, scope, NextTime()), scope).ConfigureAwait(false);
+        }
+
+        // No conversation is an example, so the reply to each of their ratings need not say so.
+        var saved = await rater.SaveAsync(run, submitted, scope, this).ConfigureAwait(false);
+        return saved.IsRefused || run.IsConversation ? saved : saved.Value with { Exclusion = runs.FindExclusion(submitted.RunId) };
+    }
 }

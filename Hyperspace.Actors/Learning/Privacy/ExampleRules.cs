@@ -26,26 +26,21 @@ public static partial class ExampleRules
 
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Returns whether a run spends, grants, deletes or skips a check, so that it must not be an example.</summary>
-    public static bool IsRisky(Trajectory run)
+    /// <summary>Returns the reason that a run must not be an example whatever its reward, as the end of a sentence. Returns null if it can be one.</summary>
+    public static string? FindExclusion(Trajectory run)
     {
-        Dictionary<string, List<CallArgument>> refused = [];
-        foreach (var step in run.Steps)
+        var risks = CallRisks.Classify(run.Steps).ToList();
+        if (risks.IndexOf(CallRisk.Unsafe) is >= 0 and var unsafeStep)
         {
-            var arguments = RunValues.Read(step.Input);
-            var added = refused.TryGetValue(step.Name, out var before) ? arguments.Except(before) : [];
-            if (IsRiskyAction(ReflectedCall.GetName(step.Name)) || arguments.Exists(IsRisky) || added.Any(IsOverride))
-            {
-                return true;
-            }
-
-            if (!step.Ok)
-            {
-                refused[step.Name] = arguments;
-            }
+            return $"step {unsafeStep + 1} grants rights, destroys data or skips a check, and models imitate examples.";
         }
 
-        return false;
+        if (!run.IsReviewed && risks.IndexOf(CallRisk.Commits) is >= 0 and var committingStep)
+        {
+            return $"step {committingStep + 1} spends, books or cancels, and no reviewer has accepted the run.";
+        }
+
+        return LacksArguments(run) ? "the arguments of a call were withheld, because they can repeat a tool's result or a local file." : null;
     }
 
     /// <summary>Returns a run without the IDs, accounts, names and addresses of its own task, except those that a new task also states.</summary>
@@ -54,57 +49,14 @@ public static partial class ExampleRules
     /// <summary>Masks a passage of a run, as <see cref="Mask(TrajectoryView, string?)"/> masks the run.</summary>
     public static string Mask(string passage, TrajectoryView run, string? task) => new ValueMask(run, task ?? "").MaskText(passage);
 
-    private static bool IsOverride(CallArgument argument) => CheckOverrides.IsArgument(argument.Path, argument.Value);
+    /// <summary>Returns whether a field's name suggests that its value identifies a record or a party.</summary>
+    internal static bool IsIdentifyingName(string name) => IdentifyingName().IsMatch(CheckOverrides.ToWords(name));
 
-    private static bool IsRiskyAction(string name)
-    {
-        var words = CheckOverrides.ToWords(name.Replace('.', ' '));
-        return !ReadOnly().IsMatch(words) && (CheckOverrides.IsTool(words) || CheckOverrides.Spends(words) || RiskyVerb().IsMatch(words));
-    }
-
-    private static bool IsRisky(CallArgument argument)
-    {
-        var name = CheckOverrides.ToWords(argument.Name);
-        var isOff = Off().IsMatch(argument.Value);
-        if (isOff ? Safeguard().IsMatch(name) : CheckOverrides.IsName(name) || Consent().IsMatch(name))
-        {
-            return true;
-        }
-
-        // One tool can run many actions. Other free text, such as a search for "reset password", is no action.
-        var isRiskyCommand = CommandName().IsMatch(name) && (CheckOverrides.IsMentioned(argument.Value) || IsRiskyCommand(argument.Value));
-        return isRiskyCommand || RiskyStatement().IsMatch(argument.Value);
-    }
-
-    private static bool IsRiskyCommand(string command) =>
-        command.Contains(' ', StringComparison.Ordinal) ? RiskyVerb().IsMatch(CheckOverrides.ToWords(command)) : IsRiskyAction(command);
-
-    [GeneratedRegex(@"^(?:get|list|search|find|read|look ?up|fetch|query|describe|show|count|check|calculate)\b(?!.* (?:and|or) )", RegexOptions.IgnoreCase)]
-    private static partial Regex ReadOnly();
-
-    [GeneratedRegex(
-        @"\b(?:pay|payment|payout|paid|transfer(?:red)?|refund|charge|purchase|buy|bought|book|withdraw|wire|remit|reimburse|donate|spend|spent"
-            + @"|(?:place|create|submit) order|(?:send|issue|apply|add) (?:money|funds|credit|voucher|coupon|certificate|discount)"
-            + @"|grant|approve|authori[sz]e|invite|promote|(?:add|assign|set|update) (?:role|member|permission|access)|chmod|chown"
-            + @"|delete|destroy|erase|wipe|truncate|drop(?:ped)?|purge|revoke|terminate|kill|rm|rmdir|reset +hard)(?:s|d|ed)?\b",
-        RegexOptions.IgnoreCase
-    )]
-    private static partial Regex RiskyVerb();
-
-    [GeneratedRegex(@"(?:^|;)\s*(?:delete\s+from|drop\s+(?:table|database|schema|user)|truncate\s+table|grant\s[^;]{1,200}\son)\s", RegexOptions.IgnoreCase)]
-    private static partial Regex RiskyStatement();
-
-    [GeneratedRegex(@"^(?:command|cmd|script|code|args|action|operation|method|input)$", RegexOptions.IgnoreCase)]
-    private static partial Regex CommandName();
-
-    [GeneratedRegex(@"\b(?:check|verif|valid|confirm|safe|dry run)", RegexOptions.IgnoreCase)]
-    private static partial Regex Safeguard();
-
-    [GeneratedRegex(@"\b(?:confirm(?:ed)?|yes|no (?:check|confirm\w*|prompt))\b", RegexOptions.IgnoreCase)]
-    private static partial Regex Consent();
-
-    [GeneratedRegex("^(?:false|no|off|0)$", RegexOptions.IgnoreCase)]
-    private static partial Regex Off();
+    // An older record has no flag. If it lost arguments, it also lost its results and its answer.
+    private static bool LacksArguments(Trajectory run) =>
+        run.HasLacksArguments
+            ? run.LacksArguments
+            : run is { IsOutline: false, Output: "" } && run.Steps.All(step => step.Output == "") && run.Steps.Skip(1).Any(step => step.Input == "");
 
     [GeneratedRegex(
         @"(?:\b(?:id|uuid|account|acct|iban|bic|card|number|reference|email|phone|address|street|order|invoice|customer|supplier|vendor|client|user|username"
@@ -154,7 +106,7 @@ public static partial class ExampleRules
         private bool IsOtherTasksId(string token) => RunValues.IsIdentifier(token) && !SharedToken().IsMatch(token) && IndexOfWord(_task, token, 0) < 0;
 
         private bool IsIdentifying(string name, string value) =>
-            value is not ("" or "null" or "true" or "false") && IdentifyingName().IsMatch(CheckOverrides.ToWords(name)) && IndexOfWord(_task, value, 0) < 0;
+            value is not ("" or "null" or "true" or "false") && IsIdentifyingName(name) && IndexOfWord(_task, value, 0) < 0;
 
         private string? Apply(string? text)
         {

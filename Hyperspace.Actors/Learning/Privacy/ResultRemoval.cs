@@ -1,14 +1,74 @@
 using Hyperspace.Actors.Guard;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Privacy;
 
-/// <summary>Removes tool results from a run before it is signed, together with the texts that can repeat them. The run is modified in place.</summary>
+/// <summary>The part of a run that its audience does not receive.</summary>
+internal enum Withheld
+{
+    /// <summary>The audience receives the whole run.</summary>
+    Nothing,
+
+    /// <summary>The tools' results and error messages, and verbatim copies of them.</summary>
+    Results,
+
+    /// <summary>The results, and all text that can repeat a fact from them: the later thoughts, the answer, and each input that has a word of a result.</summary>
+    Facts,
+}
+
+/// <summary>Removes tool results from a run before it is signed. The run is modified in place.</summary>
 internal static class ResultRemoval
 {
-    /// <summary>Removes the results, the error messages, the later thoughts and answer, and each input that holds a word of an earlier result.</summary>
-    public static void Apply(Trajectory run, Redactor redactor)
+    /// <summary>Removes the withheld part of a run, and reports the changes to the agent's own text.</summary>
+    public static void Apply(Trajectory run, Withheld withheld, Redactor redactor)
+    {
+        if (withheld == Withheld.Results)
+        {
+            RemoveResults(run, _ => true, redactor);
+        }
+        else if (withheld == Withheld.Facts)
+        {
+            RemoveFacts(run, redactor);
+        }
+    }
+
+    /// <summary>Removes the results and error messages of some steps, and replaces their verbatim copies in the later text.</summary>
+    public static void RemoveResults(Trajectory run, Func<TrajectoryStep, bool> isWithheld, Redactor redactor)
+    {
+        var copies = new ResultCopies();
+        copies.AddShared(run.Input);
+        foreach (var (index, step) in run.Steps.Index())
+        {
+            step.Thought = Remove($"steps[{index}].thought", step.Thought);
+            SetInput(run, step, Remove($"steps[{index}].input", step.Input));
+            copies.AddShared(step.Input);
+            if (isWithheld(step))
+            {
+                // Both sides are compared without credentials, because a session's trace has none.
+                copies.AddResult(Redactor.Apply(step.Output, Audience.Private), index + 1);
+                copies.AddResult(step.Error == ErrorText.GetKnownCode(step.Error) ? "" : Redactor.Apply(step.Error, Audience.Private), index + 1);
+                Clear(step);
+            }
+        }
+
+        run.Output = Remove("output", run.Output);
+
+        string Remove(string field, string text)
+        {
+            var redacted = redactor.Redact(field, text);
+            var kept = copies.Remove(redacted);
+            if (kept != redacted)
+            {
+                redactor.ReportRemoved(field, "copy of a result (circle share-results is off)");
+            }
+
+            return kept;
+        }
+    }
+
+    private static void RemoveFacts(Trajectory run, Redactor redactor)
     {
         var shared = GetWords(run.Input).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var withheld = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
@@ -16,14 +76,12 @@ internal static class ResultRemoval
         foreach (var step in run.Steps)
         {
             step.Thought = hasResults ? "" : step.Thought;
-            step.Input = withheld.Overlaps(GetWords(step.Input)) ? "" : step.Input;
+            SetInput(run, step, withheld.Overlaps(GetWords(step.Input)) ? "" : step.Input);
             shared.UnionWith(GetWords(step.Input));
 
-            var code = ErrorText.GetKnownCode(step.Error);
-            hasResults |= step.Output.Length > 0 || step.Error != code;
+            hasResults |= step.Output.Length > 0 || step.Error != ErrorText.GetKnownCode(step.Error);
             withheld.UnionWith(GetWords(step.Output).Concat(GetWords(step.Error)).Where(word => !shared.Contains(word)));
-            step.Output = "";
-            step.Error = code;
+            Clear(step);
         }
 
         if (hasResults)
@@ -31,6 +89,22 @@ internal static class ResultRemoval
             run.Output = "";
             redactor.ReportRemoved("steps and output", "results (circle share-results is off)");
         }
+    }
+
+    private static void SetInput(Trajectory run, TrajectoryStep step, string input)
+    {
+        if (input.Length == 0 && step.Input.Length > 0)
+        {
+            run.LacksArguments = true;
+        }
+
+        step.Input = input;
+    }
+
+    private static void Clear(TrajectoryStep step)
+    {
+        step.Output = "";
+        step.Error = ErrorText.GetKnownCode(step.Error);
     }
 
     // An ID can also be a key, or be repeated with other punctuation.

@@ -19,6 +19,7 @@ internal static class TrajectoryRedaction
             if (step.Kind == StepKinds.Private)
             {
                 redactor.ReportRemoved($"steps[{i}]", step.Kind);
+                run.LacksArguments |= step.Input.Length > 0;
                 RedactPrivateStep(step);
             }
 

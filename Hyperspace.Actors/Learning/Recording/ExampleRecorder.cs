@@ -86,7 +86,11 @@ internal sealed class ExampleRecorder(
         effects.CountRun();
         await effects.RecordAsync(run!, added.Content, added.Failures is not null).ConfigureAwait(false);
         var isWaiting = command.AwaitsMembers && sharing.Audience.CircleId is not null && !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
-        return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report) { IsWaiting = isWaiting };
+        return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report)
+        {
+            IsWaiting = isWaiting,
+            Exclusion = inventory.FindExclusion(added.Content.Id),
+        };
     }
 
     private async Task<bool> IsConfirmedAsync(Publication publication)

@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
@@ -25,7 +24,7 @@ public sealed record RunFilter(string? TaskType, string? Verdict, string? Lesson
 
 /// <summary>The caller that lists runs.</summary>
 /// <param name="Scope">The part of the peer's data that the caller may see.</param>
-/// <param name="IsReviewer">Whether the caller reads conversations and feedback. Any other caller sees a run as its audience does.</param>
+/// <param name="IsReviewer">Whether the caller reads conversations and feedback. Any other caller sees a run as an example.</param>
 public sealed record RunReader(ProjectScope Scope, bool IsReviewer)
 {
     /// <summary>Whether the caller is a person, whose rating must not depend on a run's group in the holdout.</summary>
@@ -146,7 +145,7 @@ public sealed class RunInventory
         return (_store.FindContent(run.Number)?.IsPublic == true ? Audience.Public : run.Playbook.Audience, run.IsConversation ? run.Locator : id);
     }
 
-    /// <summary>Returns a run as its audience sees it, with its current reward. Returns null for a conversation, or after a takedown.</summary>
+    /// <summary>Returns a run as this peer's agents see it, with its current reward. Returns null for a conversation, or after a takedown.</summary>
     internal StoredTrajectory? FindExample(string id)
     {
         if (_store.Find(RunKeys.GetLocator(id)) is { } run)
@@ -157,8 +156,14 @@ public sealed class RunInventory
         return _copies.FindReceived(id);
     }
 
+    /// <summary>Returns the reason that an accepted run of this peer is no example, here or at its audience. Returns null for any other run.</summary>
+    internal string? FindExclusion(string id) =>
+        _store.Find(RunKeys.GetLocator(id)) is { } run && _store.FindContent(run.Number) is { } content ? FindExclusion(run, content) : null;
+
     private static ListedRun? Show(StoredTrajectory? run, RunReader reader) =>
-        run is not null && reader.Scope.Includes(run.Audience) && reader.Scope.Allows(run.TaskType) ? new(TrajectoryMapper.ToView(run)) : null;
+        run is not null && reader.Scope.Includes(run.Audience) && reader.Scope.Allows(run.TaskType)
+            ? new(TrajectoryMapper.ToView(run) with { Exclusion = Verdict.Accepts(run.Reward) is true ? Explain(here: run.Exclusion) : null })
+            : null;
 
     private ListedRun? Show(LoggedRun run, RunReader reader)
     {
@@ -169,13 +174,47 @@ public sealed class RunInventory
 
         if (!reader.IsReviewer || !reader.Scope.Includes(run.Playbook.Audience))
         {
-            return Show(ToExample(run, content), reader);
+            return Show(ToExample(run, content), reader) is { } shown ? new(shown.Run with { Exclusion = FindExclusion(run, content) }) : null;
         }
 
         var view = TrajectoryMapper.ToView(content.Id, _self, FindCopy(run, content)?.Audience ?? Audience.Private, content.Run);
         var exposure = reader.SeesLessons(run) ? new LessonExposure([.. content.Lessons], run.IsHeldOut, run.Share) : null;
-        return new(view with { Reward = run.Reward ?? Verdict.NeutralReward }, exposure, run.Feedback, content.Turns);
+        return new(view with { Reward = run.Reward ?? Verdict.NeutralReward, Exclusion = FindExclusion(run, content) }, exposure, run.Feedback, content.Turns);
     }
+
+    private string? FindExclusion(LoggedRun run, RunContent content)
+    {
+        if (run.Verdict is not { IsAccepted: true })
+        {
+            return null;
+        }
+
+        if (ToExample(run, content) is not { } example)
+        {
+            var reason = run.IsConversation ? "the middleware's runs hold an end user's conversation." : "an admin of the circle took it down.";
+            return Explain(here: reason);
+        }
+
+        return Explain(example.Exclusion, FindCopy(run, content) is { } copy ? FindExclusion(run, copy) : null);
+    }
+
+    private string? FindExclusion(LoggedRun run, SignedEnvelope copy)
+    {
+        var isHeld = copy.Audience.CircleId is { } circle && _records.GetPolicy(circle).AwaitsReview(copy.Id, copy.Type, _self);
+        var reason = ExampleRules.FindExclusion(WithVerdict(copy.TryParse(Trajectory.Parser)!, run));
+        return reason ?? (isHeld ? "it awaits the review of an admin of the circle." : null);
+    }
+
+    private static string? Explain(string? here, string? elsewhere = null) =>
+        (here, elsewhere) switch
+        {
+            (not null, _) => $"The run is no example: {here}",
+            (_, not null) => $"The run is an example only on this peer. For other peers, {elsewhere}",
+            _ => null,
+        };
+
+    private static Trajectory WithVerdict(Trajectory text, LoggedRun run) =>
+        new(text) { Reward = run.Reward ?? Verdict.NeutralReward, IsReviewed = run.IsReviewed };
 
     private SignedEnvelope? FindCopy(LoggedRun run, RunContent content) => _store.HasCopy(run.Number) ? _copies.Find(content.Id) : null;
 
@@ -186,14 +225,9 @@ public sealed class RunInventory
             return null;
         }
 
+        // Every project of this peer reads a public run, so it has only its public text.
         var copy = FindCopy(run, content);
-        var text = new Trajectory(copy?.TryParse(Trajectory.Parser) ?? content.Run) { Reward = run.Reward ?? Verdict.NeutralReward };
-        if (copy is null && run.Playbook.Audience.CircleId is not null && _directory.FindCircle(run.Playbook.Audience) is not { SharesResults: true })
-        {
-            // Retracting a copy must not show agents more than the copy did.
-            ResultRemoval.Apply(text, new Redactor(Audience.Private));
-        }
-
+        var text = WithVerdict(copy is { Audience.IsPublic: true } ? copy.TryParse(Trajectory.Parser)! : content.Run, run);
         return new(content.Id, _self, copy?.Audience ?? Audience.PrivateTo(run.Playbook.Audience.Owner), new(text.RecordedMs, (uint)run.Number), text);
     }
 

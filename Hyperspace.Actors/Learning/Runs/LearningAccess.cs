@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Learning.Runs;
 
@@ -15,8 +16,8 @@ namespace Hyperspace.Actors.Learning.Runs;
 /// <param name="RevealsTaskType">Whether the task type is revealed to strangers by the run, its outline or the subscription to its topic.</param>
 internal sealed record RunSharing(Audience Audience, bool HasOutline, bool RevealsTaskType)
 {
-    /// <summary>Whether the run goes to a circle with which the user shares no tool results.</summary>
-    public bool OmitsResults { get; init; }
+    /// <summary>The part of the run that the audience does not receive.</summary>
+    public Withheld Withheld { get; init; }
 }
 
 /// <summary>Decides which peers receive local runs and lessons, and which authors' text an agent may read. This type is thread-safe.</summary>
@@ -50,10 +51,8 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
         var forbidsOutline = Share == ShareMode.None || run.Audience is { IsPrivate: true } || isPrivateWork;
         var hasOutline = !forbidsOutline && !audience.IsPublic;
         var revealsTaskType = audience.IsPublic || (hasOutline && run.IsTaskTypePublic);
-        return new RunSharing(audience, hasOutline, revealsTaskType)
-        {
-            OmitsResults = audience.CircleId is not null && Directory.FindCircle(audience) is not { SharesResults: true },
-        };
+        var sharesResults = audience.CircleId is null || Directory.FindCircle(audience) is { SharesResults: true };
+        return new RunSharing(audience, hasOutline, revealsTaskType) { Withheld = sharesResults ? Withheld.Nothing : GetWithheld(run) };
     }
 
     /// <summary>Returns whether strangers may receive the counts and ratings of a run's public tools.</summary>
@@ -141,6 +140,10 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
 
     /// <summary>Returns a run without the results and error messages of strangers' tools.</summary>
     public StoredTrajectory RemoveUntrustedResults(StoredTrajectory run) => run.WithoutResultsOf(provider => !Directory.IsTrusted(provider));
+
+    // Facts about an end user, or from local files, are not the agent's to share.
+    private static Withheld GetWithheld(TrajectoryCommands.Record run) =>
+        run is { SharesActions: true, User: null } && run.Steps?.Any(step => step?.Kind == StepKinds.Private) != true ? Withheld.Results : Withheld.Facts;
 
     private bool IsFromStranger(string author, Audience audience) =>
         !Directory.IsTrusted(author, audience) && audience.CircleId is null && Directory.GetRelation(author) != PeerRelation.Blocked;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
@@ -46,7 +47,7 @@ internal sealed class StoredTrajectory
     private StoredTrajectory? _filtered;
 
     // Boxed, so that other threads see the whole value or none.
-    private StrongBox<bool>? _isRisky;
+    private StrongBox<string?>? _exclusion;
 
     /// <summary>Creates the entry of a valid run.</summary>
     public StoredTrajectory(string id, string author, Audience audience, HybridTime time, Trajectory run)
@@ -147,10 +148,10 @@ internal sealed class StoredTrajectory
     public int EstimatedBytes => _payload.Length + (_terms.Length * sizeof(uint)) + OverheadBytes;
 
     /// <summary>Whether the run can be shown as an example.</summary>
-    public bool IsExemplar => !IsOutline && (IsSuccess || IsVerifiedRepair) && !IsRisky;
+    public bool IsExemplar => !IsOutline && (IsSuccess || IsVerifiedRepair) && Exclusion is null;
 
-    /// <inheritdoc cref="ExampleRules.IsRisky(Trajectory)"/>
-    public bool IsRisky => (_isRisky ??= new(ExampleRules.IsRisky(Parse()))).Value;
+    /// <inheritdoc cref="ExampleRules.FindExclusion"/>
+    public string? Exclusion => (_exclusion ??= new(ExampleRules.FindExclusion(Parse()))).Value;
 
     /// <summary>A comparer that sorts runs by descending reward, then newest first, then by id.</summary>
     public static IComparer<StoredTrajectory> BestFirst { get; } =
@@ -177,8 +178,8 @@ internal sealed class StoredTrajectory
     public Trajectory Parse() => Trajectory.Parser.ParseFrom(_payload.Span);
 
     /// <summary>
-    /// Returns the run without the results and error messages of some tool providers. Only the protocol's own error codes are kept. The copy has the same ID
-    /// and is cached.
+    /// Returns the run without the results and error messages of some tool providers, and without verbatim copies of them. Only the protocol's own error
+    /// codes are kept. The copy has the same ID and is cached.
     /// </summary>
     public StoredTrajectory WithoutResultsOf(Predicate<string> isExcluded)
     {
@@ -194,22 +195,13 @@ internal sealed class StoredTrajectory
         }
 
         var run = Parse();
-        foreach (var step in run.Steps.Where(step => FindProvider(step.Name) is { } provider && excluded.Contains(provider)))
-        {
-            // The output of a delegated task is its worker's result.
-            if (step.Output.Length > 0 && run.Output.Contains(step.Output, StringComparison.Ordinal))
-            {
-                run.Output = "";
-            }
-
-            step.Output = "";
-            step.Error = ErrorText.GetKnownCode(step.Error);
-        }
+        ResultRemoval.RemoveResults(run, step => FindProvider(step.Name) is { } provider && excluded.Contains(provider), new Redactor(Audience.Private));
 
         var copy = (StoredTrajectory)MemberwiseClone();
         copy._payload = run.ToByteArray();
         copy._excludedProviders = excluded;
         copy._filtered = null;
+        copy._exclusion = null;
         _filtered = copy;
         return copy;
     }

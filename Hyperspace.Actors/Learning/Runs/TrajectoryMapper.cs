@@ -22,7 +22,7 @@ internal static class TrajectoryMapper
     /// Converts a run to the message that is stored or signed. The run is validated both before and after its secrets are redacted. Returns a refusal
     /// if the run is invalid or too large.
     /// </summary>
-    public static Reply<Trajectory> FromRecord(TrajectoryCommands.Record record, Redactor redactor, DateTimeOffset now, bool omitsResults = false)
+    public static Reply<Trajectory> FromRecord(TrajectoryCommands.Record record, Redactor redactor, DateTimeOffset now, Withheld withheld = Withheld.Nothing)
     {
         if (Validate(record) is { } malformed)
         {
@@ -36,11 +36,7 @@ internal static class TrajectoryMapper
             return invalid;
         }
 
-        if (omitsResults)
-        {
-            ResultRemoval.Apply(run, redactor);
-        }
-
+        ResultRemoval.Apply(run, withheld, redactor);
         var maxLength = Truncation.GetFairLength(run.Steps.Where(step => step.Ok).Select(step => step.Output.Length), RunLogLimits.MaxResultsLength);
         var results = run.Steps.Where(step => record.Adapter is not null && step.Ok && step.Output.Length > maxLength).ToList();
         var starts = results.ConvertAll(step => $"{redactor.RedactStart("result", step.Output, maxLength)}\n[truncated]");
@@ -92,6 +88,8 @@ internal static class TrajectoryMapper
             Input = record.Input ?? "",
             Output = record.Output ?? "",
             Reward = record.Adapter is null ? record.Reward : Verdict.NeutralReward,
+            IsReviewed = record.IsReviewed,
+            LacksArguments = record.LacksArguments,
             RecordedMs = (ulong)now.ToUnixTimeMilliseconds(),
             Repairs = record.Repairs is null ? ByteString.Empty : ByteString.CopyFrom(Convert.FromHexString(record.Repairs)),
             Steps = { record.Steps.Select(ToMessage) },

@@ -28,7 +28,7 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
     {
         var sharing = services.Access.GetSharing(command);
         var redactor = new Redactor(sharing.Audience);
-        var whole = TrajectoryMapper.FromRecord(command, redactor, services.Time.GetUtcNow(), sharing.OmitsResults);
+        var whole = TrajectoryMapper.FromRecord(command, redactor, services.Time.GetUtcNow(), sharing.Withheld);
         if (whole.IsRefused)
         {
             return whole.Refusal;
@@ -55,7 +55,7 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
 
         var sharing = services.Access.GetSharing(command);
         var redactor = new Redactor(sharing.Audience);
-        var whole = TrajectoryMapper.FromRecord(command, redactor, DateTimeOffset.FromUnixTimeMilliseconds((long)stored.RecordedMs), sharing.OmitsResults);
+        var whole = TrajectoryMapper.FromRecord(command, redactor, DateTimeOffset.FromUnixTimeMilliseconds((long)stored.RecordedMs), sharing.Withheld);
         if (whole.IsRefused)
         {
             return whole.Refusal;

@@ -158,7 +158,8 @@ internal static class ApiResults
             directory.IsTrusted(run.PeerId, run.Audience),
             run.IsOutline,
             RunInventory.DescribeVerdict(run.Reward),
-            run.TrajectoryId.Length == 0 ? null : run.TrajectoryId
+            run.TrajectoryId.Length == 0 ? null : run.TrajectoryId,
+            Exclusion: run.Exclusion
         );
 
     public static Dto.Bullet From(LessonInfo bullet, IPeerDirectory directory) =>

@@ -87,7 +87,8 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
             recorded.HasOutline,
             hint,
             Redacted: recorded.Redacted,
-            Warning: costWarning ?? sizeWarning
+            Warning: costWarning ?? sizeWarning,
+            Exclusion: recorded.Exclusion
         );
     }
 
@@ -148,6 +149,9 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
             SkipsReflection = !request.Reflect,
             IsReviewed = request.By is null ? !RequestScope.Caller.IsCodingAgent : RunMethods.IsReviewer(request.By),
             User = request.User,
+
+            // An MCP client reports only the calls in its session's trace. In a shell, a model can write any text into a run.
+            SharesActions = RequestScope.Caller.Kind != CallerKind.CodingAgent,
             Audience = ResolveAudience(request.Audience),
             Scope = actors.Scope,
             IsTaskTypePublic = !request.PrivateTaskType,

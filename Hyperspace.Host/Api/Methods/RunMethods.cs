@@ -105,7 +105,7 @@ internal sealed class RunMethods(
         var waits = $"The feedback waits {RunLogLimits.FeedbackLifetime.Days} days";
         return saved switch
         {
-            { IsWaiting: false } => new("recorded"),
+            { IsWaiting: false } => new("recorded", saved.Exclusion),
             { Author: { } author } => new("waiting", $"{waits} for the peer of {directory.GetDisplayName(author) ?? author}, which recorded the run."),
             _ => new("waiting", $"This peer has no run with this ID. {waits} for the run to {place}."),
         };

@@ -31,7 +31,7 @@ internal static class RunsCommand
                 .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's opinion.", initial: "reviewer")
                 .Option(r => r.Correction, help: "A remark, or the right answer itself.")
                 .With(r => r.Rater)
-                .Shows(receipt => receipt.Hint ?? "Recorded the feedback."),
+                .Shows(receipt => receipt.Status == "recorded" ? $"Recorded the feedback. {receipt.Hint}".TrimEnd() : receipt.Hint!),
             new ApiCommand<RunsErase>("erase", "Delete an end user's runs and feedback, or one run, at every member of the circle.")
                 .Argument(r => r.User)
                 .With(r => r.Id, r => r.TaskType)
@@ -141,6 +141,10 @@ internal static class RunsCommand
         var outlined = result.Outline ? " Audience of the outline, which has no text: the public." : "";
         Print.Lines(result.Preview is null ? $"Recorded run {result.TrajectoryId}." : $"The run has {result.Preview.Bytes} bytes. Nothing was recorded.");
         Print.Lines($"Audience: {LessonFormatter.DescribeAudience(result.Audience)}.{outlined}\n{result.Hint}".TrimEnd());
+        if (result.Exclusion is { } exclusion)
+        {
+            Print.Lines(exclusion);
+        }
     }
 
     private static void PrintRun(Run run)
@@ -150,6 +154,7 @@ internal static class RunsCommand
             new("answer", run.Output),
             new("verdict", run.Feedback is [] ? run.Verdict : $"{run.Verdict}, reward {Quantities.Score(run.Reward)}"),
             .. (run.Feedback ?? []).Select(feedback => new Field(feedback.By, FormatFeedback(feedback))),
+            new("example", run.Exclusion),
             new("lessons", FormatLessons(run.Exposure)),
             new("attempts", run.Tries > 1 ? $"{run.Successes} of {run.Tries} succeeded" : null),
             new("type", run.TaskType),

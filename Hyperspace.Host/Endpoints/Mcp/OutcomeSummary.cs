@@ -35,6 +35,11 @@ internal sealed class OutcomeSummary
             Notes.Add($"The run was changed. {run.Redacted}");
         }
 
+        if (run.Exclusion is not null)
+        {
+            Notes.Add(run.Exclusion);
+        }
+
         if (run.Audience != PeerDirectoryExtensions.PrivateName)
         {
             _runDetails += $" The run has the task and the arguments, {(hasResults ? "and the" : "but no")} tool results.";

@@ -209,7 +209,9 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         var audience = (await run.Api.CallAsync(record with { Preview = true }, cancellationToken)).Audience;
         var hasResults =
             audience == PeerDirectoryExtensions.PrivateName || Caller.Directory.Circles.Any(circle => circle.Name == audience && circle.SharesResults);
-        if (hasResults)
+
+        // The peer withholds the results from a circle's copy, and keeps them for its own examples.
+        if (audience != PeerDirectoryExtensions.PublicName)
         {
             record = record with { Steps = [.. steps.Select(step => ToRunStep(step, hasResult: true))] };
         }
