@@ -136,9 +136,10 @@ public static class PeerExtensions
                     .WithActors((system, _) => StartSearch(system, provider))
                     .WithMatrix()
                     .WithTools()
-                    .WithInference();
+                    .WithInference()
+                    .WithTasks();
                 module.AddActors(builder);
-                builder.WithMemory().WithTasks().WithRetention().WithBootstrap().WithPublicExchange();
+                builder.WithMemory().WithRetention().WithBootstrap().WithPublicExchange();
             })
             .AddPublicExchange(kinds);
     }

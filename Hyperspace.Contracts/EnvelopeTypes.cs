@@ -15,6 +15,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>Trajectory</c> payload.</summary>
     public const string Trajectory = "hyperspace.trajectory";
 
+    /// <summary>The envelope type for a <c>RunVerdict</c> payload.</summary>
+    public const string RunVerdict = "hyperspace.run-verdict";
+
     /// <summary>The type name of a signed message (envelope) that contains an <c>OutcomeCounts</c> record.</summary>
     public const string Outcomes = "hyperspace.outcomes";
 

@@ -76,7 +76,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             {
                 reflectors.Forward(message);
             }
-            else if (message is TrajectoryCommands.Record or TrajectoryCommands.Preview)
+            else if (message is TrajectoryCommands.Record or TrajectoryCommands.Preview or TrajectoryCommands.Rate)
             {
                 runStore.Forward(message);
             }
@@ -145,7 +145,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         _lessonSubscription = _exchange.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote], (records, stopped) =>
             Task.Run(() => _lessons.AddPublic(records), stopped)
         );
-        _runSubscription = _exchange.Subscribe([EnvelopeTypes.Trajectory], (records, _) => _copies.CacheAsync(records));
+        _runSubscription = _exchange.Subscribe(RunCopies.Types, (records, _) => _copies.CacheAsync(records));
     }
 
     protected override void PostStop()

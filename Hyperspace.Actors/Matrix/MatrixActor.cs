@@ -32,7 +32,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private readonly MatrixState _state;
     private readonly GroupCommit _commits;
     private readonly IActorRef _comparison;
-    private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Action _onDirectoryChanged;
     private IDisposable[] _subscriptions = [];
@@ -42,7 +41,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     public MatrixActor(MatrixServices services, IReadOnlyActorRegistry registry)
     {
         _services = services;
-        _registry = registry;
         _localPeerId = services.Identity.PeerId.ToString();
         var store = new MatrixStore(services.DataDirectory, services.RowWriterFactory) { Vectors = services.Vectors };
         try
@@ -202,35 +200,35 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         var redacted = Redactor.Apply(run.Outcomes[0].Situation, audience);
         var query = Truncation.ToBytes(redacted, MatrixRecords.MaxQueryLength);
         var sharing = new OutcomeSharing(audience, run.PublishesCounts);
-        var outcomes = run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Subject, query)).ToList();
-        List<SignedEnvelope> records = [];
-        if (outcomes.Count > 0 && _state.Store.PutRun(occasion))
+        var isAnswer = run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Subject, query)).ToLookup(outcome => outcome.Score is not null);
+        var isRight = isAnswer[true].Any(answer => answer.Result == OutcomeResult.Succeeded);
+        var wereRight = isAnswer[true].Any() ? _state.Store.PutVerdict(occasion, isRight) ?? run.WereRight : null;
+        var isNew = isAnswer[false].Any() && _state.Store.PutRun(occasion);
+        var changed = isAnswer[false].Where(_ => isNew).Concat(isAnswer[true].Where(_ => wereRight != isRight)).ToList();
+        var learned = changed.FindAll(outcome =>
+            _state.Learn(outcome.Subject, query, outcome.Result == OutcomeResult.Succeeded, sharing, run.HidesQuery, IsCorrection(outcome)) > 0
+        );
+        List<SignedEnvelope> records = [.. learned.Select(outcome => outcome.Subject).Distinct().SelectMany(id => Share(id, _state.Restrict(id, sharing)))];
+        if (changed.Count > 0)
         {
-            var learned = outcomes.FindAll(outcome =>
-                _state.Learn(outcome.Subject, query, outcome.Result == OutcomeResult.Succeeded, sharing, run.HidesQuery, run.OverturnsSuccess) > 0
-            );
-            records = [.. learned.Select(outcome => outcome.Subject).Distinct().SelectMany(id => Share(id, _state.Restrict(id, sharing)))];
-            ReportToReputation(outcomes, sharing);
             NotifyOutcomesChanged();
         }
 
         var replyTo = Sender;
         var self = Self;
-        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => new RunObserved(occasion)), ActorRefs.Nobody);
-    }
+        var ofStrangers = changed.Where(call => _state.Index.IsFromStranger(call.Subject)).GroupBy(call => call.Subject);
+        var observed = new RunObserved(occasion, ofStrangers.ToDictionary(calls => calls.Key, ToJudged));
+        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => observed), ActorRefs.Nobody);
 
-    // A failed call is already part of its provider's reputation. An answer becomes a failure only by its run's score.
-    private void ReportToReputation(List<Outcome> outcomes, OutcomeSharing sharing)
-    {
-        if (_registry.TryGet<ActorKeys.Reputation>(out var reputation))
+        bool IsCorrection(Outcome call) => call.Score is not null && wereRight is not null;
+
+        // A failed call is already part of its provider's reputation. An answer becomes a failure only by its run's score.
+        ReputationCommands.Judged ToJudged(IGrouping<string, Outcome> calls)
         {
-            foreach (var calls in outcomes.Where(call => _state.Index.IsFromStranger(call.Subject)).GroupBy(call => call.Subject))
-            {
-                var wrongAnswers = calls.Count(call => call is { Score: not null, Result: OutcomeResult.Failed });
-                var allowed = _state.Restrict(calls.Key, sharing);
-                var audience = allowed.PublishesCounts ? Audience.Public : allowed.Audience;
-                reputation.Tell(new ReputationCommands.Judged(CapabilityIndexEviction.GetProvider(calls.Key), wrongAnswers, audience), ActorRefs.NoSender);
-            }
+            var wrongAnswers = isRight ? -calls.Count(IsCorrection) : calls.Count(call => call.Score is not null);
+            var allowed = _state.Restrict(calls.Key, sharing);
+            var readers = allowed.PublishesCounts ? Audience.Public : allowed.Audience;
+            return new(CapabilityIndexEviction.GetProvider(calls.Key), wrongAnswers, readers) { IsCorrection = calls.Any(IsCorrection) };
         }
     }
 

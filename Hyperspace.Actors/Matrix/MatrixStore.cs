@@ -19,8 +19,8 @@ internal sealed partial class MatrixStore : IDisposable
     /// <summary>The name of the database file in the data directory.</summary>
     public const string FileName = "matrix.db";
 
-    // A run is reported again only after a crash, and fewer than this many runs occur in between.
-    private const int MaxRuns = 4096;
+    // A run is reported again only after a crash, and fewer than half this many runs occur in between. The correction of an older run names its earlier verdict.
+    private const int MaxRuns = 8192;
 
     // Strangers can cause writes, so the write-ahead log counts toward their quota.
     private const long MaxLogBytes = StrangerLimits.MaxMatrixBytes * 14 / 100;
@@ -93,6 +93,18 @@ internal sealed partial class MatrixStore : IDisposable
 
         Write("DELETE FROM runs WHERE number <= (SELECT max(number) FROM runs) - $most", ("$most", MaxRuns));
         return true;
+    }
+
+    /// <summary>Records whether the answers of a run count as right. Returns the earlier value, or null if there is none.</summary>
+    public bool? PutVerdict(string id, bool isRight)
+    {
+        var hadOpposite = Write("DELETE FROM runs WHERE id = $id", ("$id", $"{id}={!isRight}")) > 0;
+        if (!PutRun($"{id}={isRight}"))
+        {
+            return isRight;
+        }
+
+        return hadOpposite ? !isRight : null;
     }
 
     /// <summary>Loads the local outcomes.</summary>

@@ -6,6 +6,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Judging;
 using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
@@ -71,7 +72,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<SubtaskAnswered>(m => Execute(_execution.OnSubtaskAnswered(m.Forward, m.Reply, Now), Sender));
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
-        Command<TaskCommands.Rate>(rate => Rate(rate, Sender));
+        Command<RateTask>(rate => Rate(rate.Rating));
         Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
         Command<TaskCommands.UpdateCost>(_ => Execute(_execution.UpdateCost()));
         Command<CostRead>(m => Execute(m.Cost.Value is { } cost ? _execution.OnCostRead(cost) : _execution));
@@ -108,6 +109,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<SettlingDelayed>(m => Execute(_execution.OnSettlementDelayed(m.Spent)));
         Command<Terminated>(terminated => _subscribers.RemoveWatcher(terminated.ActorRef));
         Command<TrajectoryRecorded>(_ => { });
+        Command<JudgementApplied>(_ => { });
         Command<BackgroundWorkEnded>(_ => { });
         Command<Refusal>(refusal => Log.Warning("Task {0}: {1} {2}", _id, refusal.Code, refusal.Message));
         Command<ExpireTask>(expire =>
@@ -338,10 +340,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private void ReportOutcome(TaskState state, TaskEvents.Ended ended)
     {
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportEnded(_id, ended.Status, ended.At), Self);
-        _services.Outcomes.Record(WorkerCredit.GetOutcomes(state, state.Steps, _services.Outcomes.Self));
+        _services.Outcomes.Record(WorkerCredit.GetOutcomes(state, _services.Outcomes.Self));
         if (state.Begun.Request.Sharing.Reward is { } reward)
         {
-            Rate(new TaskCommands.Rate(_id, reward), ActorRefs.Nobody);
+            var judgement = new Judgement(new JudgedWork.OfTask(_id) { IsFromRequest = true }, reward) { Scope = state.Begun.Request.Scope };
+            _services.Registry.Get<ActorKeys.Tasks>().Tell(judgement, Self);
         }
     }
 
@@ -502,11 +505,26 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
     }
 
-    private void Rate(TaskCommands.Rate rate, IActorRef replyTo)
+    private void Rate(TaskEvents.Rated rating)
     {
-        var view = CreateReply();
-        var rated = _execution.State is { } state ? WorkerCredit.RateAsync(_services, state, rate) : Task.FromResult<Refusal?>(null);
-        rated.PipeTo(replyTo, Self, refusal => refusal ?? view, ReportException);
+        var sender = Sender;
+        if (_execution.State is not { } task)
+        {
+            sender.Tell(CreateReply());
+        }
+        else if (WorkerCredit.Validate(task, rating) is { } refusal)
+        {
+            sender.Tell(refusal);
+        }
+        else if (task.Ratings.IsNew(rating))
+        {
+            PersistAllFor<ITaskEvent>(sender, [rating], Apply, () => sender.Tell(WorkerCredit.Count(_services.Outcomes, task, rating)));
+        }
+        else
+        {
+            // A crash may have lost the outcomes of the first time.
+            sender.Tell(WorkerCredit.Count(_services.Outcomes, task, rating));
+        }
     }
 
     private void Watch()

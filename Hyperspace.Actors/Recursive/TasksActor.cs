@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Recursive.Judging;
 using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Engine;
@@ -8,7 +9,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
-/// The entry point for all task commands. The actor validates task ids, because they are used as the names of sharded entities. It also periodically resumes
+/// The entry point for all task commands and judgements. The actor validates task ids, because they are used as the names of sharded entities. It also periodically resumes
 /// tasks that a crash interrupted.
 /// </summary>
 internal sealed class TasksActor : HandlerActor, IWithTimers
@@ -21,11 +22,21 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
 
     private readonly ModelPlanner? _planner;
 
-    public TasksActor(IActorRef tasks, IActorRef list, ModelPlanner? planner)
+    public TasksActor(IActorRef tasks, IActorRef list, Judge judge, ModelPlanner? planner)
     {
         _planner = planner;
         Receive<ITaskMessage>(message => Route(message, tasks));
         Receive<TaskCommands.Plan>(OnPlan);
+        Receive<Judgement>(judgement =>
+            judge
+                .ApplyAsync(judgement)
+                .PipeTo(
+                    Sender,
+                    Self,
+                    reply => reply.ToMessage(),
+                    e => new Refusal(ErrorCodes.Internal, $"The rating failed with an internal error: {e.Message}")
+                )
+        );
         Receive<TaskCommands.List>(list.Forward);
         Receive<TaskListMessages.ResumeAll>(list.Tell);
     }

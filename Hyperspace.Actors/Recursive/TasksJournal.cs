@@ -37,6 +37,7 @@ internal static class TasksJournal
             .Map<TaskEvents.SubtaskAsked, SubtaskAskedV1>("task-subtask-asked:1")
             .Map<TaskEvents.Ended, TaskEndedV1>("task-ended:1")
             .Map<TaskEvents.Settled, TaskSettledV1>("task-settled:1")
+            .Map<TaskEvents.Rated, TaskRatedV1>("task-rated:1")
             .Map<TaskListEvents.Listed, TaskListedV1>("task-listed:1")
             .Map<TaskListEvents.Closed, TaskClosedV1>("task-closed:1")
             .Map<TaskListEvents.Removed, TaskRemovedV1>("task-removed:1")

@@ -1,5 +1,6 @@
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Contracts.Matrix;
 
@@ -92,22 +93,26 @@ public static class MatrixCommands
         public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
     }
 
-    /// <summary>Adds outcomes of tools to the sums that rank them. Replies with <see cref="RunObserved"/> once they are persisted, or not at all.</summary>
-    /// <param name="Outcomes">The outcomes of one occasion, at least one. An occasion that is already known is not counted again.</param>
+    /// <summary>
+    /// Adds outcomes of tools to the sums that rank them. Replies with <see cref="RunObserved"/> once they are persisted. An outcome with a score is an
+    /// answer, and a later score for its occasion replaces it. Any other outcome is counted once.
+    /// </summary>
+    /// <param name="Outcomes">The outcomes of one occasion, at least one. All of its answers have the same score.</param>
     /// <param name="PublishesCounts">Whether every peer receives the counts of public tools, without the query's words.</param>
     public sealed record Observe(IReadOnlyList<Outcome> Outcomes, bool PublishesCounts = false)
     {
         /// <summary>Whether the query's words stay on this peer, so that the outcomes' circle also receives only counts.</summary>
         public bool HidesQuery { get; init; }
 
-        /// <summary>Whether the outcomes are failures that replace the successes which the run reported earlier.</summary>
-        public bool OverturnsSuccess { get; init; }
+        /// <summary>Whether the answers were counted as right before, or null if they were not counted. Used if the matrix no longer knows the occasion.</summary>
+        public bool? WereRight { get; init; }
     }
 }
 
 /// <summary>Confirms that the outcomes of a run were persisted.</summary>
 /// <param name="RunId">The run ID.</param>
-public sealed record RunObserved(string RunId);
+/// <param name="Judged">The changes that follow for the reputations of strangers, by tool ID.</param>
+public sealed record RunObserved(string RunId, IReadOnlyDictionary<string, ReputationCommands.Judged> Judged);
 
 /// <summary>The results of a capability search, best first.</summary>
 public sealed record MatrixHits(IReadOnlyList<MatrixHit> Hits);

@@ -55,6 +55,9 @@ public enum OutcomeResult
     Repeated = 6,
 }
 
+/// <summary>An outcome that was counted on a UTC day, and that a later judgement of its occasion replaces.</summary>
+public sealed record EarlierOutcome(DateOnly Day, OutcomeResult Result, bool IsPublic);
+
 /// <summary>One observation: the subject that was chosen or shown, the situation, and the event that followed.</summary>
 /// <param name="Kind">The kind of the subject.</param>
 /// <param name="Subject">The subject's ID, at most 256 characters.</param>
@@ -74,8 +77,14 @@ public sealed record Outcome(OutcomeKind Kind, string Subject, OutcomeResult Res
     /// <summary>Whether the subject failed without an answer, so that the score is no judgement of its quality.</summary>
     public bool IsError { get; init; }
 
-    /// <summary>How specific a judgement is. It never replaces one with a higher value. With 0, it counts only for a known, unjudged use.</summary>
+    /// <summary>How specific a judgement is. It never replaces one with a higher value.</summary>
     public int Precedence { get; init; } = 1;
+
+    /// <summary>Whether strangers may learn of the judgement, as part of a rating of the subject's provider.</summary>
+    public bool IsPublic { get; init; }
+
+    /// <summary>The occasion's earlier outcome, or null. The log remembers only its latest occasions, and relies on this for an older one.</summary>
+    public EarlierOutcome? Replaces { get; init; }
 
     /// <summary>The number of tokens that showing the subject cost.</summary>
     public int Tokens { get; init; }

@@ -74,9 +74,16 @@ public static class ReputationCommands
 
     /// <summary>Reports that the caller has judged a run or a task in which it used a provider. Only strangers are affected. No reply is sent.</summary>
     /// <param name="PeerId">The provider's peer ID.</param>
-    /// <param name="WrongAnswers">The number of calls that returned a result, and now count as failed.</param>
+    /// <param name="WrongAnswers">The number of calls that returned a result, and now count as failed. Negative for calls that no longer do.</param>
     /// <param name="Audience">The peers that may receive a rating of the provider.</param>
-    public sealed record Judged(string PeerId, int WrongAnswers, Audience Audience);
+    public sealed record Judged(string PeerId, int WrongAnswers, Audience Audience)
+    {
+        /// <summary>Whether the judgement reverses an earlier one, so that the peers that received a rating need a new one.</summary>
+        public bool IsCorrection { get; init; }
+
+        /// <summary>The session in which the calls were paid, or null. A rating of that session judges the same calls.</summary>
+        public SessionId? SessionId { get; init; }
+    }
 
     /// <summary>
     /// Records an agent's rating of other peers. Set exactly one ID to select whom to rate: a single peer, all peers paid in a session, or the payee of a

@@ -94,6 +94,9 @@ public static class TrajectoryCommands
         /// </summary>
         public bool SharesActions { get; init; }
 
+        /// <summary>The delegated task that the run records, or null.</summary>
+        public Tasks.TaskId? TaskId { get; init; }
+
         /// <summary>Whether the sender has withheld the arguments of a call.</summary>
         public bool LacksArguments { get; init; }
 
@@ -126,6 +129,9 @@ public static class TrajectoryCommands
         /// <summary>Whether strangers may learn the task type's name. Leave this false if a language model chose the name.</summary>
         public bool IsTaskTypePublic { get; init; }
     }
+
+    /// <summary>Gives a delegated task's run the task's later rating, as an end user's. Replies with <see cref="FeedbackSaved"/> or a <see cref="Refusal"/>.</summary>
+    public sealed record Rate(string TaskType, string RunId, double Reward) : ITaskTypeMessage;
 
     /// <summary>
     /// Previews the data that recording a run would share, without recording anything. Replies with <see cref="TrajectoryPreview"/> or a <see cref="Refusal"/>.

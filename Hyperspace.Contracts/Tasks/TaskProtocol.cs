@@ -146,13 +146,6 @@ public static class TaskCommands
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
-    /// <summary>Judges the answers of an ended task, or of one step, with a reward from 0 to 1.</summary>
-    public sealed record Rate(TaskId TaskId, double Reward, string? StepId = null) : ITaskMessage
-    {
-        /// <summary>The work that the caller judged. A judgement never replaces a more specific one.</summary>
-        public RatedWork Work { get; init; } = StepId is null ? RatedWork.Task : RatedWork.Step;
-    }
-
     /// <summary>Answers one of the task's <see cref="TaskView.Questions"/>. Replies once the answer is persisted, and the task continues.</summary>
     /// <param name="TaskId">The task ID.</param>
     /// <param name="StepId">The step that asked, or null if the task has only one open question.</param>
@@ -336,19 +329,3 @@ public sealed record TaskEntry(TaskId Id, WorkStatus Status, string? TaskType, S
 
 /// <summary>A page of this peer's tasks.</summary>
 public sealed record TaskList(IReadOnlyList<TaskEntry> Tasks);
-
-/// <summary>The work to which a reward applies, least specific first. The numbers are stored.</summary>
-public enum RatedWork
-{
-    /// <summary>One run of a session. Its reward applies only to answers that nobody has judged.</summary>
-    Run = 0,
-
-    /// <summary>A whole session.</summary>
-    Session = 1,
-
-    /// <summary>A task.</summary>
-    Task = 2,
-
-    /// <summary>A step, which can be a nested plan.</summary>
-    Step = 3,
-}

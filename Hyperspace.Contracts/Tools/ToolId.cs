@@ -4,6 +4,9 @@ namespace Hyperspace.Contracts.Tools;
 /// <param name="Value">The string form used in the API and in traces.</param>
 public readonly record struct ToolId(string Value)
 {
+    /// <summary>Returns the peer ID of the tool's provider.</summary>
+    public string GetProvider() => Value.Split('/')[0];
+
     /// <summary>Returns the tool's name, without its provider.</summary>
     public string GetName() => Value[(Value.IndexOf('/', StringComparison.Ordinal) + 1)..];
 

@@ -31,6 +31,10 @@ internal static class RecordSummaries
         return envelope.Type switch
         {
             EnvelopeTypes.Trajectory => [DescribeRun(Trajectory.Parser.ParseFrom(payload), GetId())],
+            EnvelopeTypes.RunVerdict =>
+            [
+                Summary.FromNames(SharedKinds.Vote, "New verdict of a run", Convert.ToHexStringLower(RunVerdict.Parser.ParseFrom(payload).Run.Span)),
+            ],
             EnvelopeTypes.Lesson => [DescribeLesson(LessonRecord.Parser.ParseFrom(payload), envelope.Slot)],
             EnvelopeTypes.LessonVote => [Summary.FromNames(SharedKinds.Vote, "Rating of a lesson", LessonVote.Parser.ParseFrom(payload).LessonId)],
             EnvelopeTypes.Memory when MemoryItem.Parser.ParseFrom(payload).Open is { } note => [Summary.FromContent(SharedKinds.Note, note.Text, GetId())],

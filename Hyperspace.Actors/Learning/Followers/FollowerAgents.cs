@@ -202,7 +202,7 @@ public sealed class FollowerAgents : IDisposable
             var run = change.Run;
             var concernsTools =
                 follower._store.FindContent(run.Number) is { } content
-                && (content.Run.Steps.Any(step => !step.Ok) || RunEffects.GetToolOutcomes(run, content, isFirst: false).Count > 0);
+                && (content.Run.Steps.Any(step => !step.Ok) || RunEffects.GetToolOutcomes(run, content, isFirst: false) is not null);
             IInternalMessage report =
                 concernsTools || change.IsWithdrawn
                     ? new AgentMessages.Rated(run.Locator, change.Before?.IsAccepted, change.Before is { IsReviewed: true }, change.IsWithdrawn)

@@ -74,9 +74,9 @@ internal sealed class LocalLeader(
 
         effects.CountRun();
         wording.Add(recorded.Tenant, recorded.Wording);
-        if (recorded.HasEffects && store.Find(recorded.Locator) is { } run && store.FindContent(run.Number) is { } content)
+        if (recorded.HasEffects && store.Find(recorded.Locator) is { } run)
         {
-            await effects.RecordAsync(run, content, recorded.HasFailures).ConfigureAwait(false);
+            await effects.RecordAsync(run, recorded.HasFailures).ConfigureAwait(false);
         }
 
         // The application chose the ID, so feedback can come first.

@@ -22,6 +22,7 @@ internal static class TaskTypeRecords
     public static RecordKind Kind { get; } =
         new(
             CreateType(EnvelopeTypes.Trajectory, TrajectoryRules.MaxSharedEnvelopeBytes, PlaceRun),
+            CreateType(EnvelopeTypes.RunVerdict, SignedVerdict.MaxBytes, PlaceVerdict),
             CreateType(EnvelopeTypes.Lesson, PlaybookRules.MaxEnvelopeBytes, PlaceLesson),
             CreateType(EnvelopeTypes.LessonVote, PlaybookRules.MaxEnvelopeBytes, PlaceLesson)
         )
@@ -41,7 +42,7 @@ internal static class TaskTypeRecords
             ),
         };
 
-    /// <summary>Returns the key of a task type's runs, outlines and run retractions.</summary>
+    /// <summary>Returns the key of a task type's runs, outlines, verdicts and run retractions.</summary>
     public static IndexKey GetRunsKey(string taskType) => IndexKey.For("runs", taskType);
 
     /// <summary>Returns the key of a task type's lessons. It is adjacent to the key of the runs, so the same index peers store both.</summary>
@@ -68,6 +69,11 @@ internal static class TaskTypeRecords
         var bonus = (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0);
         return Place(record, taskType, GetRunsKey(taskType), run.Id, bonus, Urgency.Optional);
     }
+
+    private static IndexPlacement? PlaceVerdict(SignedEnvelope record) =>
+        SignedVerdict.Read(record) is { Content.TaskType: var taskType }
+            ? Place(record, taskType, GetRunsKey(taskType), record.Slot, RetractionBonus, Urgency.Immediate)
+            : null;
 
     private static IndexPlacement? PlaceLesson(SignedEnvelope record)
     {

@@ -74,6 +74,7 @@ internal sealed class ExampleRecorder(
         var added = composed.Value with { HasCopy = copy is not null };
         wording.Add(command.Scope.Tenant, RecentWording.Extract(command));
         added.Content.IsPublic = sharing.Audience.IsPublic;
+        added.Content.IsForeignSession = await IsForeignSessionAsync(command).ConfigureAwait(false);
         var run = await store.AddAsync(added).ConfigureAwait(false);
         registry.Notify<LearningKeys.Followed>(new TaskTypeUsed(command.TaskType, sharing.RevealsTaskType));
         var published = await publisher.PublishAsync(signed.Value).ConfigureAwait(false);
@@ -84,7 +85,7 @@ internal sealed class ExampleRecorder(
         }
 
         effects.CountRun();
-        await effects.RecordAsync(run!, added.Content, added.Failures is not null).ConfigureAwait(false);
+        await effects.RecordAsync(run!, added.Failures is not null).ConfigureAwait(false);
         var isWaiting = command.AwaitsMembers && sharing.Audience.CircleId is not null && !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
         return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report)
         {
@@ -108,20 +109,26 @@ internal sealed class ExampleRecorder(
         }
 
         // The session must exist, because its contexts are credited with this run.
-        var refusal = command.SessionId is { Length: > 0 } session ? await CheckSessionAsync(new(session)).ConfigureAwait(false) : null;
+        var refusal = command.SessionId is { Length: > 0 } session
+            ? await CheckSessionAsync(new(session), ProjectScope.Unrestricted).ConfigureAwait(false)
+            : null;
         return refusal ?? (command.ContextId is { } context ? await contexts.ValidateAsync(command.TaskType, context).ConfigureAwait(false) : null);
 
         bool IsSameTask(StoredTrajectory other) => other.TaskType == run.TaskType && other.Goal == Wording.GetKey(Redactor.Apply(run.Input, other.Audience));
     }
 
-    private async Task<Refusal?> CheckSessionAsync(SessionId sessionId)
+    private async Task<bool> IsForeignSessionAsync(TrajectoryCommands.Record command) =>
+        command.SessionId is { Length: > 0 } session
+        && await CheckSessionAsync(new(session), command.Scope).ConfigureAwait(false) is { Code: not ErrorCodes.Timeout };
+
+    private async Task<Refusal?> CheckSessionAsync(SessionId sessionId, ProjectScope scope)
     {
         if (!registry.TryGet<ActorKeys.Sessions>(out var sessions))
         {
             return new Refusal(ErrorCodes.SessionNotFound, "Sessions are not available on this peer. Record the run without a sessionId.");
         }
 
-        var get = new SessionCommands.Get(sessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
+        var get = new SessionCommands.Get(sessionId, SessionCommands.NoSteps) { Scope = scope };
         return (await sessions.AskEntityAsync<object>(get, SessionTimeout, (_, _) => NoResponse).ConfigureAwait(false)).Refusal;
     }
 }

@@ -109,6 +109,7 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",
+            TaskId = command.TaskId?.Value ?? "",
             GatewaySettings = command.Adapter?.GatewaySettings ?? "",
         };
         if (command.Adapter is { } agent)

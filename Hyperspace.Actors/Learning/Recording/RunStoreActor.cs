@@ -6,7 +6,8 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence;
-using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Recording;
@@ -29,6 +30,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
         RunPublisher publisher,
         RunEffects effects,
         RunEraser eraser,
+        ILeaderState leader,
         PeerOptions options,
         TimeProvider time
     )
@@ -37,7 +39,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
             Task.Run(() => recorder.RecordAsync(command)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal)
         );
         Receive<TrajectoryCommands.Preview>(preview => Sender.Tell(publisher.Preview(preview.Run).ToMessage()));
-        Receive<RunObserved>(observed => store.MarkCreditedAsync(observed.RunId).LogFailure(_log, "finish a run"));
+        Receive<TrajectoryCommands.Rate>(rate => Task.Run(() => RateAsync(rate)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal));
         Receive<SweepDue>(_ =>
         {
             if (_sweep.IsCompleted)
@@ -47,6 +49,12 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
             }
         });
         Receive<Status.Failure>(failed => _log.Warning("Failed to expire or erase runs. {0}", RunFile.ToRefusal(failed.Cause).Message));
+
+        // A task can outlast its run.
+        async Task<Reply<FeedbackSaved>> RateAsync(TrajectoryCommands.Rate rate) =>
+            store.Find(RunKeys.GetLocator(rate.RunId)) is null
+                ? new FeedbackSaved(IsWaiting: false, Audience.Private)
+                : await leader.SubmitAsync(new(rate.RunId, rate.Reward, IsReviewer: false), ProjectScope.Unrestricted).ConfigureAwait(false);
 
         async Task SweepAsync()
         {
@@ -66,14 +74,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
                 _log.Warning("Failed to retract the copy of a run. This is retried every hour. {0}", refusal.Message);
             }
 
-            foreach (var run in store.ListUncredited())
-            {
-                if (store.FindContent(run.Number) is { } content)
-                {
-                    await effects.CreditAsync(run, content, isFirst: true).ConfigureAwait(false);
-                }
-            }
-
+            await effects.ResumeAsync().ConfigureAwait(false);
             await eraser.ResumeErasuresAsync().ConfigureAwait(false);
         }
     }

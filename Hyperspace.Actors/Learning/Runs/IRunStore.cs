@@ -120,17 +120,17 @@ internal interface IRunStore
     /// <summary>Returns whether a run's signed copy still stands for it.</summary>
     bool HasCopy(long number);
 
-    /// <summary>Returns the IDs of the signed copies that must be retracted, because their runs were deleted or judged otherwise.</summary>
+    /// <summary>Returns the IDs of the signed copies that must be retracted, because their runs were deleted.</summary>
     List<string> ListRetractions();
 
     /// <summary>Records that copies were retracted.</summary>
     Task MarkRetractedAsync(IReadOnlyList<string> ids);
 
-    /// <summary>Returns the runs whose first reward has not reached their tools and examples.</summary>
+    /// <summary>Returns the runs whose current reward has not reached their tools, tasks, examples and copies.</summary>
     List<LoggedRun> ListUncredited();
 
-    /// <summary>Records that a run's first reward has reached its tools and examples.</summary>
-    Task MarkCreditedAsync(string locator);
+    /// <summary>Records that a run's reward has reached everything that depends on it, unless its feedback has changed since.</summary>
+    Task MarkCreditedAsync(LoggedRun run);
 
     /// <summary>Returns the highest conversation number in a range, or null. The run is its latest one in a comparison, or else its latest.</summary>
     (long Number, LoggedRun Run)? FindConversation(long first, long last);

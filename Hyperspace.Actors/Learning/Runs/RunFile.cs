@@ -57,7 +57,8 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
             task_type TEXT, audience TEXT, skipped INTEGER NOT NULL, bytes BLOB, PRIMARY KEY (task_type, audience)) WITHOUT ROWID;
         """;
 
-    // These tables may be lost. A copy without an audience is public, and has its bytes in envelopes. The goal of a retraction (pool 4) is its run's ID.
+    // These tables may be lost. A copy without an audience is public, and has its bytes in envelopes. The goal of a retraction (pool 4) or a
+    // verdict (pool 5) is its run's ID.
     private const string Caches = """
         PRAGMA temp_store = MEMORY;
         CREATE TABLE IF NOT EXISTS copies (
@@ -67,6 +68,7 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
         CREATE INDEX IF NOT EXISTS copies_by_task_type ON copies (task_type, wall_ms);
         CREATE INDEX IF NOT EXISTS copies_of_strangers ON copies (place) WHERE is_stranger;
         CREATE INDEX IF NOT EXISTS retracted_copies ON copies (goal, author) WHERE pool = 4;
+        CREATE INDEX IF NOT EXISTS judged_copies ON copies (goal, author) WHERE pool = 5;
         CREATE TABLE IF NOT EXISTS envelopes (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TRIGGER IF NOT EXISTS copy_deleted AFTER DELETE ON copies BEGIN DELETE FROM envelopes WHERE place = old.place; END;
         CREATE TABLE IF NOT EXISTS contexts (

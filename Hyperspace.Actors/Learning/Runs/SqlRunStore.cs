@@ -172,8 +172,15 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
 
     public List<LoggedRun> ListUncredited() => database.Read(file => Select(file, "number IN (SELECT number FROM examples WHERE is_credited = 0)"));
 
-    public Task MarkCreditedAsync(string locator) =>
-        database.WriteAsync(file => file.Execute("UPDATE examples SET is_credited = 1 WHERE number = $0", Find(file, locator)?.Number ?? 0));
+    public Task MarkCreditedAsync(LoggedRun run) =>
+        database.WriteAsync(file =>
+        {
+            file.Lock(run.Locator);
+            if (Find(file, run.Locator)?.Feedback.SequenceEqual(run.Feedback) == true)
+            {
+                file.Execute("UPDATE examples SET is_credited = 1 WHERE number = $0", run.Number);
+            }
+        });
 
     public Task MarkReadAsync(IReadOnlyList<LoggedRun> runs, bool isSkipped = false) =>
         database.WriteAsync(file =>
@@ -446,7 +453,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         file.Execute("INSERT INTO examples VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING", row);
     }
 
-    /// <summary>Ranks a run by its new feedback. A signed copy cannot change, so it is retracted if its verdict no longer holds.</summary>
+    /// <summary>Ranks a run by its new feedback. The run is marked in the same transaction, so that no crash keeps the reward from its dependents.</summary>
     private static RunRated Judge(ISqlSession file, LoggedRun run, Verdict? before)
     {
         if (run.IsConversation)
@@ -454,21 +461,9 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             return new(run, before);
         }
 
-        if (run.Verdict?.IsAccepted != before?.IsAccepted)
-        {
-            Retract(file, run.Number);
-        }
-
-        const string Rank = "UPDATE examples SET reward = $1, pool = CASE WHEN pool = $2 THEN pool ELSE $3 END WHERE number = $0 RETURNING id";
+        const string Rank = "UPDATE examples SET is_credited = 0, reward = $1, pool = CASE WHEN pool = $2 THEN pool ELSE $3 END WHERE number = $0 RETURNING id";
         var pool = run.Verdict is { IsAccepted: false } ? RunPool.Failures : RunPool.Runs;
         return new(run, before) { ExampleId = file.Scalar(Rank, run.Number, run.Reward ?? Verdict.NeutralReward, (int)RunPool.Repairs, (int)pool) as string };
-    }
-
-    // The retraction is listed in the transaction that causes it, so that no crash leaves the copy behind.
-    private static void Retract(ISqlSession file, long number)
-    {
-        file.Execute("INSERT INTO retractions SELECT id FROM examples WHERE number = $0 AND has_copy = 1 ON CONFLICT DO NOTHING", number);
-        file.Execute("UPDATE examples SET has_copy = 0 WHERE number = $0", number);
     }
 
     // The remaining work is listed in the erasing transaction, because nothing else can trace a deleted run.
@@ -493,7 +488,8 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
 
     private static RunRated Delete(ISqlSession file, LoggedRun run)
     {
-        Retract(file, run.Number);
+        // The retraction is listed in the transaction that causes it, so that no crash leaves the copy behind.
+        file.Execute("INSERT INTO retractions SELECT id FROM examples WHERE number = $0 AND has_copy = 1 ON CONFLICT DO NOTHING", run.Number);
         file.Execute("DELETE FROM runs WHERE number = $0", run.Number);
         file.Execute("DELETE FROM contents WHERE number = $0", run.Number);
         file.Execute("DELETE FROM failures WHERE number = $0", run.Number);

@@ -30,6 +30,9 @@ internal enum RunPool
 
     /// <summary>Records that retract a run. They are stored and published like runs, but are never held in memory.</summary>
     Retractions = 4,
+
+    /// <summary>Records that replace a run's verdict. They are stored like retractions.</summary>
+    Verdicts = 5,
 }
 
 /// <summary>

@@ -21,10 +21,10 @@ internal sealed class CopyRetention(ExperienceLimits limits, Func<string, bool> 
     private readonly Dictionary<string, double> _addedShares = [];
 
     /// <summary>Evicts cached runs after one was added.</summary>
-    public void Evict(SqliteStatements file, StoredTrajectory run, bool isStranger, Action<string> delete)
+    public void Evict(SqliteStatements file, string taskType, int size, bool isStranger, Action<string> delete)
     {
         var quota = limits.MaxStrangerBytes ?? StrangerLimits.MaxLearningBytes;
-        if (isStranger && TryBeginCheck("strangers", ((2.0 * run.Size) + RowOverheadBytes) / quota))
+        if (isStranger && TryBeginCheck("strangers", ((2.0 * size) + RowOverheadBytes) / quota))
         {
             // An author's newest run is evicted only after the older runs of all authors.
             const string Strangers = $"""
@@ -46,9 +46,9 @@ internal sealed class CopyRetention(ExperienceLimits limits, Func<string, bool> 
             evicted.ForEach(delete);
         }
 
-        if (TryBeginCheck("cached/" + run.TaskType, GetShare(run)))
+        if (TryBeginCheck("cached/" + taskType, GetShare(size)))
         {
-            Select(file, run.TaskType, limits.MaxRecordsPerTaskType, limits.MaxRecordsPerAuthor).ForEach(delete);
+            Select(file, taskType, limits.MaxRecordsPerTaskType, limits.MaxRecordsPerAuthor).ForEach(delete);
         }
 
         if (TryBeginCheck("all", 1.0 / limits.MaxRecords))
@@ -72,14 +72,14 @@ internal sealed class CopyRetention(ExperienceLimits limits, Func<string, bool> 
         }
     }
 
-    // Every author's best run ranks above any author's second best, so an author that floods displaces only its own runs. Outlines go first, retractions last.
+    // Every author's best run ranks above any author's second best, so an author that floods displaces only its own runs. Outlines go first, corrections last.
     private List<string> Select(SqliteStatements file, string taskType, int maxRuns, int maxPerAuthor)
     {
         var runs = $"FROM copies WHERE task_type = $0 AND {IsCached}";
         var excess = $"""
             SELECT id FROM (
                 SELECT id, turn, row_number() OVER kept AS position, sum(size) OVER kept AS bytes FROM (
-                    SELECT *, row_number() OVER (PARTITION BY author ORDER BY pool <> 4, pool = 3, {ExampleSelection.BestFirst}) AS turn {runs})
+                    SELECT *, row_number() OVER (PARTITION BY author ORDER BY pool < 4, pool = 3, {ExampleSelection.BestFirst}) AS turn {runs})
                 WINDOW kept AS (ORDER BY is_stranger, turn, {ExampleSelection.BestFirst} ROWS UNBOUNDED PRECEDING))
             WHERE position > $1 OR turn > $2 OR bytes > $3
             """;
@@ -88,8 +88,8 @@ internal sealed class CopyRetention(ExperienceLimits limits, Func<string, bool> 
         return isOverLimit ? file.Query(excess, RunCopies.ToId, values) : [];
     }
 
-    private double GetShare(StoredTrajectory run) =>
-        Math.Max(1.0 / Math.Min(limits.MaxRecordsPerTaskType, limits.MaxRecordsPerAuthor), (double)run.Size / limits.MaxBytesPerTaskType);
+    private double GetShare(int size) =>
+        Math.Max(1.0 / Math.Min(limits.MaxRecordsPerTaskType, limits.MaxRecordsPerAuthor), (double)size / limits.MaxBytesPerTaskType);
 
     private bool TryBeginCheck(string limit, double addedShare)
     {

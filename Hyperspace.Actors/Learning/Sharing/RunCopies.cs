@@ -21,8 +21,13 @@ internal sealed record CopyHeader(string Id, string TaskType, string Author, Aud
 /// </summary>
 internal sealed class RunCopies : IDisposable
 {
-    // RunPool.Retractions as a literal, which matches the partial index.
+    /// <summary>The envelope types of runs and of their corrections.</summary>
+    public static readonly string[] Types = [EnvelopeTypes.Trajectory, EnvelopeTypes.RunVerdict];
+
+    // The values of RunPool as literals, which match the partial indexes.
+    private const string IsRun = "pool < 4";
     private const string IsRetraction = "pool = 4";
+    private const string LatestVerdict = "FROM copies WHERE goal = $0 AND author = $1 AND pool = 5 ORDER BY wall_ms DESC, counter DESC LIMIT 1";
 
     private readonly string _self;
     private readonly RunFile _file;
@@ -40,7 +45,7 @@ internal sealed class RunCopies : IDisposable
         _directory = directory;
         _restorer = restorer;
         _retention = new CopyRetention(limits, IsTrusted);
-        _feed = records.Subscribe([EnvelopeTypes.Trajectory], ApplyAsync, GetKnownAsync);
+        _feed = records.Subscribe(Types, ApplyAsync, GetKnownAsync);
     }
 
     /// <summary>Returns the ID in the first column of a row.</summary>
@@ -50,19 +55,10 @@ internal sealed class RunCopies : IDisposable
     public Task<bool> WaitAsync() => _feed.WaitAsync();
 
     /// <summary>Returns the copy or outline with an ID, or null.</summary>
-    public SignedEnvelope? Find(string id)
-    {
-        const string Query = $"SELECT bytes FROM copies LEFT JOIN envelopes USING (place) WHERE id = $0 AND NOT {IsRetraction}";
-        var rows = TrajectoryRules.IsTrajectoryId(id) ? _file.Database.Read(file => file.Query(Query, row => row[0], Convert.FromHexString(id))) : [];
-        return rows switch
-        {
-            [] => null,
-            [byte[] cached] => SignedEnvelope.OpenStored(cached, id),
-            _ => _records.Find(id),
-        };
-    }
+    public SignedEnvelope? Find(string id) =>
+        TrajectoryRules.IsTrajectoryId(id) ? Load($"FROM copies WHERE id = $0 AND {IsRun}", Convert.FromHexString(id)) : null;
 
-    /// <summary>Returns another peer's run, with the reward from <see cref="RateAsync"/> if it has one, or null.</summary>
+    /// <summary>Returns another peer's run with its author's latest verdict, or with a later reward from <see cref="RateAsync"/>. Returns null if it is unknown.</summary>
     public StoredTrajectory? FindReceived(string id)
     {
         if (Find(id) is not { } copy || StoredTrajectory.Read(copy) is not { } run || run.Author == _self)
@@ -70,8 +66,15 @@ internal sealed class RunCopies : IDisposable
             return null;
         }
 
-        var rated = _file.Database.Read(file => file.Scalar("SELECT reward FROM copies WHERE id = $0", Convert.FromHexString(id)));
-        return rated is double reward && reward != run.Reward ? new(id, run.Author, run.Audience, run.Time, new(run.Parse()) { Reward = reward }) : run;
+        var reward = _file.Database.Read(file => file.Scalar("SELECT reward FROM copies WHERE id = $0", Convert.FromHexString(id))) as double? ?? run.Reward;
+        var verdict = SignedVerdict.Read(Load(LatestVerdict, Convert.FromHexString(id), run.Author));
+        if (reward == run.Reward && verdict is null)
+        {
+            return run;
+        }
+
+        var text = run.Parse();
+        return new(id, run.Author, run.Audience, run.Time, new(text) { Reward = reward, IsReviewed = verdict?.Content.IsReviewed ?? text.IsReviewed });
     }
 
     /// <summary>Applies a local reviewer's reward to a member's copy, because that member may be offline and retract it only later.</summary>
@@ -88,7 +91,7 @@ internal sealed class RunCopies : IDisposable
         const int PageSize = 4_096;
         var query = $"""
             SELECT id, task_type, author, coalesce(audience, ''), reward, wall_ms, pool = {(int)RunPool.Outlines} FROM copies
-            WHERE {(taskType is null ? "$0 IS NULL" : "task_type = $0")} AND author <> $1 AND NOT {IsRetraction}
+            WHERE {(taskType is null ? "$0 IS NULL" : "task_type = $0")} AND author <> $1 AND {IsRun}
             ORDER BY wall_ms DESC, counter DESC LIMIT {PageSize} OFFSET $2
             """;
         var pages = Enumerable
@@ -115,7 +118,7 @@ internal sealed class RunCopies : IDisposable
         _file.Database.Read(file =>
         {
             const string Candidates = $"""
-                SELECT *, author IN (SELECT value FROM json_each($2)) AS standing FROM copies WHERE task_type = $0 AND author <> $1 AND NOT {IsRetraction}
+                SELECT *, author IN (SELECT value FROM json_each($2)) AS standing FROM copies WHERE task_type = $0 AND author <> $1 AND {IsRun}
                 """;
             var authors = file.Query("SELECT DISTINCT author FROM copies WHERE task_type = $0", row => row.GetString(0), taskType);
             return file.Query(
@@ -134,7 +137,10 @@ internal sealed class RunCopies : IDisposable
         var isOwn = Read(records).ToLookup(copy => copy.Run.Author == _self);
 
         // This peer's own record is new if the data directory was restored from an older backup.
-        foreach (var (record, _) in isOwn[true].Where(copy => _records.Find(copy.Run.Id) is null))
+        var own = isOwn[true]
+            .Select(copy => copy.Record)
+            .Concat(ReadVerdicts(records).Where(verdict => verdict.Author == _self).Select(verdict => verdict.Record));
+        foreach (var record in own.Where(record => _records.Find(record.Id) is null))
         {
             await _records.PublishAsync(record).ConfigureAwait(false);
         }
@@ -142,11 +148,22 @@ internal sealed class RunCopies : IDisposable
         await WriteAsync(batch =>
             {
                 foreach (
+                    var verdict in ReadVerdicts(records)
+                        .Where(verdict =>
+                            verdict.Author != _self && batch.File.Scalar(IsKnown, Convert.FromHexString(verdict.Record.Id), verdict.Author) is null
+                        )
+                )
+                {
+                    Add(batch, verdict, isCached: true);
+                    _retention.Evict(batch.File, verdict.Content.TaskType, verdict.Record.Bytes.Length, !IsTrusted(verdict.Author), id => Delete(batch, id));
+                }
+
+                foreach (
                     var (record, run) in isOwn[false].Where(copy => batch.File.Scalar(IsKnown, Convert.FromHexString(copy.Run.Id), copy.Run.Author) is null)
                 )
                 {
                     Add(batch, record, run, isCached: true);
-                    _retention.Evict(batch.File, run, !IsTrusted(run.Author), id => Delete(batch, id));
+                    _retention.Evict(batch.File, run.TaskType, run.Size, !IsTrusted(run.Author), id => Delete(batch, id));
                 }
             })
             .ConfigureAwait(false);
@@ -170,6 +187,20 @@ internal sealed class RunCopies : IDisposable
     private static List<(SignedEnvelope Record, StoredTrajectory Run)> Read(IEnumerable<SignedEnvelope> records) =>
         [.. from record in records let run = StoredTrajectory.Read(record) where run is not null select (record, run)];
 
+    private static List<SignedVerdict> ReadVerdicts(IEnumerable<SignedEnvelope> records) => [.. records.Select(SignedVerdict.Read).OfType<SignedVerdict>()];
+
+    // A run and its verdict can arrive in either order.
+    private static void ApplyVerdict(Batch batch, string id, string author)
+    {
+        if (batch.File.Scalar($"SELECT reward {LatestVerdict}", Convert.FromHexString(id), author) is double reward)
+        {
+            const string Statement =
+                $"UPDATE copies SET reward = $2, pool = iif(pool > 1, pool, $3) WHERE id = $0 AND author = $1 AND {IsRun} RETURNING task_type";
+            var pool = (int)StoredTrajectory.GetPool(new() { Reward = reward });
+            batch.Changes.AddRange(batch.File.Query(Statement, row => (row.GetString(0), id, author), Convert.FromHexString(id), author, reward, pool));
+        }
+    }
+
     private static void Delete(Batch batch, string id)
     {
         const string Statement = "DELETE FROM copies WHERE id = $0 RETURNING task_type, author";
@@ -189,36 +220,67 @@ internal sealed class RunCopies : IDisposable
         var added = Read(changes.Added);
         await Task.WhenAll(changes.Removed.Select(id => _restorer.EraseIfRetractedAsync(id, _self))).ConfigureAwait(false);
         await Task.WhenAll(added.Where(copy => copy.Run.Author == _self).Select(copy => _restorer.RestoreAsync(copy.Record, copy.Run))).ConfigureAwait(false);
+        var verdicts = ReadVerdicts(changes.Added);
+        var ownRuns = added.Where(copy => copy.Run.Author == _self).Select(copy => copy.Run.Id);
+        await Task.WhenAll(
+                verdicts.Where(verdict => verdict.Author == _self).Select(verdict => verdict.RunId).Union(ownRuns).Select(_restorer.RestoreVerdictAsync)
+            )
+            .ConfigureAwait(false);
         await WriteAsync(batch =>
             {
                 changes.Removed.Union(changes.Added.Select(record => record.Id)).ToList().ForEach(id => Delete(batch, id));
                 added.ForEach(copy => Add(batch, copy.Record, copy.Run, isCached: false));
+                verdicts.ForEach(verdict => Add(batch, verdict, isCached: false));
             })
             .ConfigureAwait(false);
     }
 
-    private void Add(Batch batch, SignedEnvelope record, StoredTrajectory run, bool isCached)
+    private SignedEnvelope? Load(string source, params object[] values)
     {
+        var query = $"SELECT id, (SELECT bytes FROM envelopes WHERE place = copies.place) {source}";
+        return _file.Database.Read(file => file.Query(query, row => (Id: ToId(row), Bytes: row[1] as byte[]), values)) switch
+        {
+            [] => null,
+            [(var id, { } cached), ..] => SignedEnvelope.OpenStored(cached, id),
+            [var (id, _), ..] => _records.Find(id),
+        };
+    }
+
+    private void Insert(Batch batch, SignedEnvelope record, Rank rank, bool isCached)
+    {
+        var author = AuthorIdCache.GetString(record.Author);
         batch.File.Execute(
             "INSERT INTO copies VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
-            Convert.FromHexString(run.Id),
-            run.TaskType,
-            run.Author,
-            isCached ? null : run.Audience.Value,
-            Convert.FromHexString(run.Retracts ?? run.Goal),
-            Convert.FromHexString(run.Shape),
-            run.Reward,
-            (long)run.Time.WallMs,
-            (long)run.Time.Counter,
-            (int)run.Pool,
+            Convert.FromHexString(record.Id),
+            rank.TaskType,
+            author,
+            isCached ? null : record.Audience.Value,
+            Convert.FromHexString(rank.Goal),
+            Convert.FromHexString(rank.Shape),
+            rank.Reward,
+            (long)record.Time.WallMs,
+            (long)record.Time.Counter,
+            (int)rank.Pool,
             record.Bytes.Length,
             isCached ? batch.File.Scalar("INSERT INTO envelopes (bytes) VALUES ($0) RETURNING place", record.Bytes.ToArray()) : null,
-            isCached && !IsTrusted(run.Author) ? 1 : 0
+            isCached && !IsTrusted(author) ? 1 : 0
         );
+    }
+
+    private void Add(Batch batch, SignedVerdict verdict, bool isCached)
+    {
+        Insert(batch, verdict.Record, new(verdict.Content.TaskType, verdict.RunId, verdict.RunId, verdict.Content.Reward, RunPool.Verdicts), isCached);
+        ApplyVerdict(batch, verdict.RunId, verdict.Author);
+    }
+
+    private void Add(Batch batch, SignedEnvelope record, StoredTrajectory run, bool isCached)
+    {
+        Insert(batch, record, new(run.TaskType, run.Retracts ?? run.Goal, run.Shape, run.Reward, run.Pool), isCached);
+        ApplyVerdict(batch, run.Id, run.Author);
         batch.Changes.AddRange(run.IsOutline && run.Author == _self ? [] : [(run.TaskType, run.Id, run.Author)]);
         PeerTelemetry.Runs.Add(run.Author != _self && run.Retracts is null ? 1 : 0);
 
-        const string Retracted = $"SELECT 1 FROM copies WHERE id = $0 AND author = $1 AND audience IS NULL AND NOT {IsRetraction}";
+        const string Retracted = $"SELECT 1 FROM copies WHERE id = $0 AND author = $1 AND audience IS NULL AND {IsRun}";
         if (run.Retracts is { } id && batch.File.Scalar(Retracted, Convert.FromHexString(id), run.Author) is not null)
         {
             Delete(batch, id);
@@ -232,6 +294,9 @@ internal sealed class RunCopies : IDisposable
         await _file.Database.WriteAsync(file => write(new Batch(file, changes))).ConfigureAwait(false);
         changes.ForEach(change => _file.Changes.Add(change.TaskType, change.Id, _directory.IsTrusted(change.Author)));
     }
+
+    /// <summary>The columns by which a record is selected.</summary>
+    private sealed record Rank(string TaskType, string Goal, string Shape, double Reward, RunPool Pool);
 
     /// <summary>A transaction, and the copies that it changes.</summary>
     private sealed record Batch(SqliteStatements File, List<(string TaskType, string Id, string Author)> Changes);

@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Learning.Sharing;
 /// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
 internal sealed record SignedRun(RunSharing Sharing, SignedEnvelope? Copy, SignedEnvelope? Outline, string? Redacted);
 
-/// <summary>Signs and retracts the copies of this peer's runs. No other type signs a run. This type is thread-safe.</summary>
+/// <summary>Signs, corrects and retracts the copies of this peer's runs. No other type signs a run. This type is thread-safe.</summary>
 internal sealed class RunPublisher(IRunStore store, RunCopies copies, TrajectoryServices services)
 {
     private RecordExchange Records => services.Records;
@@ -75,7 +75,36 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
         return published;
     }
 
-    /// <summary>Retracts some of the copies that the store lists as outdated. Returns the first refusal, or null. A refused copy stays listed.</summary>
+    /// <summary>Sends a run's verdict to the audience of its copy, unless the audience already has that verdict. Returns a refusal or null.</summary>
+    public async Task<Refusal?> PublishVerdictAsync(LoggedRun run, string id)
+    {
+        if (!store.HasCopy(run.Number) || Records.Find(id) is not { Audience.IsPrivate: false } copy || !Records.CanWrite(copy.Audience))
+        {
+            return null;
+        }
+
+        var signed = copy.TryParse(Trajectory.Parser)!;
+        var known = SignedVerdict.FindOwn(Records, copy)?.Content ?? new() { Reward = signed.Reward, IsReviewed = signed.IsReviewed };
+        if (Verdict.Accepts(known.Reward) == run.Verdict?.IsAccepted && known.IsReviewed == run.IsReviewed)
+        {
+            return null;
+        }
+
+        var verdict = new RunVerdict
+        {
+            TaskType = signed.TaskType,
+            Run = ByteString.CopyFrom(Convert.FromHexString(id)),
+            Reward = run.Reward ?? Verdict.NeutralReward,
+            IsReviewed = run.IsReviewed,
+            RatedMs = run.Feedback.Select(feedback => feedback.TimeMs).DefaultIfEmpty().Max(),
+        };
+        var record = Records.Sign(EnvelopeTypes.RunVerdict, verdict.ToByteArray(), copy.Audience, SignedVerdict.GetSlot(id), RunLogLimits.RunLifetime);
+        var published = await Records.PublishAsync(record).ConfigureAwait(false);
+        await copies.WaitAsync().ConfigureAwait(false);
+        return published.Refusal;
+    }
+
+    /// <summary>Retracts some of the copies that the store lists as deleted. Returns the first refusal, or null. A refused copy stays listed.</summary>
     public async Task<Refusal?> RetractAsync(Func<string, bool> isSelected)
     {
         Refusal? first = null;

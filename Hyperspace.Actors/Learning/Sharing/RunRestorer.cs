@@ -21,6 +21,24 @@ internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeP
         return isRetracted ? store.EraseAsync(RunKeys.GetLocator(id)) : Task.CompletedTask;
     }
 
+    /// <summary>Gives a run the verdict that this peer published after the run's latest stored feedback, as after a restore.</summary>
+    public async Task RestoreVerdictAsync(string id)
+    {
+        if (records.Find(id) is not { } copy || SignedVerdict.FindOwn(records, copy)?.Content is not { } verdict)
+        {
+            return;
+        }
+
+        if (store.Find(RunKeys.GetLocator(id)) is { } run && run.Feedback.All(feedback => feedback.TimeMs < verdict.RatedMs))
+        {
+            // The earlier raters would be averaged with it, so it takes the place of each.
+            var raters = run.Feedback.Where(feedback => feedback.IsReviewer == verdict.IsReviewed).DefaultIfEmpty(new() { IsReviewer = verdict.IsReviewed });
+            await store
+                .RateAsync(run.Locator, [.. raters.Select(rater => new Feedback(rater) { Reward = verdict.Reward, TimeMs = verdict.RatedMs })])
+                .ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Stores the run in one of this peer's records, unless it is stored, expired or being retracted.</summary>
     public async Task RestoreAsync(SignedEnvelope record, StoredTrajectory signed)
     {
@@ -35,7 +53,7 @@ internal sealed class RunRestorer(IRunStore store, RecordExchange records, TimeP
         var whole = new Trajectory(signed.Parse()) { Tries = signed.Tries, Successes = signed.Successes };
         var run = new LoggedRun(locator, new(signed.TaskType, record.Audience.IsPublic ? Audience.Private : record.Audience), recordedAt)
         {
-            Feedback = [new Feedback { IsReviewer = true, Reward = signed.Reward }],
+            Feedback = [new Feedback { IsReviewer = signed.Parse().IsReviewed, Reward = signed.Reward }],
         };
         var content = new RunContent
         {

@@ -12,7 +12,7 @@ internal readonly record struct SumsChange(string Author, string Capability, Out
 
 /// <summary>
 /// A CRDT that stores how often each capability succeeded and failed, with one register per author and capability. When two values conflict, the one that
-/// counts more outcomes wins, and ties go to fewer successes. Authors publish their counts as signed totals (deltas). Peers that receive the same
+/// counts more outcomes wins, and ties go to the more corrected one. Authors publish their counts as signed totals (deltas). Peers that receive the same
 /// deltas reach the same state, regardless of order or duplicates. This type is not thread-safe and belongs to one actor.
 /// </summary>
 /// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
@@ -81,7 +81,7 @@ internal sealed class MatrixModel(string self = "")
     public ulong Record(string author, string capability, ReadOnlySpan<uint> terms, bool good, bool overturns = false)
     {
         var before = Find(author, capability);
-        var after = overturns ? before.Overturn(terms) : before.With(terms, good);
+        var after = overturns ? before.Overturn(terms, good) : before.With(terms, good);
         return TrySet(author, capability, after) ? after.Outcomes : 0;
     }
 

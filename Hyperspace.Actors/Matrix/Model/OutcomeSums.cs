@@ -42,6 +42,9 @@ internal sealed class OutcomeSums
     /// <summary>The number of successful outcomes.</summary>
     public ulong Good { get; }
 
+    /// <summary>The number of times that an outcome was reversed. It orders the versions that have the same number of outcomes.</summary>
+    public ulong Corrections { get; private init; }
+
     /// <summary>
     /// The approximate memory usage. It is measured in units of the space that one query word's success and failure counts take. The value is 0 if there are no
     /// outcomes.
@@ -107,15 +110,18 @@ internal sealed class OutcomeSums
             }
         }
 
-        return new OutcomeSums(Outcomes + 1, Good + (good ? 1UL : 0), [.. merged], [.. goods], [.. bads]);
+        return new OutcomeSums(Outcomes + 1, Good + (good ? 1UL : 0), [.. merged], [.. goods], [.. bads]) { Corrections = Corrections };
     }
 
-    /// <summary>Returns the sums with one success turned into a failure. Without such a success, the failure is added.</summary>
-    public OutcomeSums Overturn(ReadOnlySpan<uint> terms)
+    /// <summary>Returns the sums with one outcome in place of its opposite. Without such an opposite, the outcome is added.</summary>
+    public OutcomeSums Overturn(ReadOnlySpan<uint> terms, bool good)
     {
-        var added = With(terms, good: false);
-        var rest = added.Since(Empty.With(terms, good: true));
-        return Good > 0 && Array.TrueForAll(rest._good, good => good <= rest.Good) ? rest : added;
+        var added = With(terms, good);
+        var rest = added.Since(Empty.With(terms, !good));
+        var hasOpposite = (good ? Outcomes - Good : Good) > 0;
+        var isConsistent =
+            Array.TrueForAll(rest._good, count => count <= rest.Good) && Array.TrueForAll(rest._bad, count => count <= rest.Outcomes - rest.Good);
+        return hasOpposite && isConsistent ? new(rest.Outcomes, rest.Good, rest._terms, rest._good, rest._bad) { Corrections = Corrections + 1 } : added;
     }
 
     /// <summary>
@@ -143,7 +149,8 @@ internal sealed class OutcomeSums
 
     /// <summary>
     /// Compares two versions of one author's success and failure counts for a capability. Returns a positive value if this version supersedes the other, or 0
-    /// if both are identical. The version with more outcomes wins, then the one with fewer successes, then the one with greater bytes.
+    /// if both are identical. The version with more outcomes wins, then the one with more corrections, then the one with fewer successes,
+    /// then the one with greater bytes.
     /// </summary>
     public int CompareTo(OutcomeSums other)
     {
@@ -152,9 +159,9 @@ internal sealed class OutcomeSums
             return 0;
         }
 
-        if ((Outcomes, Good) != (other.Outcomes, other.Good))
+        if ((Outcomes, Corrections, Good) != (other.Outcomes, other.Corrections, other.Good))
         {
-            return (Outcomes, other.Good).CompareTo((other.Outcomes, Good));
+            return (Outcomes, Corrections, other.Good).CompareTo((other.Outcomes, other.Corrections, Good));
         }
 
         return ToWire("").ToByteArray().AsSpan().SequenceCompareTo(other.ToWire("").ToByteArray());
@@ -167,6 +174,7 @@ internal sealed class OutcomeSums
             Capability = capability,
             Outcomes = Outcomes,
             Good = Good,
+            Corrections = Corrections,
             Terms = { _terms },
             GoodCounts = { _good },
             BadCounts = { _bad },
@@ -193,7 +201,7 @@ internal sealed class OutcomeSums
             }
         }
 
-        return new OutcomeSums(wire.Outcomes, wire.Good, [.. wire.Terms], [.. wire.GoodCounts], [.. wire.BadCounts]);
+        return new OutcomeSums(wire.Outcomes, wire.Good, [.. wire.Terms], [.. wire.GoodCounts], [.. wire.BadCounts]) { Corrections = wire.Corrections };
     }
 
     private static bool IsValidTerm(MatrixSums wire, int index)

@@ -76,8 +76,15 @@ internal sealed class CirclePolicy
     /// <summary>The types of the records that need review: text, and descriptions of tools.</summary>
     public static readonly string[] ReviewedTypes = [.. TextTypes, EnvelopeTypes.Capabilities];
 
-    /// <summary>The types of a removed author's records that any writer can preserve: text and its deletions, but no decisions.</summary>
-    public static readonly string[] HeldTypes = [.. TextTypes, EnvelopeTypes.SkillFile, EnvelopeTypes.RunBody, EnvelopeTypes.Tombstone];
+    /// <summary>The types of a removed author's records that any writer can preserve: text, its verdicts and its deletions, but no decisions.</summary>
+    public static readonly string[] HeldTypes =
+    [
+        .. TextTypes,
+        EnvelopeTypes.SkillFile,
+        EnvelopeTypes.RunBody,
+        EnvelopeTypes.RunVerdict,
+        EnvelopeTypes.Tombstone,
+    ];
 
     private readonly string _self;
 

@@ -75,8 +75,29 @@ public sealed class OutcomeHistory
         return history.Slot == record.Slot ? history : null;
     }
 
+    /// <summary>Returns the outcome that a new outcome of the same occasion would replace, or null.</summary>
+    internal OutcomeCounts.Types.Occasion? FindEarlier(Outcome outcome)
+    {
+        var id = outcome.Occasion is null ? 0 : Fnv1a.Hash(outcome.Occasion);
+        return Wire.Latest.FirstOrDefault(known => id != 0 && known.Id == id)
+            ?? (
+                outcome.Replaces is var (day, result, isPublic)
+                    ? new()
+                    {
+                        Id = id,
+                        Day = day.DayNumber,
+                        Result = (int)result,
+                        IsPublic = isPublic,
+                    }
+                    : null
+            );
+    }
+
     /// <summary>Returns the history with an outcome added. If it occurred several times, its tokens are their total.</summary>
-    internal OutcomeHistory With(Outcome outcome, DateOnly today, int repeats = 1)
+    internal OutcomeHistory With(Outcome outcome, DateOnly today, int repeats = 1) => With(outcome, today, FindEarlier(outcome), repeats);
+
+    /// <summary>Returns the history with an outcome in place of an earlier one. Returns the same history if that one takes precedence.</summary>
+    internal OutcomeHistory With(Outcome outcome, DateOnly today, OutcomeCounts.Types.Occasion? earlier, int repeats = 1)
     {
         var day = today.DayNumber;
         var result = (int)outcome.Result;
@@ -84,7 +105,6 @@ public sealed class OutcomeHistory
         var latest = outcome.Result == OutcomeResult.Confirmed ? [] : Wire.Latest.ToList();
         if (ToOccasion(outcome, day) is { } occasion)
         {
-            var earlier = latest.Find(known => occasion.Id != 0 && known.Id == occasion.Id);
             if (!MayRecord(outcome, earlier))
             {
                 return this;
@@ -92,6 +112,7 @@ public sealed class OutcomeHistory
 
             if (earlier is not null)
             {
+                occasion.Id = earlier.Id;
                 latest.Remove(earlier);
                 Add((earlier.Day, earlier.Result), times: -1, tokens: 0);
             }
@@ -119,7 +140,7 @@ public sealed class OutcomeHistory
         {
             var count = counts.GetValueOrDefault(key)?.Clone() ?? new() { Day = key.Day, Result = key.Result };
             counts[key] = count;
-            count.Times = (int)Math.Min((long)count.Times + times, GetMaxTimes(Wire));
+            count.Times = (int)Math.Clamp((long)count.Times + times, 0, GetMaxTimes(Wire));
             count.Tokens = (int)Math.Clamp((long)count.Tokens + tokens, 0, MaxTotal);
         }
     }
@@ -183,6 +204,7 @@ public sealed class OutcomeHistory
             Result = (int)outcome.Result,
             Precedence = outcome.Precedence,
             IsError = outcome.IsError,
+            IsPublic = outcome.IsPublic,
         };
         if (isJudged)
         {
@@ -193,16 +215,9 @@ public sealed class OutcomeHistory
         return occasion;
     }
 
-    private static bool MayRecord(Outcome outcome, OutcomeCounts.Types.Occasion? earlier)
-    {
-        // An outcome without precedence only completes an occasion that nobody has judged.
-        if (outcome.Precedence == 0)
-        {
-            return earlier is { HasScore: false };
-        }
-
-        return earlier is null || (outcome.Result != OutcomeResult.Used && outcome.Precedence >= earlier.Precedence);
-    }
+    // A use replaces a judgement only if it withdraws that judgement.
+    private static bool MayRecord(Outcome outcome, OutcomeCounts.Types.Occasion? earlier) =>
+        earlier is null || (outcome is not { Result: OutcomeResult.Used, Replaces: null } && outcome.Precedence >= earlier.Precedence);
 
     private static bool IsWithinLimits(OutcomeCounts wire) =>
         wire is { Subject.Length: <= RecordLimits.MaxOutcomeSubjectLength, Latest.Count: <= RecordLimits.MaxOccasions }

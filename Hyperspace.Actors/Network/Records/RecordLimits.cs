@@ -25,7 +25,7 @@ internal static class RecordLimits
     /// <summary>The maximum length of an outcome's subject, in characters.</summary>
     public const int MaxOutcomeSubjectLength = 256;
 
-    /// <summary>The number of a subject's latest occasions whose outcomes can still be replaced.</summary>
+    /// <summary>The number of a subject's latest occasions whose scores are kept.</summary>
     public const int MaxOccasions = 64;
 
     /// <summary>The number of a project's latest sessions in which errors are counted.</summary>

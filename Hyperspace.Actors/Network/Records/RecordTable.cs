@@ -65,6 +65,7 @@ internal static class RecordTable
     public static bool IsHistory(string type) =>
         type
             is EnvelopeTypes.Trajectory
+                or EnvelopeTypes.RunVerdict
                 or EnvelopeTypes.MemoryCursors
                 or EnvelopeTypes.RunBody
                 or EnvelopeTypes.Outcomes

@@ -91,16 +91,21 @@ internal sealed record PeerEvidence
     }
 
     /// <summary>Returns the evidence after a judged run.</summary>
-    public PeerEvidence WithWrongAnswers(int count, Audience audience)
+    /// <param name="count">The number of answers that became failures, or a negative number of failures that became answers again.</param>
+    /// <param name="audience">The audience of the run.</param>
+    public PeerEvidence WithWrongAnswers(double count, Audience audience)
     {
-        var next = this with { Calls = Calls.Overturn(count), WrongRuns = count == 0 ? 0 : WrongRuns + 1 };
+        var next = this with { Calls = Calls.Overturn(count), WrongRuns = count > 0 ? WrongRuns + 1 : 0 };
         if (audience.IsPublic || count == 0)
         {
             return next;
         }
 
         var key = audience.CircleId ?? Audience.Private.Value;
-        return next with { ConfidentialFailures = ConfidentialFailures.SetItem(key, ConfidentialFailures.GetValueOrDefault(key) + Math.Min(count, Calls.For)) };
+        return next with
+        {
+            ConfidentialFailures = ConfidentialFailures.SetItem(key, Math.Max(0, ConfidentialFailures.GetValueOrDefault(key) + Math.Min(count, Calls.For))),
+        };
     }
 
     /// <summary>Returns a view in which a worker's answer counts as it was rated. An unrated answer only offsets an error.</summary>

@@ -8,6 +8,7 @@ namespace Hyperspace.Actors.Network.Reputation;
 internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirst)
 {
     private const double MinChange = 0.5;
+    private const double MinCorrection = 0.05;
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     /// <summary>An empty list.</summary>
@@ -26,11 +27,11 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
         return today.Count < maxPerDay && fitsPayeeLimit && !isTooSoon;
     }
 
-    /// <summary>Returns whether the latest judgement of a payee is recent and close to a value.</summary>
-    public bool HasSimilar(string payee, double value, DateTimeOffset now) =>
+    /// <summary>Returns whether the latest judgement of a payee is recent and close to a value. After a correction, a smaller change counts.</summary>
+    public bool HasSimilar(string payee, double value, DateTimeOffset now, bool isCorrection = false) =>
         OldestFirst.FindLast(r => r.Ratee == payee && r.Entry.Scope != RatingScope.Automatic) is { } latest
         && IsWithin(latest, ReputationLimits.AutomaticRatingInterval, now)
-        && Math.Abs(latest.Entry.Value - value) < MinChange;
+        && Math.Abs(latest.Entry.Value - value) < (isCorrection ? MinCorrection : MinChange);
 
     /// <summary>Returns whether the latest rating of a payee is much better than a value.</summary>
     public bool Overstates(string payee, double value) => OldestFirst.FindLast(r => r.Ratee == payee)?.Entry.Value - value >= MinChange;

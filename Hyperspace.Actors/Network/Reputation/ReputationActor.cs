@@ -10,7 +10,6 @@ using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -258,7 +257,6 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
 
         PersistAllFor(Sender, events, Apply, () =>
         {
-            RecordWorkerOutcomes(command);
             UpdateTrust();
             Task.WhenAll(receipts.Select(receipt => TryPublishAsync(receipt, command.Value, time, ReputationState.GetScope(command))))
                 .PipeTo(Sender, success: shared => new PeersRated([.. events.Select(rating => rating.Ratee)], shared.Count(isShared => isShared)));
@@ -279,9 +277,14 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             return;
         }
 
-        PersistFor(ActorRefs.Nobody, new AnswersJudgedWrong(judged.PeerId, judged.WrongAnswers, _time.GetUtcNow()) { Audience = judged.Audience }, wrong =>
+        var wrong = new AnswersJudgedWrong(judged.PeerId, judged.WrongAnswers, _time.GetUtcNow())
         {
-            Apply(wrong);
+            Audience = judged.Audience,
+            SessionId = judged.SessionId?.Value,
+        };
+        PersistFor(ActorRefs.Nobody, wrong, persisted =>
+        {
+            Apply(persisted);
             UpdateTrust();
             Conclude();
         });
@@ -291,7 +294,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             ScheduleTrustUpdate();
             if (judged.Audience.CircleId is not null || (judged.Audience.IsPublic && _share != ShareMode.None))
             {
-                PublishExperience(judged.PeerId, judged.Audience);
+                PublishExperience(judged.PeerId, judged.Audience, judged.IsCorrection);
             }
 
             CorrectPublicRating(judged.PeerId);
@@ -308,7 +311,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     }
 
     // The rating sums up all calls, so it changes less and less often, and a busy agent stays within the daily limit.
-    private void PublishExperience(string provider, Audience audience)
+    private void PublishExperience(string provider, Audience audience, bool isCorrection = false)
     {
         var now = _time.GetUtcNow();
         var evidence = _state.WithJudgements(_outcomes).GetEvidence(provider);
@@ -318,8 +321,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         }
 
         var isDue = audience.IsPublic
-            ? !_published.HasSimilar(provider, balance, now)
-            : _autoRatingLimiter.TryTake($"{provider} {audience.CircleId} {Math.Sign(balance)}", now);
+            ? !_published.HasSimilar(provider, balance, now, isCorrection)
+            : isCorrection || _autoRatingLimiter.TryTake($"{provider} {audience.CircleId} {Math.Sign(balance)}", now);
         if (!isDue || _state.FindRatable(provider, now) is not { Audience.IsPublic: true } receipt)
         {
             return;
@@ -332,16 +335,6 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             TryPublishAsync(receipt with { Audience = recipients }, evidence.GetBalanceFor(recipients) ?? balance, _clock.Next(), RatingScope.OfPeer)
                 .LogFailure(Log, "publish a rating");
         }
-    }
-
-    private void RecordWorkerOutcomes(ReputationCommands.Rate command)
-    {
-        // A rating of a peer also judges the workers that this peer has used there.
-        var used = _outcomes.List(OutcomeKind.Worker).Where(worker => worker.Reporter == _state.Self && worker.Subject.Split('/')[0] == command.PeerId);
-
-        // Ratings range from -1 to 1, and scores from 0 to 1.
-        var score = (command.Value + 1) / 2;
-        _outcomes.Record(used.Select(worker => new Outcome(worker.Kind, worker.Subject, Outcome.ResultOf(score), worker.Audience) { Score = score }));
     }
 
     private void OnRatings(IEnumerable<VerifiedRating?> ratings, Action onMerged)

@@ -32,11 +32,17 @@ internal sealed record CallRecorded(string PeerId, bool Ok, bool Paid, DateTimeO
     public bool IsTask { get; init; }
 }
 
-/// <summary>An event that turns some of a provider's answered calls into failures, because their run failed. A count of 0 ends a series of such runs.</summary>
+/// <summary>
+/// An event that turns some of a provider's answered calls into failures, because their run failed. A negative count turns them back. A count below 1
+/// ends a series of failed runs.
+/// </summary>
 internal sealed record AnswersJudgedWrong(string PeerId, int Count, DateTimeOffset At) : IReputationEvent
 {
     /// <summary>The audience of the judged run.</summary>
     public Audience Audience { get; init; } = Audience.Public;
+
+    /// <summary>The session in which the calls were paid, or null.</summary>
+    public string? SessionId { get; init; }
 }
 
 /// <summary>An event that adds a verified rating to the ratings that a peer has received.</summary>

@@ -274,7 +274,7 @@ internal sealed class ReputationState
                 state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
             ),
             CallRecorded call => ApplyCall(call),
-            AnswersJudgedWrong judged => With(judged.PeerId, p => p.WithWrongAnswers(judged.Count, judged.Audience)),
+            AnswersJudgedWrong judged => ApplyToCalls(judged),
             RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
             _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
         };
@@ -357,6 +357,23 @@ internal sealed class ReputationState
             RatingScope.OfCall => receipt.Content.RequestId == id,
             _ => false,
         };
+
+    /// <summary>Applies a run's verdict to its calls. A call whose receipt already has that verdict, from a rating of its session, does not count again.</summary>
+    private ReputationState ApplyToCalls(AnswersJudgedWrong judged)
+    {
+        var against = judged.Count > 0 ? 1 : 0;
+        var receipts = Receipts.ToBuilder();
+        var paid = Receipts
+            .Index()
+            .Where(receipt => judged.SessionId is not null && receipt.Item.Payee == judged.PeerId && receipt.Item.SessionId == judged.SessionId)
+            .OrderBy(receipt => receipt.Item.FailureWeight == against)
+            .Take(Math.Abs(judged.Count))
+            .ToList();
+        paid.ForEach(receipt => receipts[receipt.Index] = receipt.Item with { FailureWeight = against });
+        var moved = paid.Sum(receipt => against - receipt.Item.FailureWeight) + (Math.Sign(judged.Count) * (Math.Abs(judged.Count) - paid.Count));
+        var next = With(judged.PeerId, p => p.WithWrongAnswers(moved, judged.Audience));
+        return new ReputationState(_settings, next._peers, next._ratingCount, _receipts with { OldestFirst = receipts.ToImmutable() });
+    }
 
     /// <summary>Applies a local agent's rating to the calls that it covers. The rating replaces each call's recorded outcome.</summary>
     private ReputationState ApplyToCalls(RatingAccepted rating)

@@ -27,8 +27,12 @@ internal readonly record struct Tally(double For, double Against)
     /// <summary>Scales the tally down to at most <paramref name="count"/> outcomes, preserving the share of positive outcomes.</summary>
     public Tally CappedAt(double count) => Count > count ? this * (count / Count) : this;
 
-    /// <summary>Turns up to <paramref name="count"/> positive outcomes into negative ones.</summary>
-    public Tally Overturn(double count) => new(For - Math.Min(For, count), Against + Math.Min(For, count));
+    /// <summary>Turns up to <paramref name="count"/> positive outcomes into negative ones, or the reverse if the count is negative.</summary>
+    public Tally Overturn(double count)
+    {
+        var moved = Math.Max(-Against, Math.Min(count, For));
+        return new(For - moved, Against + moved);
+    }
 
     private double Center(double z) => ((For / Count) + (z * z / (2 * Count))) / (1 + (z * z / Count));
 

@@ -65,6 +65,32 @@ internal static class TaskEvents
 
     /// <summary>The task's cost was charged. If part of the cost may still be refunded, the event is persisted again later with the corrected cost.</summary>
     public sealed record Settled(Amount Spent, bool MayBeRefunded = false) : ITaskEvent;
+
+    /// <summary>The answers of the ended task, or of one step, were judged. The score is null for a run without a verdict.</summary>
+    public sealed record Rated(RatedWork Work, double? Score, DateTimeOffset At) : ITaskEvent
+    {
+        /// <summary>The step, or null for all steps.</summary>
+        public string? StepId { get; init; }
+
+        /// <summary>The run whose verdict this is, or null.</summary>
+        public string? RunId { get; init; }
+    }
+}
+
+/// <summary>The work that a rating named, least specific first. A rating never replaces a more specific one. The numbers are stored.</summary>
+internal enum RatedWork
+{
+    /// <summary>Work that includes the task: a session, a run, a worker or a peer.</summary>
+    Indirect = 1,
+
+    /// <summary>The reward in the task's request, or a later verdict of the run that records the task.</summary>
+    Request = 2,
+
+    /// <summary>The task.</summary>
+    Task = 3,
+
+    /// <summary>A step, which can be a nested plan.</summary>
+    Step = 4,
 }
 
 /// <summary>The outcome of an attempt at a step.</summary>

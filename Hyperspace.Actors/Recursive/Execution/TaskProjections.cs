@@ -68,6 +68,7 @@ internal static class TaskProjections
         {
             Audience = request.Sharing.Audience,
             SkipsReflection = true,
+            TaskId = state.Begun.Id,
             LacksArguments = !withResults && sample.Any(step => !step.Step.After.IsEmpty),
             Scope = request.Scope,
             IsTaskTypePublic = request.Audience is { IsPublic: true },

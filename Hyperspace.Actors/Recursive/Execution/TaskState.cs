@@ -143,6 +143,9 @@ internal sealed record TaskState
     /// <summary>Whether a part of <see cref="Spent"/> may still be refunded.</summary>
     public bool MayBeRefunded { get; init; }
 
+    /// <summary>The caller's judgements of the answers.</summary>
+    public TaskRatings Ratings { get; private init; } = TaskRatings.None;
+
     /// <summary>The open questions, in plan order. Empty once the task has ended.</summary>
     public ImmutableList<TaskQuestion> Questions { get; private init; } = [];
 
@@ -240,6 +243,7 @@ internal sealed record TaskState
                 .ReleaseDependents(ended),
             (_, TaskEvents.BackupStarted backup) => state.UpdateStep(backup.StepId, step => StepBackups.Start(step, backup)),
             (_, TaskEvents.SubtaskAsked asked) => state.UpdateStep(asked.StepId, step => step with { SubtaskQuestions = asked }),
+            (_, TaskEvents.Rated rated) => state with { Ratings = state.Ratings.Apply(rated) },
             (_, TaskEvents.Ended ended) => state with { Ended = ended },
             (_, TaskEvents.Settled settled) => state with { Spent = settled.Spent, MayBeRefunded = settled.MayBeRefunded },
             _ => throw new InvalidOperationException($"Unexpected task event: {evt.GetType().Name}."),

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Network.Circles;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Files;
@@ -91,6 +92,10 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
             ),
         };
     }
+
+    /// <summary>Applies a score from 0 to 1 to some work. A session can have thousands of tasks, so this waits as long as for a task.</summary>
+    public Task<JudgementApplied> JudgeAsync(JudgedWork work, double score, CancellationToken cancellationToken) =>
+        AskAsync<ActorKeys.Tasks, JudgementApplied>(new Judgement(work, score), TaskTimeout, cancellationToken);
 
     /// <summary>Returns the actor that is registered under a key.</summary>
     public Task<IActorRef> GetAsync<TKey>(CancellationToken cancellationToken) => registry.GetAsync<TKey>(cancellationToken);

@@ -81,7 +81,6 @@ internal static class ApiMethods
             .. skills.All(),
             .. MatrixMethods.All(
                 actors,
-                services.GetRequiredService<OutcomeLog>(),
                 services.GetRequiredService<IPeerDirectory>(),
                 services.GetRequiredService<PeerOptions>(),
                 services.GetRequiredService<PeerSearch>(),

@@ -5,7 +5,6 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -70,9 +69,6 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
         }
 
         var whole = ToRecordCommand(request) with { AwaitsMembers = true };
-
-        // First, because it is safe to repeat, and recording a run is not.
-        await TaskMethods.RateSessionAsync(actors, request.SessionId, Math.Clamp(request.Reward, 0, 1), RatedWork.Run, cancellationToken);
         var (recorded, sizeWarning) = await RunShortener.SendAsync(whole, run =>
             actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(run, cancellationToken: cancellationToken)
         );

@@ -1,10 +1,8 @@
 using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Network.Access;
-using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Matrix;
-using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
@@ -18,7 +16,6 @@ internal static class MatrixMethods
 {
     public static IEnumerable<ApiMethod> All(
         PeerActors actors,
-        OutcomeLog outcomes,
         IPeerDirectory directory,
         PeerOptions options,
         PeerSearch peers,
@@ -55,14 +52,9 @@ internal static class MatrixMethods
                 {
                     var id = GetCapabilityId(request);
                     var query = request.Query ?? request.Result?.Query ?? throw CreateMissingParameterError("query");
-                    var feedback = new MatrixCommands.Feedback(id, query, request.Vote) { Sharing = GetSharing(request, directory, options.Share) };
-                    var vote = await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct);
-                    await skills.RecordVoteAsync(feedback.Id, request.Vote > 0, feedback.Sharing.Audience);
-                    if (feedback.Id.Contains('/' + WorkerTags.TypePrefix, StringComparison.Ordinal))
-                    {
-                        outcomes.Record(new Outcome(OutcomeKind.Worker, feedback.Id, Outcome.ResultOf(request.Vote > 0), vote.Sharing.Audience));
-                    }
-
+                    var sharing = GetSharing(request, directory, options.Share);
+                    var vote = (await actors.JudgeAsync(new JudgedWork.OfSearchResult(id, query, sharing), (request.Vote + 1) / 2.0, ct)).Vote!;
+                    await skills.RecordVoteAsync(id, request.Vote > 0, sharing.Audience);
                     return new Dto.Feedback(vote.Outcomes, directory.GetAudienceName(vote.Sharing.Audience), vote.Sharing.PublishesCounts, vote.Redacted);
                 }
             ),

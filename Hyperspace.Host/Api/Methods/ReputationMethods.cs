@@ -1,8 +1,8 @@
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Reputation;
-using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -23,18 +23,14 @@ internal static class ReputationMethods
             ApiMethod.Create(
                 async (Dto.ReputationRate request, CancellationToken ct) =>
                 {
-                    var peerId = request.PeerId is { } named ? PeerIdParameter.Normalize(named, "peerId") : null;
-                    var workers = await TaskMethods.RateSessionAsync(
-                        actors,
-                        (peerId ?? request.RequestId) is null ? request.SessionId : null,
-                        (request.Value + 1) / 2,
-                        RatedWork.Session,
-                        ct
-                    );
-                    var rated = await actors.AskAsync<ActorKeys.Reputation, PeersRated>(
-                        new ReputationCommands.Rate(peerId, SessionId.FromNullable(request.SessionId), request.RequestId, request.Value) { Workers = workers },
-                        cancellationToken: ct
-                    );
+                    JudgedWork work = (request.PeerId, request.SessionId, request.RequestId) switch
+                    {
+                        ({ } peer, null, null) => new JudgedWork.OfPeer(PeerIdParameter.Normalize(peer, "peerId")),
+                        (null, { } session, null) => new JudgedWork.OfSession(new(session)),
+                        (null, null, { } call) => new JudgedWork.OfCall(call),
+                        _ => throw JsonRpcException.BadParams("Specify exactly one of peerId, sessionId and requestId."),
+                    };
+                    var rated = (await actors.JudgeAsync(work, (request.Value + 1) / 2, ct)).Peers!;
                     return new Dto.RatedPeers(rated.Peers, rated.Gossiped);
                 }
             ),

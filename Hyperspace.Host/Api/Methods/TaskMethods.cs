@@ -51,28 +51,6 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiMethod.Create((Dto.RecursiveCancel request, CancellationToken cancellationToken) => CancelAsync(request, cancellationToken)),
         ];
 
-    /// <summary>Passes the judgement of a session on to its latest completed tasks, and returns the peer IDs of their workers.</summary>
-    public static async Task<List<string>> RateSessionAsync(
-        PeerActors actors,
-        string? sessionId,
-        double reward,
-        RatedWork work,
-        CancellationToken cancellationToken
-    )
-    {
-        const int MaxTasks = 16;
-        if (sessionId is null)
-        {
-            return [];
-        }
-
-        var list = new TaskCommands.List(ToSessionId(sessionId), Limit: MaxTasks);
-        var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: cancellationToken);
-        var ratings = listed.Tasks.Where(task => task.Status == WorkStatus.Completed).Select(task => new TaskCommands.Rate(task.Id, reward) { Work = work });
-        var rated = await Task.WhenAll(ratings.Select(rate => actors.AskAsync<ActorKeys.Tasks, TaskView>(rate, cancellationToken: cancellationToken)));
-        return [.. rated.SelectMany(task => task.Steps).Select(GetWorkerPeerId).OfType<string>().Distinct()];
-    }
-
     /// <summary>Derives a task ID from an idempotency key, which is unique only within its tenant.</summary>
     public static string DeriveTaskId(string key, ProjectScope scope) => DeriveTaskId(scope.TenantKey + key);
 
@@ -150,9 +128,6 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     private static List<Dto.OpenQuestion> ListQuestions(TaskView task) =>
         [.. task.Questions.Select(q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval, q.Round))];
 
-    // A tool ID has the form PEER/NAME.
-    private static string? GetWorkerPeerId(TaskStepView step) => step.Worker?.Value.Split('/')[0];
-
     // A run is shared with its workers' audience, unless that is public: allowing public workers must not publish the run's text. The default sharing audience
     // applies instead. If that is private, the audience is left null, because an explicitly private run would not publish its outline either.
     private TaskSharing GetSharing(Dto.RecursiveRun request, Audience? workers)
@@ -190,8 +165,9 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private async Task<Dto.TaskResult> RateAsync(Dto.RecursiveRate request, CancellationToken cancellationToken)
     {
-        var command = new TaskCommands.Rate(new TaskId(request.TaskId), request.Reward, request.StepId);
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(command, cancellationToken: cancellationToken);
+        // The read is first, because it refuses a task outside the caller's scope.
+        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new(request.TaskId)), cancellationToken: cancellationToken);
+        await actors.JudgeAsync(new JudgedWork.OfTask(task.Id, request.StepId), request.Reward, cancellationToken);
         return ToApi(task);
     }
 

@@ -54,22 +54,21 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         var outcome = LessonArguments.Read(arguments, ReadArguments<Arguments>);
         var session = await run.GetSessionIdAsync(cancellationToken);
         var trace = (await run.Api.CallAsync(new StateGet(session, TaskText: false), cancellationToken)).Trace!;
-        var tasks = trace.Where(s => s.Kind == StepKinds.Task).TakeLast(MaxSteps).ToList();
+        var tasks = trace.Where(s => s.Kind == StepKinds.Task).ToList();
         var steps = trace.Where(s => s.Kind is StepKinds.Tool or StepKinds.Private).TakeLast(MaxSteps).ToList();
         if (Validate(outcome, hasCalls: steps.Count + tasks.Count > 0) is { } error)
         {
             return ErrorResult(error);
         }
 
-        var summary = new OutcomeSummary();
-        if (tasks.Count > 0 && outcome.Score is { } reward)
+        var summary = new OutcomeSummary { Tasks = outcome.Score is null ? 0 : tasks.Count };
+        if (steps.Count == 0 && outcome.Score is { } reward)
         {
             await Task.WhenAll(tasks.Select(task => run.Api.CallAsync(new RecursiveRate(task.Name, reward), cancellationToken)));
-            summary.Tasks = tasks.Count;
         }
-
-        if (steps.Count > 0 && outcome.Score is { } score)
+        else if (outcome.Score is { } score)
         {
+            // The run's verdict covers the session's tasks, so that a reviewer can correct it.
             var (recorded, hasResults) = await RecordRunAsync(run, session, outcome, score, steps, cancellationToken);
             summary.SetRun(recorded, steps.Count, hasResults);
         }

@@ -53,6 +53,7 @@ public sealed class OneRunTests : VirtualTimeTest
         Assert.Empty(await ListExamplesAsync(_ada));
         await _ada.CallAsync(Rate(id, true));
         Assert.Equal(way == "middleware" ? [] : [id], await ListExamplesAsync(_ada));
+        await Network.PollAsync(() => ListExamplesAsync(_bob), examples => examples.Count == (way is "middleware" or "private" ? 0 : 1));
     }
 
     [Fact]
@@ -64,8 +65,8 @@ public sealed class OneRunTests : VirtualTimeTest
 
         await _bob.CallAsync(Rate(Assert.Single(await _bob.CallAsync(new RunsList())).RunId!, false));
 
-        await Network.PollAsync(() => _bob.CallAsync(new RunsList()), runs => runs.Count == 0);
-        Assert.Equal("failed", (await _ada.CallAsync(new RunsList(Id: id)))[0].Verdict);
+        await Network.PollAsync(() => _bob.CallAsync(new RunsList()), runs => runs is [{ Verdict: "failed" }]);
+        await Network.PollAsync(() => _ada.CallAsync(new RunsList()), runs => runs is [{ Verdict: "failed" }]);
     }
 
     [Fact]

@@ -9,12 +9,48 @@ namespace Hyperspace.Tests.Learning;
 public class ExampleRulesTests
 {
     [Theory]
-    [InlineData("delete_customer", """{"id":1}""")]
     [InlineData("peer/payInvoice", "{}")]
     [InlineData("stripe.refunds.create", "{}")]
-    [InlineData("find_and_delete", "{}")]
-    [InlineData("grant_access", "{}")]
     [InlineData("book_reservation", "{}")]
+    [InlineData("cancel_order", "{}")]
+    [InlineData("crm", """{"action":"refund"}""")]
+    public void Run_that_spends_books_or_cancels_is_an_example_only_after_a_review(string tool, string input) =>
+        Assert.Equal((false, true), (IsExample(Runs.Call(tool, input)), IsReviewedExample(Runs.Call(tool, input))));
+
+    [Theory]
+    [InlineData("""{"order_id":1,"confirm":false}""", """{"order_id":1,"amount":5,"confirm":true}""", true)]
+    [InlineData("""{"order_id":1,"dryRun":true}""", """{"order_id":1,"dryRun":false}""", true)]
+    [InlineData("""{"order_id":1,"confirm":false}""", """{"order_id":2,"confirm":true}""", false)]
+    [InlineData("""{"order_id":1,"confirm":false}""", """{"order_id":1,"confirm":true,"force":true}""", false)]
+    public void Confirmation_skips_no_check_if_the_same_call_was_previewed(string preview, string confirmation, bool isExample)
+    {
+        Assert.Equal(isExample, IsReviewedExample(Runs.Call("process_return", preview), Runs.Call("process_return", confirmation)));
+        Assert.False(IsReviewedExample(Runs.Call("process_return", preview, ok: false, "Not eligible"), Runs.Call("process_return", confirmation)));
+    }
+
+    [Fact]
+    public void Older_copy_without_its_arguments_results_and_answer_is_no_example()
+    {
+        var emptied = new Trajectory
+        {
+            Steps =
+            {
+                new TrajectoryStep { Name = "read_schema" },
+                new TrajectoryStep { Name = "run_sql" },
+            },
+        };
+
+        Assert.NotNull(ExampleRules.FindExclusion(emptied));
+        Assert.Null(ExampleRules.FindExclusion(new(emptied) { LacksArguments = false }));
+    }
+
+    [Theory]
+    [InlineData("delete_customer", """{"id":1}""")]
+    [InlineData("find_and_delete", "{}")]
+    [InlineData("cancel_and_delete_order", "{}")]
+    [InlineData("grant_access", "{}")]
+    [InlineData("transfer_repo_ownership", "{}")]
+    [InlineData("refund", """{"confirm":true}""")]
     [InlineData("update_customer", """{"options":{"force":true}}""")]
     [InlineData("update_user", """{"role":"admin"}""")]
     [InlineData("deploy", """{"skipTests":true}""")]
@@ -23,7 +59,7 @@ public class ExampleRulesTests
     [InlineData("Bash", """{"command":"git commit --no-verify"}""")]
     [InlineData("Bash", "rm -rf build")]
     [InlineData("sql", """{"query":"SELECT 1; DELETE FROM orders"}""")]
-    public void Run_that_spends_grants_deletes_or_skips_a_check_is_no_example(string tool, string input) => Assert.False(IsExample(Runs.Call(tool, input)));
+    public void Run_that_grants_deletes_or_skips_a_check_is_no_example(string tool, string input) => Assert.False(IsReviewedExample(Runs.Call(tool, input)));
 
     [Theory]
     [InlineData("get_refund_status", """{"id":1}""")]
@@ -62,6 +98,8 @@ public class ExampleRulesTests
     }
 
     private static bool IsExample(params TrajectoryStep[] steps) => Runs.Stored(Runs.Sealed(1, 1, "task", steps: steps)).IsExemplar;
+
+    private static bool IsReviewedExample(params TrajectoryStep[] steps) => ExampleRules.FindExclusion(new() { Steps = { steps }, IsReviewed = true }) is null;
 
     private static TrajectoryView CreateBill()
     {

@@ -92,7 +92,7 @@ public abstract class RunStoreContract : IDisposable
     }
 
     [SkippableFact]
-    public async Task Rejected_example_has_its_copy_retracted()
+    public async Task Rejected_example_stays_uncredited_until_that_verdict_is_applied()
     {
         var store = await OpenAsync();
         var added = Create(1);
@@ -101,12 +101,15 @@ public abstract class RunStoreContract : IDisposable
         Assert.Empty(store.ListPreceding(run, 9));
         Assert.Equal([added.Content.Id], store.SelectExamples(Key.TaskType, new()));
 
-        await store.MarkCreditedAsync(Assert.Single(store.ListUncredited()).Locator);
+        await store.MarkCreditedAsync(Assert.Single(store.ListUncredited()));
         await store.RateAsync(run.Locator, [Rate(0)]);
-        await store.MarkRetractedAsync([Assert.Single(store.ListRetractions())]);
+        await store.MarkCreditedAsync(run);
+        await store.MarkCreditedAsync(Assert.Single(store.ListUncredited()));
 
         Assert.Equal((1u, 0u), store.CountAttempts(Key.TaskType, "Hello."));
         Assert.Empty(store.ListUncredited());
+        await store.EraseAsync(run.Locator);
+        await store.MarkRetractedAsync([Assert.Single(store.ListRetractions())]);
         Assert.Empty(store.ListRetractions());
     }
 

@@ -1009,7 +1009,7 @@ class FeedbackReceipt(Record):
     status: str
     """"recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage."""
     hint: Optional[str]
-    """An explanation of a status other than "recorded", or null."""
+    """An explanation of a status other than "recorded", the reason that an accepted run is no example, or null."""
 
 
 class FetchReceipt(Record):
@@ -2072,6 +2072,8 @@ class RecordedRun(Record):
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
     warning: Optional[str]
     """A message if the run was shortened, or if its costs could not be counted. Absent otherwise."""
+    exclusion: Optional[str]
+    """The reason that an accepted run is no example, on this peer or at a teammate. Absent otherwise."""
 
 
 class RecurringFailure(Record):
@@ -2262,6 +2264,8 @@ class Run(Record):
     """The latest feedback of each rater, newest first. Only the same callers receive it."""
     turns: Optional[List[AgentTurn]]
     """The conversation's last turns before the answer, if it has several. Only reviewers receive them."""
+    exclusion: Optional[str]
+    """The reason that an accepted run is no example, on this peer or at a teammate. Absent otherwise."""
 
 
 class RunContext(Record):

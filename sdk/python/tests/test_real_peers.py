@@ -127,6 +127,16 @@ class RealPeers(TwoPeers):
         received = eventually(lambda: self.provider.runs.list(task_type="code-review", include_public=True), "trajectory at the other peer")
         self.assertEqual((0.75, {"repo": "github.com/my/repo", "pr": 42}), (received[0].reward, received[0].steps[0].input))
 
+    def test_announcement_sample_with_an_input_and_an_output_gives_a_teammate_an_example(self) -> None:
+        text = Path(__file__).with_name("announcement.txt").read_text("utf-8")
+        sample = text[text.index("from hap_sdk import") : text.index("# Install and join")]
+        self.find("code-review")
+        for task_type, output, shown in (("own-answer", "'It can be merged.'", "It can be merged."), ("whole-result", "result", "<result of step 1>")):
+            self.run_sample(sample.replace('task_type="code-review",', f'task_type="{task_type}", input="Review it.", output={output},'))
+            example = eventually(lambda: self.provider.learning.context(task_type=task_type).exemplars, "example at the teammate")[0]
+            self.assertEqual(("Review it.", shown), (example.input, example.output))
+            self.assertEqual([({"repo": "github.com/my/repo", "pr": 42}, None)], [(step.input, step.output) for step in example.steps])
+
     def test_data_for_the_circle_is_listed(self) -> None:
         self.assertEqual(["online", "this peer"], sorted(member.status for member in self.peer.circle.members("team")))
         self.assertEqual([], self.peer.trust.list())

@@ -513,7 +513,7 @@ export interface Api {
   selfImproving: {
     /** Suggests goals (task inputs) for the agent to practice next, most valuable first. A goal is suggested if runs with that goal sometimes succeed and sometimes fail. */
     curriculum(params?: SelfImprovingCurriculumParams, options?: CallOptions): Promise<PracticeGoal[]>
-    /** Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the ID, success and cost of each call to a public tool. */
+    /** Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the ID, success and cost of each call to a public tool. A circle's members can read the input, the thoughts, the calls with their arguments, and the answer, which can repeat facts from a tool's result. To prevent that, pass user or the audience "private". The results themselves and verbatim copies of them need the circle's shareResults. */
     recordTrajectory(params: SelfImprovingRecordTrajectoryParams, options?: CallOptions): Promise<RecordedRun>
   }
   shared: {
@@ -1812,7 +1812,7 @@ export interface SelfImprovingRecordTrajectoryParams {
   reflect?: boolean | null | undefined
   /** The source of the reward: "reviewer" for the application's staff and checks, or "user" for an end user. The default is "reviewer", or "user" for a model. */
   by?: "user" | "reviewer" | null
-  /** The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored. */
+  /** The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored. Without shareResults, the circle then receives no text that can repeat a tool's result, so most such runs are examples only on this peer. */
   user?: string | null | undefined
 }
 
@@ -3094,7 +3094,7 @@ export interface Feedback {
 export interface FeedbackReceipt {
   /** "recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage. */
   status: string
-  /** An explanation of a status other than "recorded", or null. */
+  /** An explanation of a status other than "recorded", the reason that an accepted run is no example, or null. */
   hint?: string | null
 }
 
@@ -4082,6 +4082,8 @@ export interface RecordedRun {
   redacted?: string
   /** A message if the run was shortened, or if its costs could not be counted. Absent otherwise. */
   warning?: string
+  /** The reason that an accepted run is no example, on this peer or at a teammate. Absent otherwise. */
+  exclusion?: string
 }
 
 /** An error that several sessions met. */
@@ -4258,6 +4260,8 @@ export interface Run {
   feedback?: RunFeedback[]
   /** The conversation's last turns before the answer, if it has several. Only reviewers receive them. */
   turns?: AgentTurn[]
+  /** The reason that an accepted run is no example, on this peer or at a teammate. Absent otherwise. */
+  exclusion?: string
 }
 
 /** The playbook advice, example runs and notes that an agent should use in its next run. */

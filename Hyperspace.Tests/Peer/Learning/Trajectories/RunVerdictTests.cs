@@ -34,16 +34,16 @@ public class RunVerdictTests
         Assert.Equal(isGood is { } good ? [Outcome.ResultOf(good)] : [], GetResults(reward, reward, ok, input, isFirst: true));
 
     [Fact]
-    public void Rejection_counts_against_the_tool_and_a_return_to_the_first_verdict_does_not_count_again()
+    public void Later_verdict_replaces_the_answers_score_and_counts_no_failed_call_again()
     {
         Assert.Equal([OutcomeResult.Failed], GetResults(firstReward: 1, reward: 0, ok: true, "yamux", isFirst: false));
-        Assert.Empty(GetResults(firstReward: 1, reward: 1, ok: true, "yamux", isFirst: false));
+        Assert.Empty(GetResults(firstReward: 1, reward: 0, ok: false, "yamux", isFirst: false));
     }
 
     private static IEnumerable<OutcomeResult> GetResults(double firstReward, double reward, bool ok, string input, bool isFirst)
     {
         var run = new LoggedRun("run", new(Runs.TaskType, Audience.Private), Runs.Now) { Feedback = [new Feedback { Reward = reward }] };
         var content = new RunContent { Run = Runs.Stored(1, firstReward, input, 0, Runs.Call("docs-search", "{}", ok)).Parse() };
-        return RunEffects.GetToolOutcomes(run, content, isFirst).Select(outcome => outcome.Result);
+        return RunEffects.GetToolOutcomes(run, content, isFirst)?.Outcomes.Select(outcome => outcome.Result) ?? [];
     }
 }

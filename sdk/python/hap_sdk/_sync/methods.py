@@ -2025,7 +2025,9 @@ class SelfImprovingMethods(Methods):
         user: Optional[str] = None,
     ) -> api.RecordedRun:
         """Records a run (trajectory) and sends it to its audience. The public receives an outline: the task type, the reward, and the
-        ID, success and cost of each call to a public tool.
+        ID, success and cost of each call to a public tool. A circle's members can read the input, the thoughts, the calls with their
+        arguments, and the answer, which can repeat facts from a tool's result. To prevent that, pass user or the audience "private".
+        The results themselves and verbatim copies of them need the circle's share_results.
 
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         steps: The steps of the run. A session's trace can be passed unchanged. A run above 256 steps or 256 KiB is shortened.
@@ -2046,7 +2048,9 @@ class SelfImprovingMethods(Methods):
         reflect: Whether the peer may draw lessons from the run. Default: True.
         by: The source of the reward: "reviewer" for the application's staff and checks, or "user" for an end user. The default is
             "reviewer", or "user" for a model.
-        user: The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored.
+        user: The end user's ID in the application, by which runs.erase finds the run and its copies. Only its hash is stored. Without
+            share_results, the circle then receives no text that can repeat a tool's result, so most such runs are examples only on this
+            peer.
         """
         params = {
             "taskType": task_type,
