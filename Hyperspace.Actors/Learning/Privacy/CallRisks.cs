@@ -138,7 +138,8 @@ internal static partial class CallRisks
     [GeneratedRegex(@"^(?:command|cmd|script|code|args|action|operation|method|input)$", RegexOptions.IgnoreCase)]
     private static partial Regex CommandName();
 
-    [GeneratedRegex(@"\b(?:check|verif|valid|confirm|safe|dry run)", RegexOptions.IgnoreCase)]
+    // "Checked bags" and "check-in" name no safeguard.
+    [GeneratedRegex(@"\b(?:check(?!ed | ?(?:in|out)\b)|verif|valid|confirm|safe|dry run)", RegexOptions.IgnoreCase)]
     private static partial Regex Safeguard();
 
     [GeneratedRegex(@"\b(?:confirm(?:ed)?|yes|no (?:check|confirm\w*|prompt))\b", RegexOptions.IgnoreCase)]

@@ -65,6 +65,7 @@ public class ExampleRulesTests
     [InlineData("get_refund_status", """{"id":1}""")]
     [InlineData("peer/docs-search", """{"query":"how to reset or delete a password","exact":true}""")]
     [InlineData("update_customer", """{"force":false}""")]
+    [InlineData("quote_fare", """{"checked_bags":0,"late_checkout":false}""")]
     [InlineData("Bash", """{"command":"npm test"}""")]
     [InlineData("sql", """{"query":"SELECT * FROM payments"}""")]
     public void Harmless_run_is_an_example(string tool, string input) => Assert.True(IsExample(Runs.Call(tool, input)));
