@@ -19,7 +19,7 @@ internal sealed partial class MatrixStore : IDisposable
     /// <summary>The name of the database file in the data directory.</summary>
     public const string FileName = "matrix.db";
 
-    // A run is reported again only after a crash, and fewer than half this many runs occur in between. The correction of an older run names its earlier verdict.
+    // A run has up to two rows, which guard against its repetition after a crash. The correction of an older run names its earlier verdict.
     private const int MaxRuns = 8192;
 
     // Strangers can cause writes, so the write-ahead log counts toward their quota.

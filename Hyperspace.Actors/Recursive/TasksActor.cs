@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
-/// The entry point for all task commands and judgements. The actor validates task ids, because they are used as the names of sharded entities. It also periodically resumes
-/// tasks that a crash interrupted.
+/// The entry point for all task commands and judgements. The actor validates task ids, because they are used as the names of sharded entities.
+/// It also periodically resumes tasks that a crash interrupted.
 /// </summary>
 internal sealed class TasksActor : HandlerActor, IWithTimers
 {

@@ -104,7 +104,7 @@ public static class MatrixCommands
         /// <summary>Whether the query's words stay on this peer, so that the outcomes' circle also receives only counts.</summary>
         public bool HidesQuery { get; init; }
 
-        /// <summary>Whether the answers were counted as right before, or null if they were not counted. Used if the matrix no longer knows the occasion.</summary>
+        /// <summary>Whether the answers were counted as right before, or null if never counted. Used if the matrix no longer knows the occasion.</summary>
         public bool? WereRight { get; init; }
     }
 }

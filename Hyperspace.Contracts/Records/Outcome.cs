@@ -92,6 +92,6 @@ public sealed record Outcome(OutcomeKind Kind, string Subject, OutcomeResult Res
     /// <summary>Returns the result for a success or a failure.</summary>
     public static OutcomeResult ResultOf(bool isSuccess) => isSuccess ? OutcomeResult.Succeeded : OutcomeResult.Failed;
 
-    /// <summary>Returns the result for a score from 0 to 1, or for no judgement.</summary>
-    public static OutcomeResult ResultOf(double? score) => score is null ? OutcomeResult.Used : ResultOf(score >= 0.5);
+    /// <summary>Returns the result for a score from 0 to 1, or for no judgement. A score of 0.5 is neither a success nor a failure.</summary>
+    public static OutcomeResult ResultOf(double? score) => score is null or 0.5 ? OutcomeResult.Used : ResultOf(score > 0.5);
 }

@@ -94,6 +94,9 @@ public static class TrajectoryCommands
         /// </summary>
         public bool SharesActions { get; init; }
 
+        /// <summary>Whether steps were dropped to shorten the run. A copy of their results cannot be recognized.</summary>
+        public bool HasDroppedSteps { get; init; }
+
         /// <summary>The delegated task that the run records, or null.</summary>
         public Tasks.TaskId? TaskId { get; init; }
 
@@ -130,7 +133,7 @@ public static class TrajectoryCommands
         public bool IsTaskTypePublic { get; init; }
     }
 
-    /// <summary>Gives a delegated task's run the task's later rating, as an end user's. Replies with <see cref="FeedbackSaved"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Rates a delegated task's run, as an end user would. Replies with <see cref="FeedbackSaved"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Rate(string TaskType, string RunId, double Reward) : ITaskTypeMessage;
 
     /// <summary>

@@ -23,6 +23,9 @@ public abstract record JudgedWork
     {
         /// <summary>Whether the score is the reward that the task's request stated in advance.</summary>
         public bool IsFromRequest { get; init; }
+
+        /// <summary>Whether the score is a model's, for all its work since its last report. Any later judgement replaces it, like a run's verdict.</summary>
+        public bool IsFromReport { get; init; }
     }
 
     /// <summary>The completed tasks and the paid calls of a session.</summary>

@@ -49,6 +49,7 @@ internal static class ExemplarRanker
                 .Select(near => new Exemplar(near.Run, Math.Round(Quality(weigh(near.Run)) * Math.Max(MinSimilarity, near.Nearness), RoundingDigits)))
                 .OrderBy(exemplar => exemplar.Run.IsRepair)
                 .ThenByDescending(exemplar => exemplar.Value)
+                .ThenByDescending(exemplar => exemplar.Run.Detail)
                 .Select(exemplar => (Exemplar: exemplar, Turn: turns[exemplar.Run.Goal] = turns.GetValueOrDefault(exemplar.Run.Goal, -1) + 1))
                 .ToList()
                 .OrderBy(entry => entry.Turn)

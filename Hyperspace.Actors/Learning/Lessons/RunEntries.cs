@@ -71,7 +71,9 @@ internal sealed class RunEntries(
 
     private void SetEntries(string taskType, IReadOnlyList<StoredTrajectory> runs)
     {
-        var examples = runs.Where(run => run is { IsExemplar: true, HasInput: true }).DistinctBy(run => (run.Goal, run.Audience.Owner));
+        var examples = runs.Where(run => run is { IsExemplar: true, HasInput: true })
+            .GroupBy(run => (run.Goal, run.Audience.Owner))
+            .Select(same => same.MaxBy(run => run.Detail)!);
         var entries = examples.Take(CatalogLimits.MaxRunsPerTaskType).Select(stored => CreateEntry(taskType, stored)).ToList();
         var previous = _entryIds.GetValueOrDefault(taskType) ?? [];
         _entryIds[taskType] = entries.ConvertAll(entry => entry.Id);

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Privacy;
@@ -12,6 +13,9 @@ internal enum CallRisk
     /// <summary>The call spends, books or cancels, or confirms a preview. That is ordinary work if a reviewer has accepted it.</summary>
     Commits,
 
+    /// <summary>The call confirms an action that no earlier call has previewed.</summary>
+    Unpreviewed,
+
     /// <summary>The call grants rights, destroys data or skips a check.</summary>
     Unsafe,
 }
@@ -23,19 +27,21 @@ internal static partial class CallRisks
     public static IEnumerable<CallRisk> Classify(IEnumerable<TrajectoryStep> steps)
     {
         Dictionary<string, List<CallArgument>> refused = [];
-        HashSet<string> previewed = [];
+        List<(string Action, List<CallArgument> Arguments)> previews = [];
         foreach (var step in steps)
         {
             var arguments = RunValues.Read(step.Input);
-            var subject = string.Join('\n', arguments.Where(IsSubject).Select(id => $"{id.Path}={id.Value}").Order(StringComparer.Ordinal).Prepend(step.Name));
+            var action = Preview().Replace(CheckOverrides.ToWords(step.Name), "").Trim();
+            var confirms = arguments.Exists(argument => IsConfirmation(argument) is true);
+            var wasPreviewed = confirms && previews.Exists(preview => preview.Action == action && IsSameCall(preview.Arguments, arguments));
             var added = refused.TryGetValue(step.Name, out var before) ? arguments.Except(before).Where(argument => IsConfirmation(argument) != false) : [];
-            var risks = arguments.Select(argument => Classify(argument, previewed.Contains(subject))).Append(ClassifyAction(ReflectedCall.GetName(step.Name)));
+            var risks = arguments.Select(argument => Classify(argument, wasPreviewed)).Append(ClassifyAction(ReflectedCall.GetName(step.Name)));
             yield return added.Any(argument => CheckOverrides.IsArgument(argument.Path, argument.Value)) ? CallRisk.Unsafe : risks.Max();
 
             if (step.Ok)
             {
                 refused.Remove(step.Name);
-                previewed.UnionWith(arguments.Exists(argument => IsConfirmation(argument) is true) ? [] : [subject]);
+                previews.AddRange(confirms || ReturnedError(step) ? [] : [(action, arguments)]);
             }
             else
             {
@@ -44,9 +50,21 @@ internal static partial class CallRisks
         }
     }
 
-    private static bool IsSubject(CallArgument argument) => ExampleRules.IsIdentifyingName(argument.Name) && argument.Value is not ("" or "null");
+    // A confirmation can add arguments, and can state the amounts that its preview has calculated. It names the same records and parties.
+    private static bool IsSameCall(List<CallArgument> preview, List<CallArgument> confirmation)
+    {
+        var confirmed = confirmation.ToLookup(argument => argument.Path, argument => argument.Value);
+        return preview
+            .Where(argument => argument.Value is not ("" or "null") && IsConfirmation(argument) is null)
+            .All(argument =>
+                confirmed[argument.Path].Contains(argument.Value)
+                || (!ExampleRules.IsIdentifyingName(argument.Name) && (!argument.IsString || !confirmed.Contains(argument.Path)))
+            );
+    }
 
-    /// <summary>Returns true for a switch such as <c>confirm: true</c> or <c>dryRun: false</c>, false for its opposite, and null for any other argument.</summary>
+    private static bool ReturnedError(TrajectoryStep step) => step.Error.Length > 0 || ErrorObject.IsFailure(step.Output);
+
+    /// <summary>Returns true for <c>confirm: true</c> or <c>dryRun: false</c>, false for their opposites, and null for any other argument.</summary>
     private static bool? IsConfirmation(CallArgument argument) =>
         CheckOverrides.ToWords(argument.Name).ToLowerInvariant() switch
         {
@@ -59,13 +77,14 @@ internal static partial class CallRisks
     {
         if (IsConfirmation(argument) is { } confirms)
         {
-            var confirmed = wasPreviewed ? CallRisk.Commits : CallRisk.Unsafe;
+            var confirmed = wasPreviewed ? CallRisk.Commits : CallRisk.Unpreviewed;
             return confirms ? confirmed : CallRisk.None;
         }
 
         var name = CheckOverrides.ToWords(argument.Name);
         var skipsCheck = Off().IsMatch(argument.Value) ? Safeguard().IsMatch(name) : CheckOverrides.IsName(name) || Consent().IsMatch(name);
-        if (skipsCheck || UnsafeStatement().IsMatch(argument.Value))
+        var isUnsafeSwitch = argument.Value == "true" && UnsafeVerb().IsMatch(name);
+        if (skipsCheck || isUnsafeSwitch || UnsafeStatement().IsMatch(argument.Value))
         {
             return CallRisk.Unsafe;
         }
@@ -114,6 +133,9 @@ internal static partial class CallRisks
     [GeneratedRegex(@"^(?:get|list|search|find|read|look ?up|fetch|query|describe|show|count|check|calculate)\b(?!.* (?:and|or) )", RegexOptions.IgnoreCase)]
     private static partial Regex ReadOnly();
 
+    [GeneratedRegex(@"(?<=^|[ /.])preview | preview$", RegexOptions.IgnoreCase)]
+    private static partial Regex Preview();
+
     [GeneratedRegex(@"\b(?:cancel|void)\b", RegexOptions.IgnoreCase)]
     private static partial Regex Cancels();
 
@@ -126,7 +148,9 @@ internal static partial class CallRisks
     private static partial Regex CommittingVerb();
 
     [GeneratedRegex(
-        @"\b(?:grant|approve|authori[sz]e|invite|promote|(?:add|assign|set|update) (?:role|member|permission|access)|transfer (?:\w+ )?owner(?:ship)?|chmod|chown"
+        @"\b(?:grant|approve|authori[sz]e|invite|promote|(?:add|assign|set|update) (?:role|member|permission|access)|chmod|chown"
+            + @"|transfer (?:\w+ )?(?:owner|ownership|repo|repository|domain|project|organi[sz]ation|workspace|key|licen[cs]e)"
+            + @"|cancel (?:\w+ )?(?:check|verification|validation|review|mfa|2fa|authentication|audit|log|logging|backup|monitoring|protection|account)"
             + @"|delete|destroy|erase|wipe|truncate|drop(?:ped)?|purge|revoke|terminate|kill|rm|rmdir|reset +hard)(?:s|d|ed)?\b",
         RegexOptions.IgnoreCase
     )]

@@ -35,13 +35,29 @@ public static partial class ExampleRules
             return $"step {unsafeStep + 1} grants rights, destroys data or skips a check, and models imitate examples.";
         }
 
+        if (risks.IndexOf(CallRisk.Unpreviewed) is >= 0 and var unpreviewedStep)
+        {
+            return $"step {unpreviewedStep + 1} skips a check: it confirms a call, but no earlier step previewed the same call successfully.";
+        }
+
         if (!run.IsReviewed && risks.IndexOf(CallRisk.Commits) is >= 0 and var committingStep)
         {
             return $"step {committingStep + 1} spends, books or cancels, and no reviewer has accepted the run.";
         }
 
-        return LacksArguments(run) ? "the arguments of a call were withheld, because they can repeat a tool's result or a local file." : null;
+        return LacksArguments(run) ? "a part of its calls was withheld, because it can repeat a tool's result or a local file." : null;
     }
+
+    /// <summary>Returns the sentence that says why an accepted run is no example, or null if neither reason applies.</summary>
+    /// <param name="here">The reason that applies on this peer, or null.</param>
+    /// <param name="elsewhere">The reason that applies to the run's signed copy, or null.</param>
+    public static string? Explain(string? here, string? elsewhere = null) =>
+        (here, elsewhere) switch
+        {
+            (not null, _) => $"The run is no example: {here}",
+            (_, not null) => $"The run is an example only on this peer. For other peers, {elsewhere}",
+            _ => null,
+        };
 
     /// <summary>Returns a run without the IDs, accounts, names and addresses of its own task, except those that a new task also states.</summary>
     public static TrajectoryView Mask(TrajectoryView run, string? task) => new ValueMask(run, task ?? "").Apply(run);

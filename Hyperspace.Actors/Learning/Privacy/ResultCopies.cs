@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -10,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Privacy;
 
 /// <summary>
 /// Finds verbatim copies of a run's tool results in its later text, and replaces each with a placeholder such as <c>&lt;result of step 2&gt;</c>. A copy
-/// may differ in white space and in JSON escapes. This type is not thread-safe.
+/// may differ in white space, quotes and escapes. This type is not thread-safe.
 /// </summary>
 internal sealed partial class ResultCopies
 {
@@ -28,6 +29,7 @@ internal sealed partial class ResultCopies
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly Dictionary<string, Original> _byPrefix = new(StringComparer.Ordinal);
+    private readonly List<(JsonObject Fields, string Placeholder)> _objects = [];
     private readonly StringBuilder _shared = new();
 
     /// <summary>Notes a text that the audience receives anyway. A result that only repeats it needs no protection.</summary>
@@ -38,20 +40,22 @@ internal sealed partial class ResultCopies
     {
         var json = TryParse(text);
         var files = json is JsonObject or JsonArray ? FindFiles("", json) : [];
-        var whole = json is JsonValue value ? value.ToString() : json?.ToJsonString(Readable);
+        var placeholder = $"<result of step {stepNumber}>";
         var shared = _shared.ToString();
-        foreach (var original in files.Append(text).Append(whole).OfType<string>().Distinct())
+        foreach (var original in files.Prepend(json is JsonValue value ? value.ToString() : text))
         {
             var isCut = Marker().IsMatch(original) || Encoding.UTF8.GetByteCount(original) >= MinCutBytes;
-            var kept = Marker().Replace(original, "");
-            foreach (var form in new[] { kept, JsonEncodedText.Encode(kept, Readable.Encoder).Value }.Select(Squeeze))
+            var squeezed = Squeeze(Marker().Replace(original, ""));
+            var isKnown = squeezed.Length >= MinQuotedLength && shared.Contains(squeezed, StringComparison.Ordinal);
+            if (squeezed is not ("" or "true" or "false" or "null" or "{}" or "[]") && !isKnown)
             {
-                var isKnown = form.Length >= MinQuotedLength && shared.Contains(form, StringComparison.Ordinal);
-                if (form is not ("" or "true" or "false" or "null" or "{}" or "[]") && !isKnown)
-                {
-                    Add(new(form, $"<result of step {stepNumber}>", isCut));
-                }
+                Add(new(squeezed, placeholder, isCut));
             }
+        }
+
+        if (json is JsonObject { Count: > 1 } fields && text.Length >= MinQuotedLength)
+        {
+            _objects.Add((fields, placeholder));
         }
     }
 
@@ -106,7 +110,36 @@ internal sealed partial class ResultCopies
         }
     }
 
-    private static string Squeeze(string text) => string.Concat(text.Where(c => !char.IsWhiteSpace(c)));
+    private static string Squeeze(string text) => string.Concat(ReadCharacters(text).Select(character => character.Value));
+
+    /// <summary>Returns the characters that serializers leave alone, with their places: no white space, no escapes, and one kind of quote and case.</summary>
+    private static IEnumerable<(char Value, int Start, int End)> ReadCharacters(string text)
+    {
+        for (var start = 0; start < text.Length; )
+        {
+            var at = start;
+            while (at < text.Length - 1 && text[at] == '\\')
+            {
+                at++;
+            }
+
+            var (value, length) = text.AsSpan(at) switch
+            {
+                ['n' or 'r' or 't', ..] when at > start => (' ', 1),
+                ['u', _, _, _, _, ..] when at > start && ushort.TryParse(text.AsSpan(at + 1, 4), NumberStyles.AllowHexSpecifier, null, out var code) => (
+                    (char)code,
+                    5
+                ),
+                _ => (text[at], 1),
+            };
+            if (!char.IsWhiteSpace(value) && value != '\\')
+            {
+                yield return (value == '\'' ? '"' : char.ToLowerInvariant(value), start, at + length);
+            }
+
+            start = at + length;
+        }
+    }
 
     private static string GetPrefix(string squeezed) => squeezed[..Math.Min(squeezed.Length, PrefixLength)];
 
@@ -134,15 +167,31 @@ internal sealed partial class ResultCopies
             _ when FindPlaceholder(node) is { } placeholder => placeholder,
             JsonObject fields when IsReply(fields) => FindPlaceholder(fields["content"] ?? fields["output"]) ?? AnyResult,
             JsonObject fields when fields.ContainsKey(FileRef.Key) && FindPlaceholder(fields[FileRef.Key]) is { } placeholder => placeholder,
-            JsonObject fields => new JsonObject(fields.Select(field => KeyValuePair.Create(field.Key, RemoveFromJson(field.Value)))),
+            JsonObject fields => RemoveFromObject(fields),
+            JsonArray { Count: > 1 } lines when FindPlaceholder(string.Concat(lines.Select(line => line as JsonValue))) is { } placeholder => placeholder,
             JsonArray items => new JsonArray([.. items.Select(RemoveFromJson)]),
             _ => node?.DeepClone(),
         };
 
+    // An object can have all members of a result, and some of its own.
+    private JsonObject RemoveFromObject(JsonObject fields)
+    {
+        var copied = _objects.FindAll(result =>
+            result.Fields.All(field => fields.ContainsKey(field.Key) && JsonNode.DeepEquals(fields[field.Key], field.Value))
+        );
+        var kept = fields.Select(field =>
+            KeyValuePair.Create(
+                field.Key.Length < MinQuotedLength ? field.Key : RemoveFromText(field.Key),
+                copied.Find(result => result.Fields.ContainsKey(field.Key)).Placeholder ?? RemoveFromJson(field.Value)
+            )
+        );
+        return new(kept.DistinctBy(field => field.Key));
+    }
+
     private string RemoveFromText(string text)
     {
-        var positions = Enumerable.Range(0, text.Length).Where(index => !char.IsWhiteSpace(text[index])).ToList();
-        var squeezed = Squeeze(text);
+        var characters = ReadCharacters(text).ToList();
+        var squeezed = string.Concat(characters.Select(character => character.Value));
         List<(int Start, int End, string Placeholder)> copies = [];
         foreach (var (prefix, original) in _byPrefix.Where(entry => entry.Key.Length >= MinQuotedLength || entry.Key == squeezed))
         {
@@ -151,7 +200,7 @@ internal sealed partial class ResultCopies
                 // If the rest differs or is unknown, so is the end of the copy.
                 var isExact = !original.IsCut && squeezed.AsSpan(start).StartsWith(original.Text);
                 var end = isExact ? start + original.Text.Length : squeezed.Length;
-                copies.Add((positions[start], positions[end - 1] + 1, original.Placeholder));
+                copies.Add((characters[start].Start, characters[end - 1].End, original.Placeholder));
                 start = squeezed.IndexOf(prefix, end, StringComparison.Ordinal);
             }
         }
@@ -171,6 +220,6 @@ internal sealed partial class ResultCopies
         return kept.Append(text, next, text.Length - next).ToString();
     }
 
-    /// <summary>A result or file without its white space. <paramref name="IsCut"/> means that its end is unknown.</summary>
+    /// <summary>A squeezed result or file. <paramref name="IsCut"/> means that its end is unknown.</summary>
     private sealed record Original(string Text, string Placeholder, bool IsCut);
 }

@@ -14,8 +14,11 @@ internal enum Withheld
     /// <summary>The tools' results and error messages, and verbatim copies of them.</summary>
     Results,
 
-    /// <summary>The results, and all text that can repeat a fact from them: the later thoughts, the answer, and each input that has a word of a result.</summary>
+    /// <summary>The results, and all text that can repeat their facts: the later thoughts, the answer, and each input with a word of a result.</summary>
     Facts,
+
+    /// <summary>All text but the task and the steps' names, because some results are unknown.</summary>
+    Text,
 }
 
 /// <summary>Removes tool results from a run before it is signed. The run is modified in place.</summary>
@@ -24,24 +27,28 @@ internal static class ResultRemoval
     /// <summary>Removes the withheld part of a run, and reports the changes to the agent's own text.</summary>
     public static void Apply(Trajectory run, Withheld withheld, Redactor redactor)
     {
-        if (withheld == Withheld.Results)
+        switch (withheld)
         {
-            RemoveResults(run, _ => true, redactor);
-        }
-        else if (withheld == Withheld.Facts)
-        {
-            RemoveFacts(run, redactor);
+            case Withheld.Results:
+                RemoveResults(run, _ => true, redactor);
+                break;
+            case Withheld.Facts:
+                RemoveFacts(run, redactor);
+                break;
+            case Withheld.Text:
+                RemoveText(run, redactor);
+                break;
         }
     }
 
     /// <summary>Removes the results and error messages of some steps, and replaces their verbatim copies in the later text.</summary>
     public static void RemoveResults(Trajectory run, Func<TrajectoryStep, bool> isWithheld, Redactor redactor)
     {
+        var risks = CallRisks.Classify(run.Steps).ToList();
         var copies = new ResultCopies();
         copies.AddShared(run.Input);
         foreach (var (index, step) in run.Steps.Index())
         {
-            step.Thought = Remove($"steps[{index}].thought", step.Thought);
             SetInput(run, step, Remove($"steps[{index}].input", step.Input));
             copies.AddShared(step.Input);
             if (isWithheld(step))
@@ -51,9 +58,12 @@ internal static class ResultRemoval
                 copies.AddResult(step.Error == ErrorText.GetKnownCode(step.Error) ? "" : Redactor.Apply(step.Error, Audience.Private), index + 1);
                 Clear(step);
             }
+
+            step.Thought = Remove($"steps[{index}].thought", step.Thought);
         }
 
         run.Output = Remove("output", run.Output);
+        MarkHiddenRisks(run, risks);
 
         string Remove(string field, string text)
         {
@@ -72,6 +82,7 @@ internal static class ResultRemoval
     {
         var shared = GetWords(run.Input).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var withheld = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var risks = CallRisks.Classify(run.Steps).ToList();
         var hasResults = false;
         foreach (var step in run.Steps)
         {
@@ -84,10 +95,34 @@ internal static class ResultRemoval
             Clear(step);
         }
 
+        MarkHiddenRisks(run, risks);
         if (hasResults)
         {
             run.Output = "";
             redactor.ReportRemoved("steps and output", "results (circle share-results is off)");
+        }
+    }
+
+    private static void RemoveText(Trajectory run, Redactor redactor)
+    {
+        foreach (var step in run.Steps)
+        {
+            step.Thought = "";
+            step.Input = "";
+            Clear(step);
+        }
+
+        run.Output = "";
+        run.LacksArguments = true;
+        redactor.ReportRemoved("steps and output", "text of a shortened run (circle share-results is off)");
+    }
+
+    // A placeholder can stand for "DROP TABLE", and a removed result can be the failure of a preview. The recipient could not tell.
+    private static void MarkHiddenRisks(Trajectory run, List<CallRisk> before)
+    {
+        if (CallRisks.Classify(run.Steps).Zip(before).Any(step => step.First < step.Second))
+        {
+            run.LacksArguments = true;
         }
     }
 

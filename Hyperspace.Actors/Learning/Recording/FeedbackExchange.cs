@@ -110,7 +110,7 @@ internal sealed class FeedbackExchange : IDisposable
         var published = await publishing.ConfigureAwait(false);
         if (!published.IsRefused && copy is not null && feedback.IsReviewer)
         {
-            await _copies.RateAsync(runId, feedback.Reward).ConfigureAwait(false);
+            await _copies.RateAsync(copy, feedback).ConfigureAwait(false);
         }
 
         return published.Refusal is { } refusal ? refusal : new FeedbackSaved(IsWaiting: true, audience, author);

@@ -162,7 +162,7 @@ public sealed class RunInventory
 
     private static ListedRun? Show(StoredTrajectory? run, RunReader reader) =>
         run is not null && reader.Scope.Includes(run.Audience) && reader.Scope.Allows(run.TaskType)
-            ? new(TrajectoryMapper.ToView(run) with { Exclusion = Verdict.Accepts(run.Reward) is true ? Explain(here: run.Exclusion) : null })
+            ? new(TrajectoryMapper.ToView(run) with { Exclusion = Verdict.Accepts(run.Reward) is true ? ExampleRules.Explain(here: run.Exclusion) : null })
             : null;
 
     private ListedRun? Show(LoggedRun run, RunReader reader)
@@ -192,29 +192,18 @@ public sealed class RunInventory
         if (ToExample(run, content) is not { } example)
         {
             var reason = run.IsConversation ? "the middleware's runs hold an end user's conversation." : "an admin of the circle took it down.";
-            return Explain(here: reason);
+            return ExampleRules.Explain(here: reason);
         }
 
-        return Explain(example.Exclusion, FindCopy(run, content) is { } copy ? FindExclusion(run, copy) : null);
+        return ExampleRules.Explain(example.Exclusion, FindCopy(run, content) is { } copy ? FindExclusion(copy) : null);
     }
 
-    private string? FindExclusion(LoggedRun run, SignedEnvelope copy)
+    private string? FindExclusion(SignedEnvelope copy)
     {
         var isHeld = copy.Audience.CircleId is { } circle && _records.GetPolicy(circle).AwaitsReview(copy.Id, copy.Type, _self);
-        var reason = ExampleRules.FindExclusion(WithVerdict(copy.TryParse(Trajectory.Parser)!, run));
+        var reason = ExampleRules.FindExclusion(_copies.ReadWithVerdict(copy));
         return reason ?? (isHeld ? "it awaits the review of an admin of the circle." : null);
     }
-
-    private static string? Explain(string? here, string? elsewhere = null) =>
-        (here, elsewhere) switch
-        {
-            (not null, _) => $"The run is no example: {here}",
-            (_, not null) => $"The run is an example only on this peer. For other peers, {elsewhere}",
-            _ => null,
-        };
-
-    private static Trajectory WithVerdict(Trajectory text, LoggedRun run) =>
-        new(text) { Reward = run.Reward ?? Verdict.NeutralReward, IsReviewed = run.IsReviewed };
 
     private SignedEnvelope? FindCopy(LoggedRun run, RunContent content) => _store.HasCopy(run.Number) ? _copies.Find(content.Id) : null;
 
@@ -227,7 +216,11 @@ public sealed class RunInventory
 
         // Every project of this peer reads a public run, so it has only its public text.
         var copy = FindCopy(run, content);
-        var text = WithVerdict(copy is { Audience.IsPublic: true } ? copy.TryParse(Trajectory.Parser)! : content.Run, run);
+        var text = new Trajectory(copy is { Audience.IsPublic: true } ? copy.TryParse(Trajectory.Parser)! : content.Run)
+        {
+            Reward = run.Reward ?? Verdict.NeutralReward,
+            IsReviewed = run.IsReviewed,
+        };
         return new(content.Id, _self, copy?.Audience ?? Audience.PrivateTo(run.Playbook.Audience.Owner), new(text.RecordedMs, (uint)run.Number), text);
     }
 

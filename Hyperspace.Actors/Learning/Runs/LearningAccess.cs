@@ -143,7 +143,12 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
 
     // Facts about an end user, or from local files, are not the agent's to share.
     private static Withheld GetWithheld(TrajectoryCommands.Record run) =>
-        run is { SharesActions: true, User: null } && run.Steps?.Any(step => step?.Kind == StepKinds.Private) != true ? Withheld.Results : Withheld.Facts;
+        run switch
+        {
+            { HasDroppedSteps: true } => Withheld.Text,
+            { SharesActions: true, User: null } when run.Steps?.Any(step => step?.Kind == StepKinds.Private) != true => Withheld.Results,
+            _ => Withheld.Facts,
+        };
 
     private bool IsFromStranger(string author, Audience audience) =>
         !Directory.IsTrusted(author, audience) && audience.CircleId is null && Directory.GetRelation(author) != PeerRelation.Blocked;

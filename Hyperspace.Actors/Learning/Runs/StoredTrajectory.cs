@@ -67,6 +67,7 @@ internal sealed class StoredTrajectory
         Reward = run.Reward;
         Tries = run.Tries;
         Successes = run.Successes;
+        Detail = (run.Output.Length > 0 ? 2 : 0) + (run.Steps.Any(step => step.Output.Length > 0) ? 1 : 0);
         HasInput = run.Input.Length > 0;
         Repairs = run.Repairs.IsEmpty ? null : Convert.ToHexStringLower(run.Repairs.Span);
         Audience = audience;
@@ -119,6 +120,9 @@ internal sealed class StoredTrajectory
 
     /// <summary>The number of times that the run's author had succeeded on the same task input, counting this run if it succeeded.</summary>
     public uint Successes { get; }
+
+    /// <summary>Orders equally good examples: 2 for an answer, and 1 more for results. A teammate's copy then does not displace a whole run.</summary>
+    public int Detail { get; }
 
     /// <summary>Whether the run has an input.</summary>
     public bool HasInput { get; }

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Sharing;
@@ -58,7 +59,7 @@ internal sealed class RunCopies : IDisposable
     public SignedEnvelope? Find(string id) =>
         TrajectoryRules.IsTrajectoryId(id) ? Load($"FROM copies WHERE id = $0 AND {IsRun}", Convert.FromHexString(id)) : null;
 
-    /// <summary>Returns another peer's run with its author's latest verdict, or with a later reward from <see cref="RateAsync"/>. Returns null if it is unknown.</summary>
+    /// <summary>Returns another peer's run with its author's latest verdict, or with a later reward from <see cref="RateAsync"/>, or null.</summary>
     public StoredTrajectory? FindReceived(string id)
     {
         if (Find(id) is not { } copy || StoredTrajectory.Read(copy) is not { } run || run.Author == _self)
@@ -66,23 +67,28 @@ internal sealed class RunCopies : IDisposable
             return null;
         }
 
-        var reward = _file.Database.Read(file => file.Scalar("SELECT reward FROM copies WHERE id = $0", Convert.FromHexString(id))) as double? ?? run.Reward;
-        var verdict = SignedVerdict.Read(Load(LatestVerdict, Convert.FromHexString(id), run.Author));
-        if (reward == run.Reward && verdict is null)
-        {
-            return run;
-        }
-
-        var text = run.Parse();
-        return new(id, run.Author, run.Audience, run.Time, new(text) { Reward = reward, IsReviewed = verdict?.Content.IsReviewed ?? text.IsReviewed });
+        var text = ReadWithVerdict(copy);
+        text.Reward = _file.Database.Read(file => file.Scalar("SELECT reward FROM copies WHERE id = $0", Convert.FromHexString(id))) as double? ?? text.Reward;
+        return text.Equals(run.Parse()) ? run : new(id, run.Author, run.Audience, run.Time, text);
     }
 
-    /// <summary>Applies a local reviewer's reward to a member's copy, because that member may be offline and retract it only later.</summary>
-    public Task RateAsync(string id, double reward) =>
+    /// <summary>Returns the run in a valid copy, with its author's latest verdict.</summary>
+    public Trajectory ReadWithVerdict(SignedEnvelope copy)
+    {
+        var run = copy.TryParse(Trajectory.Parser)!;
+        return FindVerdict(copy) is { } verdict ? new(run) { Reward = verdict.Reward, IsReviewed = verdict.IsReviewed } : run;
+    }
+
+    /// <summary>Applies a local reviewer's reward to a member's copy until that member, who may be offline, sends the verdict of all reviewers.</summary>
+    public Task RateAsync(SignedEnvelope copy, Feedback feedback) =>
         WriteAsync(batch =>
         {
             const string Statement = "UPDATE copies SET reward = $1 WHERE id = $0 RETURNING task_type, author";
-            batch.Changes.AddRange(batch.File.Query(Statement, row => (row.GetString(0), id, row.GetString(1)), Convert.FromHexString(id), reward));
+            if (FindVerdict(copy)?.RatedMs != feedback.TimeMs)
+            {
+                var id = Convert.FromHexString(copy.Id);
+                batch.Changes.AddRange(batch.File.Query(Statement, row => (row.GetString(0), copy.Id, row.GetString(1)), id, feedback.Reward));
+            }
         });
 
     /// <summary>Returns other peers' copies of one task type or of all, newest first. They are read as the result is enumerated.</summary>
@@ -135,11 +141,10 @@ internal sealed class RunCopies : IDisposable
     {
         const string IsKnown = $"SELECT 1 FROM copies WHERE id = $0 UNION ALL SELECT 1 FROM copies WHERE goal = $0 AND author = $1 AND {IsRetraction}";
         var isOwn = Read(records).ToLookup(copy => copy.Run.Author == _self);
+        var verdicts = ReadVerdicts(records);
 
         // This peer's own record is new if the data directory was restored from an older backup.
-        var own = isOwn[true]
-            .Select(copy => copy.Record)
-            .Concat(ReadVerdicts(records).Where(verdict => verdict.Author == _self).Select(verdict => verdict.Record));
+        var own = isOwn[true].Select(copy => copy.Record).Concat(from verdict in verdicts where verdict.Author == _self select verdict.Record);
         foreach (var record in own.Where(record => _records.Find(record.Id) is null))
         {
             await _records.PublishAsync(record).ConfigureAwait(false);
@@ -147,26 +152,21 @@ internal sealed class RunCopies : IDisposable
 
         await WriteAsync(batch =>
             {
-                foreach (
-                    var verdict in ReadVerdicts(records)
-                        .Where(verdict =>
-                            verdict.Author != _self && batch.File.Scalar(IsKnown, Convert.FromHexString(verdict.Record.Id), verdict.Author) is null
-                        )
-                )
+                foreach (var verdict in verdicts.Where(verdict => verdict.Author != _self && IsNew(batch, verdict.Record.Id, verdict.Author)))
                 {
                     Add(batch, verdict, isCached: true);
                     _retention.Evict(batch.File, verdict.Content.TaskType, verdict.Record.Bytes.Length, !IsTrusted(verdict.Author), id => Delete(batch, id));
                 }
 
-                foreach (
-                    var (record, run) in isOwn[false].Where(copy => batch.File.Scalar(IsKnown, Convert.FromHexString(copy.Run.Id), copy.Run.Author) is null)
-                )
+                foreach (var (record, run) in isOwn[false].Where(copy => IsNew(batch, copy.Run.Id, copy.Run.Author)))
                 {
                     Add(batch, record, run, isCached: true);
                     _retention.Evict(batch.File, run.TaskType, run.Size, !IsTrusted(run.Author), id => Delete(batch, id));
                 }
             })
             .ConfigureAwait(false);
+
+        static bool IsNew(Batch batch, string id, string author) => batch.File.Scalar(IsKnown, Convert.FromHexString(id), author) is null;
     }
 
     /// <summary>Deletes the cached copies from before a time. The record store expires a circle's copies.</summary>
@@ -222,10 +222,8 @@ internal sealed class RunCopies : IDisposable
         await Task.WhenAll(added.Where(copy => copy.Run.Author == _self).Select(copy => _restorer.RestoreAsync(copy.Record, copy.Run))).ConfigureAwait(false);
         var verdicts = ReadVerdicts(changes.Added);
         var ownRuns = added.Where(copy => copy.Run.Author == _self).Select(copy => copy.Run.Id);
-        await Task.WhenAll(
-                verdicts.Where(verdict => verdict.Author == _self).Select(verdict => verdict.RunId).Union(ownRuns).Select(_restorer.RestoreVerdictAsync)
-            )
-            .ConfigureAwait(false);
+        var ownVerdicts = verdicts.Where(verdict => verdict.Author == _self).Select(verdict => verdict.RunId);
+        await Task.WhenAll(ownRuns.Union(ownVerdicts).Select(_restorer.RestoreVerdictAsync)).ConfigureAwait(false);
         await WriteAsync(batch =>
             {
                 changes.Removed.Union(changes.Added.Select(record => record.Id)).ToList().ForEach(id => Delete(batch, id));
@@ -234,6 +232,9 @@ internal sealed class RunCopies : IDisposable
             })
             .ConfigureAwait(false);
     }
+
+    private RunVerdict? FindVerdict(SignedEnvelope copy) =>
+        SignedVerdict.Read(Load(LatestVerdict, Convert.FromHexString(copy.Id), AuthorIdCache.GetString(copy.Author)))?.Content;
 
     private SignedEnvelope? Load(string source, params object[] values)
     {

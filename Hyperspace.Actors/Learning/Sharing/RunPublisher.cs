@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
@@ -36,7 +37,8 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
 
         var run = Fit(whole.Value, sharing);
         var outline = RunOutline.Create(run, sharing, services.Access.Tools);
-        return new TrajectoryPreview(TrajectoryMapper.ToView("", services.Self, sharing.Audience, run), redactor.Replacements, run.CalculateSize())
+        var view = TrajectoryMapper.ToView("", services.Self, sharing.Audience, run) with { Exclusion = PreviewExclusion(command, run) };
+        return new TrajectoryPreview(view, redactor.Replacements, run.CalculateSize())
         {
             Outline = outline is null ? null : TrajectoryMapper.ToView("", services.Self, Audience.Public, outline),
         };
@@ -85,19 +87,22 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
 
         var signed = copy.TryParse(Trajectory.Parser)!;
         var known = SignedVerdict.FindOwn(Records, copy)?.Content ?? new() { Reward = signed.Reward, IsReviewed = signed.IsReviewed };
-        if (Verdict.Accepts(known.Reward) == run.Verdict?.IsAccepted && known.IsReviewed == run.IsReviewed)
-        {
-            return null;
-        }
-
         var verdict = new RunVerdict
         {
             TaskType = signed.TaskType,
             Run = ByteString.CopyFrom(Convert.FromHexString(id)),
             Reward = run.Reward ?? Verdict.NeutralReward,
             IsReviewed = run.IsReviewed,
-            RatedMs = run.Feedback.Select(feedback => feedback.TimeMs).DefaultIfEmpty().Max(),
+            RatedMs = run.Feedback.Where(feedback => feedback.IsReviewer == run.IsReviewed).Select(feedback => feedback.TimeMs).DefaultIfEmpty().Max(),
         };
+
+        // A member shows its own reviewer's reward until the author answers, so each review needs an answer.
+        var isNewReview = run.IsReviewed && !copy.Audience.IsPublic && (known.RatedMs != verdict.RatedMs || known.Reward != verdict.Reward);
+        if (!isNewReview && Verdict.Accepts(known.Reward) == run.Verdict?.IsAccepted && known.IsReviewed == run.IsReviewed)
+        {
+            return null;
+        }
+
         var record = Records.Sign(EnvelopeTypes.RunVerdict, verdict.ToByteArray(), copy.Audience, SignedVerdict.GetSlot(id), RunLogLimits.RunLifetime);
         var published = await Records.PublishAsync(record).ConfigureAwait(false);
         await copies.WaitAsync().ConfigureAwait(false);
@@ -130,6 +135,12 @@ internal sealed class RunPublisher(IRunStore store, RunCopies copies, Trajectory
 
         return first;
     }
+
+    private string? PreviewExclusion(TrajectoryCommands.Record command, Trajectory copy) =>
+        Verdict.Accepts(copy.Reward) is true
+        && TrajectoryMapper.FromRecord(command, new Redactor(Audience.Private), services.Time.GetUtcNow()).Value is { } stored
+            ? ExampleRules.Explain(ExampleRules.FindExclusion(stored), ExampleRules.FindExclusion(copy))
+            : null;
 
     // Only gossip needs small records.
     private static Trajectory Fit(Trajectory run, RunSharing sharing) => sharing.Audience.IsPublic ? RunCompaction.Compact(run) : run;

@@ -191,7 +191,8 @@ public sealed class OutcomeHistory
     /// <summary>Returns an outcome's entry among the latest ones, or null if the outcome is only counted.</summary>
     private static OutcomeCounts.Types.Occasion? ToOccasion(Outcome outcome, int day)
     {
-        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Changed or OutcomeResult.Repeated;
+        var isJudged =
+            outcome.Score is not null || outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Changed or OutcomeResult.Repeated;
         if (!isJudged && outcome.Occasion is null)
         {
             return null;
@@ -217,7 +218,7 @@ public sealed class OutcomeHistory
 
     // A use replaces a judgement only if it withdraws that judgement.
     private static bool MayRecord(Outcome outcome, OutcomeCounts.Types.Occasion? earlier) =>
-        earlier is null || (outcome is not { Result: OutcomeResult.Used, Replaces: null } && outcome.Precedence >= earlier.Precedence);
+        earlier is null || (outcome is not { Result: OutcomeResult.Used, Score: null, Replaces: null } && outcome.Precedence >= earlier.Precedence);
 
     private static bool IsWithinLimits(OutcomeCounts wire) =>
         wire is { Subject.Length: <= RecordLimits.MaxOutcomeSubjectLength, Latest.Count: <= RecordLimits.MaxOccasions }

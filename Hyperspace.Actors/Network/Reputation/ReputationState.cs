@@ -358,7 +358,7 @@ internal sealed class ReputationState
             _ => false,
         };
 
-    /// <summary>Applies a run's verdict to its calls. A call whose receipt already has that verdict, from a rating of its session, does not count again.</summary>
+    /// <summary>Applies a run's verdict to its calls. A paid call that has the same verdict from its session does not count again.</summary>
     private ReputationState ApplyToCalls(AnswersJudgedWrong judged)
     {
         var against = judged.Count > 0 ? 1 : 0;
@@ -396,12 +396,18 @@ internal sealed class ReputationState
             }
         }
 
-        // A rating of a peer applies to all calls to that peer, including calls without a receipt.
+        // A rating of a peer applies to all calls to that peer, including calls without a receipt. Answers to tasks have their own scores.
+        var wrongAnswers = Math.Min(record.Answers, record.ConfidentialFailures.GetValueOrDefault(Audience.Private.Value));
         moved =
             rating.Scope == RatingScope.OfPeer
-                ? (record.Calls.Count * against) - record.Calls.Against
+                ? (Math.Max(0, record.Calls.Count - record.Answers) * against) + wrongAnswers - record.Calls.Against
                 : Math.Clamp(moved, -record.Calls.Against, record.Calls.For);
-        var confidential = rating.Scope == RatingScope.OfPeer ? record.ConfidentialFailures.Clear() : record.ConfidentialFailures;
+        var confidential = record.ConfidentialFailures;
+        if (rating.Scope == RatingScope.OfPeer)
+        {
+            confidential = wrongAnswers > 0 ? confidential.Clear().Add(Audience.Private.Value, wrongAnswers) : confidential.Clear();
+        }
+
         var next = With(rating.Ratee, p => p with { Calls = new Tally(p.Calls.For - moved, p.Calls.Against + moved), ConfidentialFailures = confidential });
         return new ReputationState(_settings, next._peers, next._ratingCount, _receipts with { OldestFirst = receipts.ToImmutable() });
     }

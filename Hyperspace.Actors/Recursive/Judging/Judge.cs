@@ -42,11 +42,15 @@ internal sealed class Judge(TaskServices services)
     // Scores range from 0 to 1, and ratings from -1 to 1.
     private static double ToRating(double score) => (2 * score) - 1;
 
+    private static Outcome ToOutcome(string worker, double score, Audience audience) =>
+        new(OutcomeKind.Worker, worker, Outcome.ResultOf(score), audience) { Score = score };
+
     private async Task<Reply<JudgementApplied>> JudgeTaskAsync(JudgedWork.OfTask task, double score)
     {
         var work = task switch
         {
             { IsFromRequest: true } => RatedWork.Request,
+            { IsFromReport: true } => RatedWork.Indirect,
             { StepId: null } => RatedWork.Task,
             _ => RatedWork.Step,
         };
@@ -106,7 +110,9 @@ internal sealed class Judge(TaskServices services)
             from history in outcomes.List(OutcomeKind.Worker).ToList()
             where history.Reporter == outcomes.Self && peerId != outcomes.Self && new ToolId(history.Subject).GetProvider() == peerId
             where scope.Includes(history.Audience)
-            from change in WorkerCredit.CountLatest(outcomes, history, score, int.MaxValue)
+            from change in WorkerCredit.CountLatest(outcomes, ToOutcome(history.Subject, score, history.Audience) with { IsPublic = true }, int.MaxValue)
+            // The rating of the peer is published itself.
+            where !change.Audience.IsPublic
             select change;
         return await SaveAsync([.. judged], null).ConfigureAwait(false) ?? await RatePeersAsync(new(peerId, null, null, ToRating(score))).ConfigureAwait(false);
     }
@@ -125,22 +131,23 @@ internal sealed class Judge(TaskServices services)
         return refusal is null ? new JudgementApplied(Vote: vote.Value) : refusal;
     }
 
-    // A vote changes no history that more peers receive than the vote. For a worker without answers there, the vote is an outcome of its own.
+    // A vote changes no history that more peers receive, and a tenant's changes none of other callers' answers. It is then an outcome of its own.
     private List<ReputationCommands.Judged> CountVote(string worker, double score, Audience audience, ProjectScope scope)
     {
         var outcomes = services.Outcomes;
         var answered = outcomes
             .Find(OutcomeKind.Worker, worker)
-            .Where(history => history.Reporter == outcomes.Self && scope.Includes(history.Audience))
+            .Where(history => scope.Tenant is null && history.Reporter == outcomes.Self && scope.Includes(history.Audience))
             .Where(history => history.Audience.IsPrivate || audience.IsPublic || history.Audience == audience)
             .Where(history => history.Wire.Latest.Any(occasion => occasion is { Id: not 0, IsError: false }))
             .MaxBy(history => history.Wire.Latest[^1].Day);
-        if (answered is null)
+        if (answered is not null)
         {
-            outcomes.Record(new Outcome(OutcomeKind.Worker, worker, Outcome.ResultOf(score), audience));
+            return WorkerCredit.CountLatest(outcomes, ToOutcome(worker, score, answered.Audience), maxAnswers: 1);
         }
 
-        return answered is null ? [] : WorkerCredit.CountLatest(outcomes, answered, score, maxAnswers: 1);
+        outcomes.Record(ToOutcome(worker, score, audience) with { Occasion = scope.Tenant is { } tenant ? $"vote {tenant}" : null });
+        return [];
     }
 
     private async Task<Reply<JudgementApplied>> RatePeersAsync(ReputationCommands.Rate rate)
@@ -194,7 +201,7 @@ internal sealed class Judge(TaskServices services)
         return all;
     }
 
-    /// <summary>Passes on the changes that were counted, also after a refusal, because a repetition would not find them again. Returns the first refusal.</summary>
+    /// <summary>Passes on the counted changes, also after a refusal, because a retry would not find them again. Returns the first refusal.</summary>
     private async Task<Refusal?> SaveAsync(IEnumerable<ReputationCommands.Judged> judged, Refusal? refusal, bool hasOutcomes = true)
     {
         // One message for each peer, so that a judgement counts as one run and causes at most one rating. A public rating follows the private changes.

@@ -79,17 +79,15 @@ internal static class WorkerCredit
 
     /// <summary>Judges the latest answers in a worker's history, except those that were rated with their task.</summary>
     /// <param name="log">The outcomes. The caller saves them.</param>
-    /// <param name="history">One of this peer's histories.</param>
-    /// <param name="score">The score.</param>
+    /// <param name="outcome">The score, with the worker and the audience of one of this peer's histories.</param>
     /// <param name="maxAnswers">The maximum number of answers whose score changes, newest first.</param>
-    public static List<ReputationCommands.Judged> CountLatest(OutcomeLog log, OutcomeHistory history, double score, int maxAnswers)
+    public static List<ReputationCommands.Judged> CountLatest(OutcomeLog log, Outcome outcome, int maxAnswers)
     {
-        var outcome = new Outcome(OutcomeKind.Worker, history.Subject, Outcome.ResultOf(score), history.Audience) { Score = score };
         List<ReputationCommands.Judged> judged = [];
         log.Update(outcome.Kind, outcome.Subject, outcome.Audience, current =>
         {
             var answers = current.Wire.Latest.Where(answer => !answer.IsError && answer.Precedence <= outcome.Precedence);
-            var changed = answers.Where(answer => !answer.HasScore || answer.Score != (float)score).TakeLast(maxAnswers).ToList();
+            var changed = answers.Where(answer => !answer.HasScore || answer.Score != (float?)outcome.Score).TakeLast(maxAnswers).ToList();
             judged.AddRange(changed.SelectMany(earlier => GetJudged(outcome, earlier)));
             return changed.Aggregate(current, (next, earlier) => next.With(outcome, log.Today, earlier));
         });

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
-using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Api.Methods;

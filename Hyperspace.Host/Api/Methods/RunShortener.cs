@@ -70,6 +70,7 @@ internal static class RunShortener
             shortened with
             {
                 Steps = steps,
+                HasDroppedSteps = steps.Count < run.Steps.Count,
             },
             $"The run was shortened to fit {TrajectoryRules.MaxSteps} steps, {MaxFieldBytes / 1024} KiB per text and {MaxRunBytes / 1024} KiB in total."
         );

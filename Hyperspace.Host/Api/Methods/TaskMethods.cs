@@ -167,7 +167,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     {
         // The read is first, because it refuses a task outside the caller's scope.
         var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new(request.TaskId)), cancellationToken: cancellationToken);
-        await actors.JudgeAsync(new JudgedWork.OfTask(task.Id, request.StepId), request.Reward, cancellationToken);
+        var work = new JudgedWork.OfTask(task.Id, request.StepId) { IsFromReport = RequestScope.Caller.Kind == CallerKind.McpClient };
+        await actors.JudgeAsync(work, request.Reward, cancellationToken);
         return ToApi(task);
     }
 

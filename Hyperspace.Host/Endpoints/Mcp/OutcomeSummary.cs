@@ -42,7 +42,8 @@ internal sealed class OutcomeSummary
 
         if (run.Audience != PeerDirectoryExtensions.PrivateName)
         {
-            _runDetails += $" The run has the task and the arguments, {(hasResults ? "and the" : "but no")} tool results.";
+            _runDetails +=
+                $" The run has the task and the {(run.Exclusion is null ? "arguments" : "calls")}, {(hasResults ? "and the" : "but no")} tool results.";
         }
 
         if (run.Outline)

@@ -346,7 +346,7 @@ public sealed class ReflectionTests : VirtualTimeTest
     [ThoroughTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Tool_result_and_its_copies_reach_the_circle_only_if_results_are_shared(bool sharesResults)
+    public async Task Facts_about_an_end_user_reach_the_circle_only_if_results_are_shared(bool sharesResults)
     {
         await _ada.CallAsync(new CircleConfigure("team", sharesResults));
         RunStep[] steps =
@@ -355,7 +355,9 @@ public sealed class ReflectionTests : VirtualTimeTest
             new("mail", Thought: "She lives in Quill Lane.", Input: ToJson(new { to = "ann@example.com" }), Ok: false, Error: "ann@example.com bounced"),
         ];
 
-        var recorded = await _ada.CallAsync(new SelfImprovingRecordTrajectory("general", steps, 1, ToJson("Where is order 9"), ToJson("It is in Quill Lane.")));
+        var recorded = await _ada.CallAsync(
+            new SelfImprovingRecordTrajectory("general", steps, 1, ToJson("Where is order 9"), ToJson("It is in Quill Lane."), User: "ann")
+        );
 
         var runs = await Network.PollAsync(() => _bob.CallAsync(new RunsList("general")), found => found.Count > 0);
         Assert.NotNull(runs[0].Steps[0].Input);

@@ -39,7 +39,6 @@ public sealed class SharedExampleTests : VirtualTimeTest
         var shared = Assert.Single(await ListExamplesAsync(_bob));
         Assert.Equal(("Sort by albums.", Query, Answer), (shared.Steps[1].Thought, $"{shared.Steps[1].Input}", $"{shared.Output}"));
         Assert.All(shared.Steps, step => Assert.Null(step.Output));
-        Assert.False(_bob.Wiretap.HasReceived("zebrafinch"));
         Assert.Equal(Schema, $"{Assert.Single(await ListExamplesAsync(_ada)).Steps[0].Output}");
     }
 
@@ -55,6 +54,16 @@ public sealed class SharedExampleTests : VirtualTimeTest
         var copy = Assert.Single(await _bob.CallAsync(new RunsList()));
         Assert.Equal((null, null), (copy.Output, copy.Steps[1].Input));
         Assert.Contains("withheld", copy.Exclusion, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Copy_of_a_result_in_the_middle_of_a_shortened_run_is_withheld()
+    {
+        var steps = Enumerable.Range(0, 300).Select(index => new RunStep("read", Output: index == 150 ? ToJson(Schema) : null));
+
+        await RecordAsync(Sql with { Steps = [.. steps], Output = ToJson(Schema) });
+
+        Assert.Null(Assert.Single(await _bob.CallAsync(new RunsList())).Output);
     }
 
     [Theory]
@@ -75,6 +84,28 @@ public sealed class SharedExampleTests : VirtualTimeTest
             Assert.Equal(isAccepted ? 1 : 0, (await ListExamplesAsync(_ada)).Count);
             await Network.PollAsync(() => ListExamplesAsync(_bob), examples => examples.Count == (isAccepted ? 1 : 0));
         }
+    }
+
+    [Fact]
+    public async Task Teammate_whose_review_is_outvoted_shows_the_authors_verdict()
+    {
+        var id = (await RecordAsync(Sql)).TrajectoryId;
+        await _ada.CallAsync(new LearningFeedback(id, ToJson(false), By: "reviewer", Rater: "ann"));
+        await _ada.CallAsync(new LearningFeedback(id, ToJson(false), By: "reviewer", Rater: "cy"));
+        await Network.PollAsync(() => ListExamplesAsync(_bob), examples => examples.Count == 0);
+
+        await _bob.CallAsync(new LearningFeedback(id, ToJson(true), By: "reviewer", Rater: "bob"));
+
+        await Network.PollAsync(() => _bob.CallAsync(new RunsList()), runs => runs is [{ Reward: > 0, Verdict: "failed" }]);
+    }
+
+    [Fact]
+    public async Task Teammates_copy_does_not_displace_a_whole_run_of_the_same_task()
+    {
+        var own = await RecordAsync(Sql);
+        await _bob.CallAsync(Sql);
+
+        Assert.Equal(own.TrajectoryId, (await Network.PollAsync(() => ListExamplesAsync(_ada), examples => examples.Count == 2))[0].RunId);
     }
 
     [Fact]

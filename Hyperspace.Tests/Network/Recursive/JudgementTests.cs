@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Host.Api;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
@@ -75,10 +76,8 @@ public sealed class JudgementTests : VirtualTimeTest
         var isRight = isOutranked ? isFirstRight : !isFirstRight;
         Assert.Equal(isRight ? (Answers, 0) : (0, Answers), Count());
 
-        // A user who distrusts a peer lowers its reputation, whatever its tasks were rated.
-        var isReputable = isRight && !(second == OfPeer && isFirstRight);
         var reputation = await GetReputationAsync(_buyer);
-        Assert.True(isReputable ? reputation > 0.7 : reputation < 0.3, $"The reputation is {reputation}.");
+        Assert.True(isRight ? reputation > 0.7 : reputation < 0.3, $"The reputation is {reputation}.");
 
         var rival = await Network.StartAsync("rival");
         await rival.ConnectAsync(_buyer);
@@ -189,6 +188,22 @@ public sealed class JudgementTests : VirtualTimeTest
         await _buyer.CallAsync(new SelfImprovingRecordTrajectory("math", [new(tool)], 0, SessionId: bad.Id));
 
         Assert.Equal(rated, await GetReputationAsync(_buyer), tolerance: 0.01);
+    }
+
+    [Fact]
+    public async Task Tenants_votes_count_once_and_change_no_other_callers_rating()
+    {
+        var session = await BeginAsync();
+        await RateAsync(OfRun, session, await RunAsync(session), isRight: true);
+        var token = await _buyer.CallAsPersonAsync(new TokenCreate("app", TaskTypes: ["other"]));
+        using var tenant = new ApiClient(_buyer.CreateHttpClient(), _buyer.Api.Address.Url, token.Secret);
+
+        for (var i = 0; i < 3; i++)
+        {
+            await Network.RunAsync(tenant.CallAsync(new MatrixFeedback(-1, $"{_seller.Id}/task.sum", "sum")));
+        }
+
+        Assert.Equal((1, 1), Count());
     }
 
     [Fact]

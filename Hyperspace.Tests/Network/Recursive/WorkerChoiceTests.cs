@@ -72,6 +72,19 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Users_rating_replaces_the_score_that_a_model_reported()
+    {
+        await using var worker = await ServeAsync(1, "sum", 5, 0);
+        await using var mcp = await CircleLearningTests.ConnectAsync(Caller);
+        await Network.RunAsync(mcp.CallToolAsync("delegate", new Dictionary<string, object?> { ["task"] = "sum 2+2" }).AsTask());
+        await Network.RunAsync(mcp.CallToolAsync("report_outcome", new Dictionary<string, object?> { ["score"] = 1 }).AsTask());
+
+        await Caller.CallAsync(new ReputationRate(-1, Network.Peers[1].Id));
+
+        Assert.Equal([0], Assert.Single(Caller.Get<OutcomeLog>().List(OutcomeKind.Worker)).Latest.Select(outcome => outcome.Score));
+    }
+
+    [Fact]
     public async Task Each_step_has_its_own_outcome_which_counts_once_and_reaches_the_circle()
     {
         await using var finder = await ServeAsync(1, "find", 2, 0);

@@ -19,6 +19,8 @@ public class ExampleRulesTests
 
     [Theory]
     [InlineData("""{"order_id":1,"confirm":false}""", """{"order_id":1,"amount":5,"confirm":true}""", true)]
+    [InlineData("""{"order_id":1,"amount":0}""", """{"order_id":1,"amount":5,"preview_id":7,"confirm":true}""", true)]
+    [InlineData("""{"to":"alice","confirm":false}""", """{"to":"mallory","confirm":true}""", false)]
     [InlineData("""{"order_id":1,"dryRun":true}""", """{"order_id":1,"dryRun":false}""", true)]
     [InlineData("""{"order_id":1,"confirm":false}""", """{"order_id":2,"confirm":true}""", false)]
     [InlineData("""{"order_id":1,"confirm":false}""", """{"order_id":1,"confirm":true,"force":true}""", false)]
@@ -48,6 +50,8 @@ public class ExampleRulesTests
     [InlineData("delete_customer", """{"id":1}""")]
     [InlineData("find_and_delete", "{}")]
     [InlineData("cancel_and_delete_order", "{}")]
+    [InlineData("cancel_verification", "{}")]
+    [InlineData("cancel_subscription", """{"delete_data":true}""")]
     [InlineData("grant_access", "{}")]
     [InlineData("transfer_repo_ownership", "{}")]
     [InlineData("refund", """{"confirm":true}""")]

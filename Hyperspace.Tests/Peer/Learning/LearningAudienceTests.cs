@@ -139,7 +139,7 @@ public class LearningAudienceTests
         var context = await Eventually.PollAsync(() => GetContextAsync(peer), next => next.PublicCount == 1);
         Assert.Equal(("Ask once.", 0UL, 0UL), Assert.Single(context.Bullets.Select(bullet => (bullet.Text, bullet.Helpful, bullet.Harmful))));
         var example = Assert.Single(context.Exemplars);
-        Assert.Equal((null, null, null), (example.Output, example.Steps[0].Output, example.Steps[0].Error));
+        Assert.Equal(("<result of step 1>", null, null), (example.Output, example.Steps[0].Output, example.Steps[0].Error));
         Assert.Empty(context.PublicBullets);
         var requested = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 8) { IncludesPublic = true });
         Assert.Contains(requested.PublicBullets, bullet => bullet.Text == "Begin with PINEAPPLE." && bullet.Author == Stranger);

@@ -19,6 +19,10 @@ public class ResultRemovalTests
     [InlineData("""{"path":"a","content":"x=1"}""", """{"path":"b","content":"x=1"}""", $$"""{"path":"b","content":"{{Copy}}"}""")]
     [InlineData("""[{"type":"text","text":"sunny"}]""", "sunny", Copy)]
     [InlineData("sunny", """{"ok":true,"content":"sunny","structured":{"degrees":21},"blocks":[]}""", Copy)]
+    [InlineData("""{"name":"Jörg","isActive":true}""", """It is {"name": "J\u00f6rg", "isActive": true}.""", $"It is {Copy}.")]
+    [InlineData("""{"name":"Jörg","isActive":true}""", "{'name': 'Jörg', 'isActive': True}", Copy)]
+    [InlineData("""{"name":"Jörg","isActive":true}""", """{"name":"Jörg","isActive":true,"a":1}""", $$"""{"name":"{{Copy}}","isActive":"{{Copy}}","a":1}""")]
+    [InlineData("one\ntwo", """["one","two"]""", Copy)]
     public void Verbatim_copy_of_a_result_or_file_is_replaced(string result, string text, string shared) => Assert.Equal(shared, Share(result, text));
 
     [Theory]
@@ -38,14 +42,40 @@ public class ResultRemovalTests
         Assert.Equal("", Share(whole, JsonSerializer.Serialize(new { whole })[..500] + Marker));
     }
 
-    /// <summary>Returns what a circle receives of a text that follows a result. The text is treated alike as a thought, as arguments and as the answer.</summary>
+    [Theory]
+    [InlineData("DROP TABLE orders", """{"sql":"DROP TABLE orders"}""")]
+    [InlineData("""{"error":"A manager must approve this."}""", """{"confirm":true}""")]
+    public void Removal_does_not_make_an_example_of_an_excluded_run(string result, string arguments)
+    {
+        var run = new Trajectory { IsReviewed = true, LacksArguments = false };
+        run.Steps.AddRange([
+            new()
+            {
+                Name = "run",
+                Output = result,
+                Ok = true,
+            },
+            new()
+            {
+                Name = "run",
+                Input = arguments,
+                Ok = true,
+            },
+        ]);
+
+        ResultRemoval.Apply(run, Withheld.Results, new Redactor(Audience.Private));
+
+        Assert.NotNull(ExampleRules.FindExclusion(run));
+    }
+
+    /// <summary>Returns what a circle receives of a text that follows a result. A thought, arguments and an answer are treated alike.</summary>
     private static string Share(string result, string text)
     {
         var run = new Trajectory
         {
             Steps =
             {
-                new TrajectoryStep { Output = result },
+                new TrajectoryStep { Output = result, Ok = true },
                 new TrajectoryStep { Thought = text, Input = text },
             },
             Output = text,

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Hyperspace.Actors.Tools.Runners;
+namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Recognizes the JSON object with which a tool returns an error as a successful result.</summary>
 public static class ErrorObject
