@@ -91,6 +91,10 @@ internal static class WorkSessions
         }
     }
 
+    /// <summary>Returns whether work is a later call of a task's step, and may therefore be its last attempt.</summary>
+    public static bool IsRetry(WorkerCommands.Assign assignment) =>
+        WorkerInput.ParseOrigin(assignment.Origin) is { Step: not null } origin && !IsFirstCall(origin);
+
     private static bool IsFirstCall(WorkOrigin? origin) =>
         origin is { Task: { } task, Step: { } step } && origin.Id == TaskValidation.GetSubtaskId(new TaskId(task), step, attempt: 1).Value;
 }

@@ -40,6 +40,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private readonly TaskNetwork _network;
     private readonly Func<ToolSlots> _getSlots;
     private readonly Random _random;
+    private readonly long _startedAt;
     private readonly Dictionary<string, Audience> _audiences = new(StringComparer.Ordinal);
     private readonly HashSet<string> _publicTypes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Amount> _prices = new(StringComparer.Ordinal);
@@ -55,10 +56,12 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         _services = services;
         _network = network;
         _random = random;
+        _startedAt = services.Time.GetTimestamp();
         Receive<WorkerCommands.Serve>(Serve);
         Receive<Registered>(OnRegistered);
         Receive<WorkerCommands.Awaited>(OnAwaited);
         Receive<ProgressDue>(_ => ReportAwaiting());
+        Receive<ProbeSlotDue>(_ => StartNext());
         Receive<WorkerCommands.Assign>(Assign);
         Receive<WorkerCommands.ListSessions>(list => Sender.Tell(new LentSessions(_state.ListSessions(list.TokenId))));
         Receive<WorkerCommands.Cancel>(Cancel);
@@ -86,6 +89,8 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private TimeSpan Now => _services.Time.GetElapsedTime(_startedAt);
 
     // Withdraw the tools of agents that do not reconnect after a restart.
     protected override void PreStart() => ScheduleOrphanCheck();
@@ -217,7 +222,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
 
         var caller = offer.Caller.ToString();
-        var canServe = _services.Directory.IsInAudience(caller, Audience.Public) && _state.FindFreeWorker(offer.TaskType) is not null;
+        var canServe = _services.Directory.IsInAudience(caller, Audience.Public) && _state.FindFreeWorker(offer.TaskType, Now) is not null;
         if (!canServe || !new ToolPrice(price).IsWithin(new ToolPrice(offer.Budget)))
         {
             return;
@@ -280,7 +285,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
         else if (_state.FindByCaller(assign.Peer, assign.WorkId) is not { } known)
         {
-            _state = _state.WithWork(new Work($"new_{Guid.CreateVersion7():N}", assign, null, [Sender]));
+            _state = _state.WithWork(new Work($"new_{Guid.CreateVersion7():N}", assign, null, [Sender]) { IsRetry = WorkSessions.IsRetry(assign) });
             StartNext();
         }
         else if ((known.Request.TaskType, known.Request.Message.ToValue()) == (assign.TaskType, assign.Message.ToValue()))
@@ -295,19 +300,24 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
 
     private void UpdateSlots()
     {
+        var now = Now;
+        if (_state.FindNextProbeSlot(now) is { } due)
+        {
+            Timers.StartSingleTimer(typeof(ProbeSlotDue), new ProbeSlotDue(), due - now);
+        }
+
         foreach (var (taskType, audience) in _audiences)
         {
-            _getSlots().SetCapacity(WorkerQueues.GetToolName(taskType), _state.GetCapacity(taskType), audience);
+            _getSlots().SetCapacity(WorkerQueues.GetToolName(taskType), _state.GetCapacity(taskType, now), audience);
         }
     }
 
     private void StartNext()
     {
         CheckDrains();
-        UpdateSlots();
-        while (_state.FindNextAssignment() is var (work, worker))
+        while (_state.FindNextAssignment(Now) is var (work, worker))
         {
-            _state = _state.WithWork(work with { Agent = worker.Agent, TokenId = worker.TokenId });
+            _state = _state.Start(work, worker, Now);
             if (WorkerQueues.HoldsCalls(worker.TaskType))
             {
                 worker.Agent.Tell(new CallAssigned(work.Id, work.Request.Message.ToValue(), work.Request.Peer, work.Request.Traceparent));
@@ -326,6 +336,8 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
                 .BeginAsync(_services, _sessions, work.Request, work.Request.Peer == _network.LocalPeerId.ToString(), price)
                 .PipeTo(Self, success: reply => new SessionBegun(work.Id, reply), failure: e => new SessionBegun(work.Id, ReportException(e)));
         }
+
+        UpdateSlots();
     }
 
     private void OnSessionBegun(SessionBegun begun)
@@ -380,7 +392,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
             var done = new TaskDone(complete.Output, ReportFailure(work, complete)) { Blocks = complete.Blocks, IsRejected = complete.IsRejected };
             var undeliverable = done.Error is null ? AgentRunner.ToResult(done).Error : null;
             Sender.Tell(undeliverable is null ? new WorkAcknowledged(complete.WorkId) : ErrorText.Parse(undeliverable));
-            _state = _state.Complete(work.Id);
+            _state = _state.Complete(work, done, Now);
             End(work, done);
         }
         else
@@ -552,6 +564,8 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private sealed record OfferBudgetRenewed;
 
     private sealed record ProgressDue;
+
+    private sealed record ProbeSlotDue;
 
     private sealed record IgnoredReply;
 }

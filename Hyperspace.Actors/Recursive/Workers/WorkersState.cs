@@ -2,13 +2,24 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Workers;
 
 /// <summary>An agent that serves one task type.</summary>
-internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency, string? TokenId = null, string? ConnectionId = null);
+internal sealed record Worker(IActorRef Agent, string TaskType, int MaxConcurrency, string? TokenId = null, string? ConnectionId = null)
+{
+    /// <summary>The agent's failures. The breaker opens before one step can lose all its attempts here. Change only a copy.</summary>
+    public CircuitBreaker Breaker { get; init; } = new(TaskLimits.MaxTries - 1);
+
+    /// <summary>
+    /// The time from which a paused agent offers one slot, so that it returns even if the other agents stay busy. Earlier probes use their slots, because
+    /// a retry could take this one.
+    /// </summary>
+    public TimeSpan ProbeSlotAt => Breaker.ProbeAt + (QueueLimits.StandstillTimeout / 2);
+}
 
 /// <summary>A work item that an agent is running or that is waiting for an agent.</summary>
 /// <param name="Id">The id given to the agent. No other party receives this id.</param>
@@ -21,6 +32,12 @@ internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef?
     /// <summary>The provider token of the agent that received the work last, or null.</summary>
     public string? TokenId { get; init; }
 
+    /// <inheritdoc cref="WorkSessions.IsRetry"/>
+    public bool IsRetry { get; init; }
+
+    /// <summary>The time at which an agent last received the work.</summary>
+    public TimeSpan StartedAt { get; init; }
+
     /// <summary>Adds the waiters of a repeated request, which receives the progress from now on.</summary>
     public Work Join(WorkerCommands.Assign repeated, IEnumerable<IActorRef> waiters) =>
         this with
@@ -30,7 +47,7 @@ internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef?
         };
 }
 
-/// <summary>The immutable state of the local agents and their work items.</summary>
+/// <summary>The immutable state of the local agents and their work items. Times are durations since any fixed start.</summary>
 internal sealed record WorkersState
 {
     private const int MaxCanceled = 256;
@@ -101,16 +118,35 @@ internal sealed record WorkersState
     /// Returns the number of work items that a task type can have, which is 0 without an agent. Items that await a subtask, or whose agent is finishing its
     /// work before it stops, take no slot from the serving agents.
     /// </summary>
-    public int GetCapacity(string taskType)
+    public int GetCapacity(string taskType, TimeSpan now)
     {
         var serving = Workers.FindAll(worker => worker.TaskType == taskType);
         var assigned = WorkItems.Values.Count(work => work.Agent is not null && work.Request.TaskType == taskType);
-        return serving.IsEmpty ? 0 : Math.Clamp(assigned + serving.Sum(worker => worker.MaxConcurrency - GetLoad(worker)), 1, TaskLimits.MaxConcurrentWork);
+        return serving.IsEmpty ? 0 : Math.Clamp(assigned + serving.Sum(worker => GetFreeSlots(worker, now)), 1, TaskLimits.MaxConcurrentWork);
     }
 
-    /// <summary>Returns the least busy agent that serves a task type and has spare capacity, or null if there is no such agent.</summary>
-    public Worker? FindFreeWorker(string taskType) =>
-        Workers.Where(w => w.TaskType == taskType && GetLoad(w) < w.MaxConcurrency).OrderBy(GetLoad).FirstOrDefault();
+    /// <summary>
+    /// Returns the agent for a work item, or null if none is free. New work probes a paused agent if that is due, and otherwise goes to the least busy agent.
+    /// A retry goes to the agent that failed least recently.
+    /// </summary>
+    public Worker? FindFreeWorker(string taskType, TimeSpan now, bool isRetry = false)
+    {
+        var serving = Workers.FindAll(w => w.TaskType == taskType);
+        var free = serving.Where(w => GetFreeSlots(w, now) > 0);
+        return isRetry
+            ? free.MinBy(w => (IsPaused(w), w.Breaker.ProbeAt, GetLoad(w)))
+            : serving.Find(w => IsPaused(w) && w.Breaker.ProbeAt <= now && GetLoad(w) < w.MaxConcurrency) ?? free.MinBy(w => (GetLoad(w), w.Breaker.ProbeAt));
+    }
+
+    /// <summary>Returns the next time at which a paused agent offers a slot, or null.</summary>
+    public TimeSpan? FindNextProbeSlot(TimeSpan now) => Workers.Where(w => IsPaused(w) && w.ProbeSlotAt > now).Min(w => (TimeSpan?)w.ProbeSlotAt);
+
+    /// <summary>Assigns a work item to an agent.</summary>
+    public WorkersState Start(Work work, Worker worker, TimeSpan now)
+    {
+        var started = work with { Agent = worker.Agent, TokenId = worker.TokenId, StartedAt = now };
+        return WithWork(started).UpdateBreaker(started, breaker => breaker.OnStarted(now));
+    }
 
     /// <summary>Registers an agent for a task type, replacing its previous registration for that type.</summary>
     public WorkersState AddWorker(Worker worker) =>
@@ -135,8 +171,17 @@ internal sealed record WorkersState
     /// <summary>The ids of the work items that agents completed most recently, newest first.</summary>
     public ImmutableList<string> Completed { get; init; } = [];
 
-    /// <summary>Records that an agent completed a work item.</summary>
-    public WorkersState Complete(string id) => this with { Completed = Prepend(Completed, id, MaxCompleted) };
+    /// <summary>Records that an agent completed a work item. A rejected input counts neither for nor against the agent.</summary>
+    public WorkersState Complete(Work work, TaskDone done, TimeSpan now)
+    {
+        var next = this with { Completed = Prepend(Completed, work.Id, MaxCompleted) };
+        return done switch
+        {
+            { IsRejected: true } => next,
+            { Error: null } => next.UpdateBreaker(work, breaker => breaker.OnSucceeded(work.StartedAt, now)),
+            _ => next.UpdateBreaker(work, breaker => breaker.OnFailed(work.StartedAt, now)),
+        };
+    }
 
     /// <summary>
     /// Returns the id for an attempt at a work item. A recently completed id gets a suffix, because an agent that is still completing that id would ignore
@@ -148,18 +193,40 @@ internal sealed record WorkersState
     public WorkersState WithoutWork(string id) => this with { WorkItems = WorkItems.Remove(id) };
 
     /// <summary>Returns the oldest waiting work item that can start now, together with its worker, or null if no work can start.</summary>
-    public (Work Work, Worker Worker)? FindNextAssignment()
+    public (Work Work, Worker Worker)? FindNextAssignment(TimeSpan now)
     {
         var unassigned = WorkItems.Values.Where(work => work.Agent is null).OrderBy(work => work.Id, StringComparer.Ordinal);
         foreach (var work in unassigned)
         {
-            if (FindFreeWorker(work.Request.TaskType) is { } worker)
+            if (FindFreeWorker(work.Request.TaskType, now, work.IsRetry) is { } worker)
             {
                 return (work, worker);
             }
         }
 
         return null;
+    }
+
+    // If all agents fail, the cause may be the inputs, and the callers' own breakers pace the work.
+    private bool IsPaused(Worker worker) => worker.Breaker.IsOpen && Workers.Exists(other => other.TaskType == worker.TaskType && !other.Breaker.IsOpen);
+
+    private int GetFreeSlots(Worker worker, TimeSpan now)
+    {
+        var free = worker.MaxConcurrency - GetLoad(worker);
+        var probes = worker.ProbeSlotAt <= now ? 1 : 0;
+        return IsPaused(worker) ? Math.Min(free, probes) : free;
+    }
+
+    private WorkersState UpdateBreaker(Work work, Action<CircuitBreaker> change)
+    {
+        if (Workers.Find(w => w.Agent.Equals(work.Agent) && w.TaskType == work.Request.TaskType) is not { } worker)
+        {
+            return this;
+        }
+
+        var breaker = worker.Breaker.Copy();
+        change(breaker);
+        return this with { Workers = Workers.Replace(worker, worker with { Breaker = breaker }) };
     }
 
     private int GetLoad(Worker worker)

@@ -37,6 +37,9 @@ internal sealed class CircuitBreaker(int threshold)
     /// <summary>Returns whether a call has succeeded after a time, and the breaker has stayed closed.</summary>
     public bool WasHealthySince(TimeSpan time) => !IsOpen && _succeededAt >= time && !(_closedAt >= time);
 
+    /// <summary>Returns an independent copy, so that immutable state can hold a breaker.</summary>
+    public CircuitBreaker Copy() => (CircuitBreaker)MemberwiseClone();
+
     /// <summary>Records that a call starts. Returns whether it is a probe.</summary>
     public bool OnStarted(TimeSpan now)
     {
