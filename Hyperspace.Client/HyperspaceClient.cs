@@ -84,9 +84,10 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <summary>Delegates a task, and returns when it has ended or has a question. For a plan or a conversation, send a <see cref="RecursiveRun"/>.</summary>
     /// <param name="taskType">The task type that a worker must serve.</param>
     /// <param name="input">A string, a record or other data. A <see cref="StoredFile"/> can stand anywhere in it.</param>
-    /// <param name="budget">The maximum cost in USDC. Without it, a handler's subtask draws on the running task, and any other task must be free.</param>
+    /// <param name="budget">The maximum cost in USDC. Without it or a session, a handler's subtask draws on its task, and any other must be free.</param>
     /// <param name="audience">The peers whose workers may receive the task: "private", a circle's name or "public" (default: trusted peers).</param>
     /// <param name="idempotencyKey">A key of your own, with which a later process receives the same task instead of paying again.</param>
+    /// <param name="sessionId">The session that pays, from <see cref="StateBegin"/>. Give a batch one, so that its tasks can replace a lost worker.</param>
     /// <param name="cancellationToken">Cancels waiting. The task continues.</param>
     /// <exception cref="HyperspaceException">The peer rejected the task or is unreachable. A failed task is returned instead.</exception>
     public Task<TaskResult> RunTaskAsync(
@@ -95,11 +96,13 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         decimal? budget = null,
         string? audience = null,
         string? idempotencyKey = null,
+        string? sessionId = null,
         CancellationToken cancellationToken = default
     )
     {
         var terms = budget is { } max ? new BudgetTerms(max) : null;
-        return CallAsync(new RecursiveRun(ApiJson.From(input), taskType, Budget: terms, IdempotencyKey: idempotencyKey, Audience: audience), cancellationToken);
+        var run = new RecursiveRun(ApiJson.From(input), taskType, SessionId: sessionId, Budget: terms, IdempotencyKey: idempotencyKey, Audience: audience);
+        return CallAsync(run, cancellationToken);
     }
 
     /// <summary>Offers a function as a tool until the returned offer is disposed. It replaces this client's earlier offer of the name.</summary>

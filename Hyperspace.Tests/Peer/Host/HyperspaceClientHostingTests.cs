@@ -56,6 +56,21 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
     }
 
     [Fact]
+    public async Task Repeated_batch_finds_its_session_and_its_task()
+    {
+        using var host = await StartAsync(hyperspace => hyperspace.AddWorker("echo", (string text) => text, price: 0.0001m));
+        var client = host.Services.GetRequiredService<HyperspaceClient>();
+        Assert.Equal(await RunBatchAsync(), await RunBatchAsync());
+
+        async Task<string> RunBatchAsync()
+        {
+            var session = await client.CallAsync(new StateBegin(Budget: 0.5m, IdempotencyKey: "book"));
+            Assert.Equal("a", (await client.RunTaskAsync("echo", "a", sessionId: session.Id, idempotencyKey: "book/0")).GetOutput<string>());
+            return Assert.Single(await client.CallAsync(new RecursiveList(SessionId: session.Id))).TaskId;
+        }
+    }
+
+    [Fact]
     public async Task Worker_takes_a_record_rejects_other_input_and_asks_questions()
     {
         using var host = await StartAsync(hyperspace =>
