@@ -65,12 +65,17 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             return Assign(state, step, turn: null);
         }
 
+        if (AudienceRules.ValidateNamedWorker(state.Begun.Request, step.Step, services.Directory) is { } denied)
+        {
+            return denied;
+        }
+
         if (!step.IsPinned && !await DelayAsync(messages.GetResumeDelay(state), cancellationToken).ConfigureAwait(false))
         {
             return CallQueue.Canceled;
         }
 
-        var query = new WorkerQuery(step, state.Begun.Request, GetCostLimit(state, step), route.Excluded)
+        var query = new WorkerQuery(step, state.Begun.Request.ForStep(step.Step), GetCostLimit(state, step), route.Excluded)
         {
             ReadyAt = services.Time.GetTimestamp(),
             Only = messages.FindWorker(state, step),
@@ -119,7 +124,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
         var limit = GetCostLimit(state, search.Step);
         var available = session.Value.Budget.Remaining;
-        var query = new WorkerQuery(search.Step, state.Begun.Request, available < limit ? available : limit, search.Excluded)
+        var query = new WorkerQuery(search.Step, state.Begun.Request.ForStep(search.Step.Step), available < limit ? available : limit, search.Excluded)
         {
             Only = messages.FindWorker(state, search.Step),
             OwnBudgetMicro = GetOwnBudget(state, search.Step),
@@ -165,7 +170,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             var age = services.Time.GetElapsedTime(started);
             delay = age / AgeToCheckIntervalRatio;
-            var query = new WorkerQuery(step, begun.Request, GetCostLimit(getState(), step), step.FailedWorkers.Add(worker)) { IsBackup = true };
+            var query = new WorkerQuery(step, begun.Request.ForStep(step.Step), GetCostLimit(getState(), step), step.FailedWorkers.Add(worker))
+            {
+                IsBackup = true,
+            };
             var entered = workers.IsSlow(begun, step, age)
                 ? await workers.WaitAsync(begun.Id, query, _ => { }, cancellationToken).ConfigureAwait(false)
                 : default;
@@ -304,7 +312,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             IsTaskStep = true,
             RequiresCompleteResult = true,
             Waiting = CallWaiting.Never,
-            Scope = state.Begun.Request.Scope,
+            Scope = state.Begun.Request.ForStep(step.Step).Scope,
 
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
@@ -355,7 +363,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             HasDeadline = state.Begun.Request.HasDeadline || step.Step.Timeout is not null,
             IsShared = state.Begun.Request.IsShared,
-            Audience = state.Begun.Request.Audience,
             Owner = state.Begun.Request.Owner,
             Tenant = state.Begun.Request.Tenant,
             ConversationId = state.Begun.Request.ConversationId,
@@ -363,6 +370,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,
         };
+        request = AudienceRules.Inherit(request, state.Begun.Request, step.Step, services.Directory);
         var run = new TaskCommands.Run(subtaskId, request) { EarlierSteps = earlier?.Steps ?? [] };
         var wait = new TaskMessages.WaitForQuestions(subtaskId, step.SubtaskQuestions?.Version ?? 0);
         var started = await services.AskAsync<ActorKeys.Tasks, TaskView>(run, GracePeriod).ConfigureAwait(false);

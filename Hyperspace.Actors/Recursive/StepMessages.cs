@@ -40,9 +40,10 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
         }
 
         var services = tools.Components.Services;
+        var scope = state.Begun.Request.ForStep(step.Step).Scope;
         return provider == services.Catalog.Self
             ? services.Catalog.FindForLocalCall(name)?.Definition
-            : (await services.GetCapabilityRecordAsync(provider, name, state.Begun.Request.Scope, cancellationToken).ConfigureAwait(false))?.Find(name);
+            : (await services.GetCapabilityRecordAsync(provider, name, scope, cancellationToken).ConfigureAwait(false))?.Find(name);
     }
 
     /// <summary>Returns the parameters of a step's call. A worker receives a message, and any other tool receives the input's data.</summary>

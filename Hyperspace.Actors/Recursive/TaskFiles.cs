@@ -21,9 +21,10 @@ public static class TaskFiles
 
     /// <summary>Keeps files as long as a task, for its caller and its steps.</summary>
     internal static ValueTask<Refusal?> HoldAsync(this FileStore store, TaskId id, TaskRequest task, IReadOnlyList<FileRef> files) =>
-        files.Count == 0
-            ? default
-            : store.GrantAsync(files, GetHolder(id), FileHolder.For(new ProjectScope(task.Owner).ForTenant(task.Tenant)), FileHolder.For(task.Scope));
+        files.Count == 0 ? default : store.GrantAsync(files, [GetHolder(id), .. ListScopes(task).Select(FileHolder.For).Distinct()]);
 
     internal static FileHolder GetHolder(TaskId id) => FileHolder.Entity(TaskActor.GetPersistenceId(id.Value));
+
+    private static ProjectScope[] ListScopes(TaskRequest task) =>
+        [new ProjectScope(task.Owner).ForTenant(task.Tenant), task.Scope, .. task.StepAudiences.Select(step => (task with { Audience = step.Audience }).Scope)];
 }

@@ -30,8 +30,8 @@ namespace Hyperspace.Client.Api;
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>
 /// <param name="Audience">
 /// The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle
-/// and trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID uses that tool regardless of the
-/// audience.
+/// and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any
+/// tool by its ID.
 /// </param>
 /// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
@@ -254,6 +254,10 @@ public sealed record TaskPlan([MaxLength(2_000)] IReadOnlyList<TaskStep> Steps);
 /// The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input becomes the step's
 /// output.
 /// </param>
+/// <param name="Audience">
+/// The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults to the task's audience.
+/// A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID.
+/// </param>
 public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
@@ -265,7 +269,8 @@ public sealed record TaskStep(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 3)] int? Tries = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 604_800_000)] int? TimeoutMs = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Approval = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Approval = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] string? Audience = null
 );
 
 /// <summary>The status and result of a task.</summary>

@@ -73,6 +73,12 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>The peers whose workers may be selected, or null for this peer, the owner's circle and trusted peers. Tools named by ID are exempt.</summary>
     public Audience? Audience { get; init; }
 
+    /// <summary>The only audiences that the plan's steps may state. They are resolved once, so a later circle of the same name receives nothing.</summary>
+    public IReadOnlyList<NamedAudience> StepAudiences { get; init; } = [];
+
+    /// <summary>Whether the plan, or a plan around it, came from <c>$from</c>. The tools that it names by ID must then be in the audience too.</summary>
+    public bool IsPlanUntrusted { get; init; }
+
     /// <summary>The audience of the scope in which the task began. Only that scope can see the task.</summary>
     public Audience Owner { get; init; } = Audience.Private;
 
@@ -97,6 +103,11 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>The ID of the scoped token whose limit applies to all payments of the task and its subtasks, or null.</summary>
     public string? TokenId { get; init; }
 }
+
+/// <summary>An audience that a step can state.</summary>
+/// <param name="Name">The name in the plan: <c>private</c>, <c>public</c> or a circle's name.</param>
+/// <param name="Audience">The audience that the name had when the task began.</param>
+public sealed record NamedAudience(string Name, Audience Audience);
 
 /// <summary>The options for recording a task as a run.</summary>
 /// <param name="Audience">The audience of the run, or null for the task's owner.</param>

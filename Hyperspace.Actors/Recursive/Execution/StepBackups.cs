@@ -15,7 +15,7 @@ internal static class StepBackups
 
     /// <summary>Returns whether a running step can get a backup.</summary>
     public static bool IsAllowed(TaskRequest request, StepState step) =>
-        request is { Audience.IsPublic: true, ConversationId: null }
+        request.ForStep(step.Step) is { Audience.IsPublic: true, ConversationId: null }
         && step is { Step: { Kind: StepKind.TaskType, Work.Length: > 0, Tries: > 1 }, Worker: not null, IsPinned: false };
 
     /// <summary>Returns a step as its backup's call sees it, or null if it has no backup.</summary>

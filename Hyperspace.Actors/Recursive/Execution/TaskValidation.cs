@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
@@ -78,7 +79,7 @@ internal static class TaskValidation
         }
 
         var (plan, refusal) = TaskState.ParsePlan(request, request.Budget!.Value.Currency);
-        return refusal ?? TaskTree.ValidateSize(plan!.Steps.Length, request.Lineage.MaxTasks);
+        return refusal ?? AudienceRules.Validate(request, plan!) ?? TaskTree.ValidateSize(plan!.Steps.Length, request.Lineage.MaxTasks);
     }
 
     private static string Hash(string text, int bytes) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, bytes));

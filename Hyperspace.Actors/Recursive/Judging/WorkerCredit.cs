@@ -96,7 +96,7 @@ internal static class WorkerCredit
 
     private static IEnumerable<Outcome> GetOutcomes(TaskState task, StepState step, string self) =>
         from attempt in step.Outcomes.Index()
-        let request = task.Begun.Request
+        let request = task.Begun.Request.ForStep(step.Step)
         let worker = attempt.Item.Worker.Value
         // The circle may not know this peer's own workers, and would ignore its opinion of them.
         let isShared = request is { IsShared: true, Audience: not { IsPrivate: true } } && !worker.StartsWith(self, StringComparison.Ordinal)

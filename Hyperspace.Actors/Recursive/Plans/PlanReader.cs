@@ -18,7 +18,21 @@ internal static class PlanReader
     private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
     private static readonly string[] PlanFields = ["steps"];
     private static readonly string[] BudgetFields = ["max", "currency"];
-    private static readonly string[] StepFields = ["id", "taskType", "tool", "plan", "approval", "input", "after", "budget", "tries", "timeoutMs", "output"];
+    private static readonly string[] StepFields =
+    [
+        "id",
+        "taskType",
+        "tool",
+        "plan",
+        "approval",
+        "input",
+        "after",
+        "budget",
+        "tries",
+        "timeoutMs",
+        "output",
+        "audience",
+    ];
 
     /// <summary>Parses a plan from JSON text. Returns the plan, or a refusal that describes the error.</summary>
     /// <param name="json">A JSON object with a <c>steps</c> array.</param>
@@ -87,6 +101,7 @@ internal static class PlanReader
         return new PlanStep(id, kind, work, inputJson, prerequisites, budget, tries, outputSchema)
         {
             Timeout = timeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : null,
+            AudienceName = ReadString(step, "audience", path),
         };
     }
 

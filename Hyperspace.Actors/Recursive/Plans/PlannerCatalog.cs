@@ -34,11 +34,19 @@ internal sealed class PlannerCatalog(IReadOnlyList<DiscoveredTool> allowed)
     public static string ShowSkills(IEnumerable<Capability> skills) =>
         string.Concat(skills.Take(MaxSkills).Select(skill => $"skill {skill.Name}: {UntrustedText.ToLine(skill.Description, MaxDescriptionLength)}\n"));
 
-    /// <summary>Returns the error for the first step that uses something which the model was not shown, or null.</summary>
-    public string? Validate(StepPlan plan) =>
-        plan.Steps.FirstOrDefault(step => step.Kind != StepKind.Approval && !_shown.Contains((step.Kind, step.Work))) is { } unknown
+    /// <summary>Returns the error for the first step that states an audience or uses something which the model was not shown, or null.</summary>
+    public string? Validate(StepPlan plan)
+    {
+        // The caller runs the result as its own plan.
+        if (plan.Steps.FirstOrDefault(step => step.AudienceName is not null) is { } stated)
+        {
+            return $"Step '{stated.Id}' must not have an \"audience\". Remove it.";
+        }
+
+        return plan.Steps.FirstOrDefault(step => step.Kind != StepKind.Approval && !_shown.Contains((step.Kind, step.Work))) is { } unknown
             ? $"Step '{unknown.Id}' must name a listed \"tool\" or \"taskType\". If none can do it, respond with \"missing\"."
             : null;
+    }
 
     private static (StepKind Kind, string Work) GetTarget(DiscoveredTool tool) =>
         WorkerTags.FindType(tool.Definition.Capabilities) is { } type ? (StepKind.TaskType, type) : (StepKind.Tool, tool.Definition.Name);

@@ -43,6 +43,9 @@ internal sealed record PlanStep(
     /// <summary>The timeout of each attempt, or null to use the default.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    /// <summary>The name of the step's audience, or null to use the task's. See <see cref="AudienceRules"/>.</summary>
+    public string? AudienceName { get; init; }
+
     /// <summary>Whether the step names one tool by its full ID, so that no other worker can run it.</summary>
     public bool NamesWorker => Kind == StepKind.Tool && Work.Contains('/', StringComparison.Ordinal);
 }

@@ -15,6 +15,7 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Dto = Hyperspace.Client.Api;
 
@@ -122,6 +123,19 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             _ => throw JsonRpcException.BadParams("Pass either 'worker' or 'plan'. A step of a plan names its worker in 'tool'."),
         };
 
+    // A step may state exactly the audiences that its caller could give the whole task.
+    private List<NamedAudience> ResolveStepAudiences(Dto.TaskPlan? plan)
+    {
+        var names = (plan?.Steps ?? []).SelectMany(step => ListAudienceNames(step.Plan).Append(step.Audience));
+        return [.. names.OfType<string>().Distinct().Select(name => new NamedAudience(name, directory.ResolveAudience(name)))];
+    }
+
+    // The task reports a malformed nested plan.
+    private static IEnumerable<string?> ListAudienceNames(JsonElement? plan) =>
+        plan?.FindMember("steps") is { ValueKind: JsonValueKind.Array } steps
+            ? steps.EnumerateArray().SelectMany(step => ListAudienceNames(step.FindMember("plan")).Append(step.FindString("audience")))
+            : [];
+
     private static Dto.TaskAttempt ToAttempt(StepAttempt attempt) =>
         new(attempt.Worker?.Value, attempt.StartedAt, attempt.EndedAt, attempt.Cost.ToDecimal(), attempt.Error);
 
@@ -130,19 +144,21 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     // A run is shared with its workers' audience, unless that is public: allowing public workers must not publish the run's text. The default sharing audience
     // applies instead. If that is private, the audience is left null, because an explicitly private run would not publish its outline either.
-    private TaskSharing GetSharing(Dto.RecursiveRun request, Audience? workers)
+    private TaskSharing GetSharing(Dto.RecursiveRun request, Audience? workers, List<NamedAudience> steps)
     {
-        if (actors.Scope.IsConfined)
-        {
-            return new TaskSharing(actors.Scope.Private, IncludesResults: true, request.Reward);
-        }
-
         var audience = workers switch
         {
             { IsPublic: false } => workers,
             _ when directory.GetSharingAudience(actors.Scope, shareMode) is { IsPrivate: false } shared => shared,
             _ => null,
         };
+
+        // A run holds the inputs of its steps, so it must not reach a peer that one of them excludes.
+        if (actors.Scope.IsConfined || steps.Exists(step => !step.Audience.IsPublic && step.Audience != audience))
+        {
+            return new TaskSharing(actors.Scope.Private, IncludesResults: true, request.Reward);
+        }
+
         var includesResults = audience is not null && (audience.IsPrivate || directory.FindCircle(audience) is { SharesResults: true });
         return new TaskSharing(audience, includesResults, request.Reward);
     }
@@ -207,6 +223,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         }
 
         var audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience);
+        var stepAudiences = ResolveStepAudiences(request.Plan);
         var timeout = request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : TaskRequest.MaxTimeout;
         var taskRequest = new TaskRequest(
             ToMessage(request).ToValue(),
@@ -222,7 +239,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             IsShared = request.Share,
             ConversationId = request.ConversationId is { Length: > 0 } conversation ? conversation : null,
             Audience = audience,
-            Sharing = GetSharing(request, audience),
+            StepAudiences = stepAudiences,
+            Sharing = GetSharing(request, audience, stepAudiences),
             Traceparent = TraceContext.Current,
         };
         var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key, actors.Scope)) : system.NewTaskId(taskRequest.SessionId);

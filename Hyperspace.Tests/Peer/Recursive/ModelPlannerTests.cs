@@ -143,6 +143,18 @@ public sealed class ModelPlannerTests : RealTimeTest
         await Eventually.PollAsync(() => _peer.CallAsync("matrix.search", new { query = name }), hits => hits.AsArray().Count > 0);
     }
 
+    [Theory]
+    [InlineData("""{"id":"a","taskType":"shout","audience":"public"}""")]
+    [InlineData("""{"id":"a","plan":{"steps":[{"id":"b","taskType":"shout","audience":"public"}]}}""")]
+    [InlineData("""{"id":"a","tool":"stranger/task.shout"}""")]
+    public async Task Model_cannot_widen_the_audience(string step)
+    {
+        await using var agent = await TaskAgent.ServeAsync(_peer, "shout", (_, _) => Task.FromResult<JsonNode?>(""));
+        _model.ResponseText = _ => $$"""{"steps":[{{step}}]}""";
+        var refused = await Assert.ThrowsAsync<CommandException>(() => _peer.CallAsync("recursive.plan", new { task = "hello" }));
+        Assert.Contains("Step 'a' must", refused.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Model_that_returns_no_valid_plan_fails_with_a_remedy()
     {

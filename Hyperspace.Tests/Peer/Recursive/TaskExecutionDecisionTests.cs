@@ -1,8 +1,10 @@
 using FsCheck.Xunit;
 using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Judging;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
@@ -33,6 +35,22 @@ public partial class TaskExecutionDecisionTests
     {
         Assert.Null(Driver.Funded().Route(CallQueue.Canceled).State.Ended);
         Assert.Equal(CallQueue.Standstill, Driver.Funded().Route(CallQueue.Standstill).State.Ended?.Error);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Backups_and_public_ratings_follow_the_audience_of_the_step(bool isPublic)
+    {
+        var request = Request with
+        {
+            Plan = """{"steps":[{"id":"task","taskType":"sum","audience":"stated"}]}""",
+            Audience = isPublic ? Audience.Private : Audience.Public,
+            StepAudiences = [new("stated", isPublic ? Audience.Public : Audience.Private)],
+        };
+        var task = Driver.Funded(request).Route(First);
+        Assert.Equal(isPublic, task.Effects.OfType<TaskEffects.RouteBackup>().Any());
+        Assert.Equal(isPublic, Assert.Single(WorkerCredit.GetOutcomes(task.Reply(Success).State, "self")).IsPublic);
     }
 
     [Fact]
@@ -332,7 +350,8 @@ public partial class TaskExecutionDecisionTests
 
         public static Driver Begun(TaskRequest request) => new Driver().Do(t => t.Begin(request, DateTimeOffset.UnixEpoch));
 
-        public static Driver Funded() => Begun(Request).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
+        public static Driver Funded(TaskRequest? request = null) =>
+            Begun(request ?? Request).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
 
         public T Single<T>() => Assert.Single(Effects.OfType<T>());
 

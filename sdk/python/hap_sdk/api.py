@@ -216,6 +216,9 @@ class TaskStep(Record):
     approval: Optional[str]
     """The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input
     becomes the step's output."""
+    audience: Optional[str]
+    """The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults
+    to the task's audience. A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID."""
 
 
 class TaskTypeSearch(TypedDict, total=False):
@@ -3143,6 +3146,9 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     approval: str
     """The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input
     becomes the step's output."""
+    audience: str
+    """The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults
+    to the task's audience. A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID."""
 
 
 TaskPlan._records = {"steps": TaskStep}

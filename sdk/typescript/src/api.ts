@@ -1662,7 +1662,7 @@ export interface RecursiveRunParams {
   share?: boolean | null | undefined
   /** The idempotency key. A retry with the same key returns the same task, which is not executed or paid again. */
   idempotencyKey?: string | null | undefined
-  /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID uses that tool regardless of the audience. */
+  /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any tool by its ID. */
   audience?: string | null | undefined
   /** The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded. */
   reward?: number | null | undefined
@@ -2364,6 +2364,8 @@ export interface TaskStep {
   timeoutMs?: number | null | undefined
   /** The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input becomes the step's output. */
   approval?: string | null | undefined
+  /** The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults to the task's audience. A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID. */
+  audience?: string | null | undefined
 }
 
 /** Selects task types. */

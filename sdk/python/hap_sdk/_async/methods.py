@@ -1822,7 +1822,7 @@ class RecursiveMethods(ServeMixin, Methods):
         idempotency_key: The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.
         audience: The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults
             to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A
-            step that names a tool by ID uses that tool regardless of the audience.
+            step of your plan can state its own audience, or name any tool by its ID.
         reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.
         folder: The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded
             run.

@@ -1,0 +1,67 @@
+using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Recursive.Plans;
+
+/// <summary>
+/// Decides the audience of each step. A step can state only one of its task's <see cref="TaskRequest.StepAudiences"/>. The API grants those that the
+/// caller could give a whole task, and a plan from <c>$from</c> gets only those within the audience of the step that runs it.
+/// </summary>
+internal static class AudienceRules
+{
+    /// <summary>Returns a valid request with the audience, and therefore the scope, of one of its steps.</summary>
+    public static TaskRequest ForStep(this TaskRequest request, PlanStep step) =>
+        step.AudienceName is { } name ? request with { Audience = request.StepAudiences.First(named => named.Name == name).Audience } : request;
+
+    /// <summary>Gives the subtask of a nested plan its step's audience, and the audiences that its own steps may state.</summary>
+    public static TaskRequest Inherit(TaskRequest subtask, TaskRequest parent, PlanStep step, IPeerDirectory directory)
+    {
+        var outer = parent.ForStep(step);
+        var isUntrusted = parent.IsPlanUntrusted || PlanReader.IsReference(StrictJson.ParseNode(step.Work));
+        return subtask with
+        {
+            Audience = outer.Audience,
+            IsPlanUntrusted = isUntrusted,
+            StepAudiences = isUntrusted
+                ? [.. ListWithin(outer).Select(audience => new NamedAudience(directory.GetAudienceName(audience), audience)).DistinctBy(named => named.Name)]
+                : parent.StepAudiences,
+        };
+    }
+
+    /// <summary>Returns the refusal for the first step that states an audience which its task was not granted, or null.</summary>
+    public static Refusal? Validate(TaskRequest request, StepPlan plan) =>
+        plan.Steps.FirstOrDefault(step => step.AudienceName is { } name && request.StepAudiences.All(named => named.Name != name)) is { } wider
+            ? Deny($"Step '{wider.Id}' states an audience outside that of its plan. No step of that plan was sent or paid.")
+            : null;
+
+    /// <summary>Returns the refusal for a step of an untrusted plan that names a tool outside its audience, or null.</summary>
+    public static Refusal? ValidateNamedWorker(TaskRequest task, PlanStep step, IPeerDirectory directory)
+    {
+        if (!task.IsPlanUntrusted || !step.NamesWorker || ToolDefinitionValidation.ParseId(new(step.Work)) is not var (provider, _))
+        {
+            return null;
+        }
+
+        var request = task.ForStep(step);
+        var peer = provider.ToString();
+        var isInAudience =
+            directory.IsInAudience(peer, request.Audience ?? request.Owner)
+            || (request is { Audience: null, Scope.IsPrivateProject: false } && directory.In(request.Scope).IsTrusted(peer));
+        return isInAudience ? null : Deny($"Step '{step.Id}' names a tool of {peer}, which is outside its audience. The step was not sent or paid.");
+    }
+
+    // Within another circle than the owner's, 'private' would return to the owner's scope and open its tools.
+    private static Audience[] ListWithin(TaskRequest request) =>
+        request.Audience switch
+        {
+            { IsPublic: true } => [Audience.Public, request.Owner, request.Scope.Private],
+            { } audience when audience != request.Owner => [audience],
+            _ => [request.Owner, request.Scope.Private],
+        };
+
+    private static Refusal Deny(string problem) =>
+        new(ErrorCodes.OperationDenied, $"{problem} A plan from $from cannot widen its audience. To allow it, set 'audience' on your step that runs the plan.");
+}
