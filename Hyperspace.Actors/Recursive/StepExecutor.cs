@@ -40,9 +40,6 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private static readonly TimeSpan EndCallTimeout = TaskLimits.DeadlineGracePeriod - TimeSpan.FromSeconds(2);
     private static readonly TimeSpan EndCallRetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <inheritdoc cref="BudgetClaims"/>
-    public BudgetClaims Claims { get; } = new(workers);
-
     /// <summary>Selects the worker for a step, and waits until that worker has a slot.</summary>
     /// <param name="state">The state of the task.</param>
     /// <param name="route">The step, and the workers that have declined it.</param>
@@ -91,7 +88,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
         var waiting = step.IsPinned
             ? workers.WaitAsync(state.Begun.Id, query, pinned, onWaiting, cancellationToken)
-            : workers.WaitAsync(state.Begun.Id, query, onWaiting, cancellationToken);
+            : SelectAsync(state, query, onWaiting, cancellationToken);
         var turn = await waiting.ConfigureAwait(false);
         if (turn.Value?.Provider is WorkerCandidate selected && messages.TryClaim(state, step, selected.Tool.Id, cancellationToken) is { } firstTurn)
         {
@@ -157,27 +154,24 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Waits until a stranger's step is slow, another worker is idle and the budget covers both. Returns null if the attempt ends first.</summary>
-    /// <param name="getState">Returns the current state of the task. It is called on any thread.</param>
+    /// <param name="state">The state of the task when the step started.</param>
     /// <param name="step">The running step.</param>
     /// <param name="cancellationToken">Canceled when the attempt ends.</param>
-    public async Task<Assignment?> RouteBackupAsync(Func<TaskState> getState, StepState step, CancellationToken cancellationToken)
+    public async Task<Assignment?> RouteBackupAsync(TaskState state, StepState step, CancellationToken cancellationToken)
     {
         var worker = step.Worker!.Value;
-        var begun = getState().Begun;
+        var begun = state.Begun;
         var started = services.Time.GetTimestamp();
-        var isStranger = GetRemotePeer(worker) is { } peer && !services.Directory.IsTrusted(peer.ToString());
-        for (var delay = TaskLimits.MinBackupDelay; isStranger && await DelayAsync(delay, cancellationToken).ConfigureAwait(false); )
+        var isStranger = IsStranger(worker);
+        for (var delay = QueueLimits.MinLateAge; isStranger && await DelayAsync(delay, cancellationToken).ConfigureAwait(false); )
         {
             var age = services.Time.GetElapsedTime(started);
             delay = age / AgeToCheckIntervalRatio;
-            var query = new WorkerQuery(step, begun.Request.ForStep(step.Step), GetCostLimit(getState(), step), step.FailedWorkers.Add(worker))
-            {
-                IsBackup = true,
-            };
-            var entered = workers.IsSlow(begun, step, age)
+            var query = new WorkerQuery(step, begun.Request.ForStep(step.Step), GetCostLimit(state, step), step.FailedWorkers.Add(worker)) { IsBackup = true };
+            var entered = await workers.IsSlowAsync(begun, step, age).ConfigureAwait(false)
                 ? await workers.WaitAsync(begun.Id, query, _ => { }, cancellationToken).ConfigureAwait(false)
                 : default;
-            if (entered.Value is { } turn && await AssignIfPayableAsync(getState(), step, turn, isBackup: true).ConfigureAwait(false) is { Value: { } backup })
+            if (entered.Value is { } turn && await AssignIfPayableAsync(state, step, turn, isBackup: true).ConfigureAwait(false) is { Value: { } backup })
             {
                 return backup;
             }
@@ -222,9 +216,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
     }
 
-    /// <summary>Records a failed call in the reputation of a worker's peer.</summary>
+    /// <summary>Records an unanswered call in a worker's window, and in the reputation of its peer.</summary>
     public void ReportUnresponsive(TaskState state, ToolId worker)
     {
+        workers.ReportLost(worker);
         if (GetRemotePeer(worker) is { } peer && services.Registry.TryGet<ActorKeys.Reputation>(out var reputation))
         {
             reputation.Tell(new ReputationCommands.CallCompleted(peer.ToString(), Ok: false, SessionId: state.SessionId), ActorRefs.NoSender);
@@ -300,7 +295,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         // A named worker, or that of an attempt from before a restart, has no claim yet. Its call proceeds in any case.
         _ = messages.TryClaim(state, step, worker, attempt);
         await Task.Delay(delay, services.Time, CancellationToken.None).ConfigureAwait(false);
-        var onEnded = workers.BeginCall(state.Begun, turn);
+        var selected = (turn?.Provider as WorkerCandidate)?.Tool;
+        if (selected is null && IsStranger(worker))
+        {
+            // No search has waited for the stored windows.
+            await services.Outcomes.WaitAsync().ConfigureAwait(false);
+        }
+
+        workers.Report(state.Begun, step, StepReport.Sent, selected);
         var remaining = GetTimeToDeadline(state);
         var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
@@ -322,18 +324,19 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             .ConfigureAwait(false);
         reply = IsAgent(worker) ? StepRetryPolicy.ExcuseRestart(reply, step, isLocal: GetRemotePeer(worker) is null) : reply;
         var (outcome, error) = StepRetryPolicy.GetTurnOutcome(reply, step);
-        if (
-            turn?.Provider is WorkerCandidate { Tool.IsTrusted: false }
-            && outcome == TurnOutcome.Served
-            && WorkerQuestion.Parse(reply.Value!.Structured) is not null
-        )
+        var report = StepRetryPolicy.GetReport(reply, outcome, isOver: attempt.IsCancellationRequested);
+
+        // A question is paid and instant, so a stranger that only asks would otherwise take most of a job.
+        held?.End(report == StepReport.Asked && selected is { IsTrusted: false } ? TurnOutcome.Rejected : outcome, error);
+        if (report is { } known)
         {
-            // A question is paid and instant, so a stranger that only asks would otherwise take most of a job.
-            outcome = TurnOutcome.Rejected;
+            workers.Report(state.Begun, step, known);
+        }
+        else
+        {
+            attempt.Register(() => workers.Report(state.Begun, step, StepReport.Released));
         }
 
-        onEnded?.Invoke(outcome == TurnOutcome.Served);
-        held?.End(outcome, error);
         return await messages.ReceiveAsync(state, step, worker, reply).ConfigureAwait(false);
     }
 
@@ -443,20 +446,55 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         return await waiting.ConfigureAwait(false);
     }
 
+    // A cheap stranger that hangs looks like an honest one with long steps, so the expensive worker that steps in must not starve the job.
+    private async Task<Reply<QueueTurn>> SelectAsync(TaskState state, WorkerQuery query, Action<string> onWaiting, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var turn = await workers.WaitAsync(state.Begun.Id, query, onWaiting, cancellationToken).ConfigureAwait(false);
+            if (
+                turn.Value?.Provider is not WorkerCandidate { IsExpensive: true, Tool: var tool }
+                || await CanPayAsync(state, query.Step, tool, yieldsToWaiting: true).ConfigureAwait(false)
+            )
+            {
+                return turn;
+            }
+
+            turn.Value.Dispose();
+            query = query with { RefusedPrice = tool.Definition.Price };
+        }
+    }
+
     // Other tasks may have used the budget on which this task draws.
+    private async Task<bool> CanPayAsync(TaskState state, StepState step, DiscoveredTool tool, bool yieldsToWaiting)
+    {
+        var price = tool.Definition.Price;
+        var required = yieldsToWaiting
+            ? await services
+                .AskUntilAnsweredAsync<ActorKeys.Tasks, BudgetClaims.Required>(new BudgetClaims.Query(state.Begun, step, price))
+                .ConfigureAwait(false)
+            : new BudgetClaims.Required([(state.SessionId, price)]);
+        foreach (var (session, amount) in required.Value?.Budgets ?? [])
+        {
+            var verdict = await services.AskSessionAsync<GuardVerdict>(new SessionCommands.Check(session, tool.Id.Value, amount)).ConfigureAwait(false);
+            if (verdict.Value is not { Allowed: true })
+            {
+                return false;
+            }
+        }
+
+        return !required.IsRefused;
+    }
+
     private async Task<Reply<Assignment>> AssignIfPayableAsync(TaskState state, StepState step, QueueTurn turn, bool isBackup = false)
     {
-        if (turn.Provider is WorkerCandidate { Tool: { Definition.Price: { IsZero: false } price } tool })
+        if (turn.Provider is WorkerCandidate { Tool.Definition.Price: { IsZero: false } price } worker)
         {
             var exceedsStepBudget = isBackup && step.Step.Budget?.MicroUnits < step.PriceMicro + price.MicroUnits;
-            foreach (var (session, required) in isBackup ? Claims.GetRequiredBudgets(state, step, price) : [(state.SessionId, price)])
+            if (exceedsStepBudget || !await CanPayAsync(state, step, worker.Tool, yieldsToWaiting: isBackup || worker.IsExpensive).ConfigureAwait(false))
             {
-                var verdict = await services.AskSessionAsync<GuardVerdict>(new SessionCommands.Check(session, tool.Id.Value, required)).ConfigureAwait(false);
-                if (verdict.Value is not { Allowed: true } || exceedsStepBudget)
-                {
-                    turn.Dispose();
-                    return verdict.Refusal ?? new Refusal(ErrorCodes.BudgetExceeded, "The session cannot pay another worker.");
-                }
+                turn.Dispose();
+                return new Refusal(ErrorCodes.BudgetExceeded, "The session cannot pay another worker.");
             }
         }
 
@@ -512,6 +550,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
 
     private static bool IsAgent(ToolId worker) => worker.Value.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal);
+
+    private bool IsStranger(ToolId worker) => GetRemotePeer(worker) is { } peer && !services.Directory.IsTrusted(peer.ToString());
 
     private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
 

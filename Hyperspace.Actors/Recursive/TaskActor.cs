@@ -134,7 +134,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
-        _executor.Claims.Remove(_id);
+        ReportClaims(isStopping: true);
         _attempts.EndAll();
         SetAwaited(false);
         _stopping.Cancel();
@@ -164,7 +164,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void OnRecovered()
     {
-        _executor.Claims.Add(_id, () => _execution.State);
+        ReportClaims();
         SchedulePassivation();
         Execute(_execution.OnRecovered(Now));
     }
@@ -230,7 +230,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 break;
             case TaskEffects.RouteBackup(var step):
                 _executor
-                    .RouteBackupAsync(() => _execution.State!, step, _attempts.GetToken(step.Step.Id, step.Attempt))
+                    .RouteBackupAsync(state, step, _attempts.GetToken(step.Step.Id, step.Attempt))
                     .PipeTo(
                         Self,
                         success: backup => backup is null ? new BackgroundWorkEnded() : new BackupRouted(step, backup),
@@ -326,6 +326,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
 
         ReportQuestions();
+        ReportClaims(write.Events[^1] as TaskEvents.StepStarted);
         _attempts.Apply(write);
         NotifyWatchers(_execution.State!);
         _subscribers.NotifyWaiters(_execution.State!);
@@ -533,6 +534,15 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         if (_execution.State is { Ended: null } && _subscribers.AddWatcher(Sender))
         {
             Context.Watch(Sender);
+        }
+    }
+
+    private void ReportClaims(TaskEvents.StepStarted? started = null, bool isStopping = false)
+    {
+        if (_execution.State is { Spent: null } state && _services.Registry.TryGet<ActorKeys.Tasks>(out var tasks))
+        {
+            var steps = isStopping || state.Ended is not null ? [] : state.Steps;
+            tasks.Tell(new BudgetClaims.Report(state.Begun, steps, started is null ? null : state.GetStep(started.StepId)), ActorRefs.NoSender);
         }
     }
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Recursive.Judging;
 using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -10,7 +11,7 @@ namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
 /// The entry point for all task commands and judgements. The actor validates task ids, because they are used as the names of sharded entities.
-/// It also periodically resumes tasks that a crash interrupted.
+/// It also periodically resumes tasks that a crash interrupted, and owns the <see cref="BudgetClaims"/>.
 /// </summary>
 internal sealed class TasksActor : HandlerActor, IWithTimers
 {
@@ -20,6 +21,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
     // Allows time for cluster sharding to initialize.
     private static readonly TimeSpan ResumeDelay = TimeSpan.FromSeconds(3);
 
+    private readonly BudgetClaims _claims = new();
     private readonly ModelPlanner? _planner;
 
     public TasksActor(IActorRef tasks, IActorRef list, Judge judge, ModelPlanner? planner)
@@ -37,6 +39,8 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                     e => new Refusal(ErrorCodes.Internal, $"The rating failed with an internal error: {e.Message}")
                 )
         );
+        Receive<BudgetClaims.Report>(_claims.Apply);
+        Receive<BudgetClaims.Query>(query => Sender.Tell(_claims.Get(query)));
         Receive<TaskCommands.List>(list.Forward);
         Receive<TaskListMessages.ResumeAll>(list.Tell);
     }

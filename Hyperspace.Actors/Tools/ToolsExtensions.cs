@@ -204,10 +204,12 @@ public static class ToolsExtensions
         var seller = Seller.Create(system, resolver, peer, catalog);
         resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices, seller.Slots);
         var slots = new SlotRpc(seller);
-        var queue = new CallQueue(system.StartChild(Component.Tools, ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync)), "queue"));
+        var outcomes = resolver.GetService<OutcomeLog>();
+        var windows = outcomes is null ? null : new WindowStore(outcomes, peer.Directory);
+        var queue = new CallQueue(system.StartChild(Component.Tools, ActorProps.Create(() => new CallQueueActor(peer, slots.ServeAsync, windows)), "queue"));
         store.Changed += queue.OnProvidersChanged;
         catalog.Changed += queue.OnProvidersChanged;
-        resolver.GetService<OutcomeLog>()?.WorkerRated += queue.OnProvidersChanged;
+        outcomes?.WorkerRated += queue.OnProvidersChanged;
         var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster)
         {
             Observed = resolver.GetService<ObservedCalls>(),

@@ -12,7 +12,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Task">The task, as a string or structured data.</param>
 /// <param name="TaskType">
 /// The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used.
-/// A paid agent must match the task.
+/// Such a task never goes to a stranger.
 /// </param>
 /// <param name="Plan">The plan that divides the task into steps.</param>
 /// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>

@@ -28,6 +28,9 @@ public enum OutcomeKind
 
     /// <summary>The requests with which a model drew and audited lessons.</summary>
     Reflection = 9,
+
+    /// <summary>The number of steps that a stranger's worker has earned to hold, by its tool ID. It never leaves this peer.</summary>
+    Window = 10,
 }
 
 /// <summary>The event that followed a choice. The numbers are stored.</summary>

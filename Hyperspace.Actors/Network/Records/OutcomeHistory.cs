@@ -49,6 +49,10 @@ public sealed class OutcomeHistory
     public IEnumerable<(DateOnly Day, double? Score)> Judgements =>
         Wire.Latest.Reverse().Where(IsRating).Select(o => (DateOnly.FromDayNumber(o.Day), (double?)o.Score));
 
+    /// <summary>The scores of the latest answers, null if unrated. It omits the older ratings, whose unrated neighbors are no longer stored.</summary>
+    internal IEnumerable<double?> LatestAnswers =>
+        Wire.Latest.TakeLast(RecordLimits.MaxOccasions - RetainedRatings).Where(o => !o.IsError).Select(o => o.HasScore ? o.Score : (double?)null);
+
     internal OutcomeCounts Wire { get; }
 
     internal string Slot => "outcomes/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Wire.Kind} {Subject}")), 0, 16);
@@ -156,8 +160,11 @@ public sealed class OutcomeHistory
         return rates.Equals(Wire.Rates) ? this : Revise(Wire.Events, rates);
     }
 
+    /// <summary>Returns the history with another size of its worker's window.</summary>
+    internal OutcomeHistory WithWindow(int size) => new(Reporter, Audience, new OutcomeCounts(Wire) { Revision = Wire.Revision + 1, Window = size });
+
     /// <summary>Returns whether the histories of a kind stay on this peer.</summary>
-    internal static bool IsLocal(OutcomeKind kind) => kind is OutcomeKind.Failure;
+    internal static bool IsLocal(OutcomeKind kind) => kind is OutcomeKind.Failure or OutcomeKind.Window;
 
     private OutcomeHistory Revise(IEnumerable<ObservedEvent> events, ErrorRates? rates)
     {

@@ -66,14 +66,17 @@ public sealed partial class OutcomeLog : IDisposable
     /// <summary>Returns the histories of all subjects of a kind, in no particular order.</summary>
     public IEnumerable<OutcomeHistory> List(OutcomeKind kind) => _subjects.Where(subject => subject.Key.Kind == kind).SelectMany(subject => subject.Value);
 
-    /// <summary>Returns the weighted sum and number of a subject's scores. Recent scores weigh more, and another peer cannot judge what it owns.</summary>
+    /// <summary>Returns the histories that count for a subject. Another peer cannot judge what it owns.</summary>
+    public IEnumerable<OutcomeHistory> FindCounted(OutcomeKind kind, string subject, string owner) =>
+        Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner);
+
+    /// <summary>Returns the weighted sum and number of a subject's scores. Recent scores weigh more.</summary>
     public (double Sum, double Count) Weigh(OutcomeKind kind, string subject, string owner, bool countsErrors = true)
     {
         var sum = 0.0;
         var count = 0.0;
         var today = Today.DayNumber;
-        var counted = Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner);
-        foreach (var reporter in counted.GroupBy(history => history.Reporter))
+        foreach (var reporter in FindCounted(kind, subject, owner).GroupBy(history => history.Reporter))
         {
             var scores = reporter
                 .SelectMany(history => (countsErrors ? history.Latest : history.Judgements).Index())

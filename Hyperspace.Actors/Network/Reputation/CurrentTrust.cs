@@ -45,7 +45,7 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     public double GetReputation(string peerId) => _current.Table.GetReputation(peerId);
 
     /// <inheritdoc/>
-    public double GetRating(string peerId) => _current.Table.GetRating(peerId);
+    public Tally GetTrustedVotes(string peerId) => _current.Table.GetTrustedVotes(peerId);
 
     /// <inheritdoc/>
     public bool HasNegativeEvidence(string peerId) => _current.Table.HasNegativeEvidence(peerId);

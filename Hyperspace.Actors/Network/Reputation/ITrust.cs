@@ -31,8 +31,8 @@ internal interface ITrust
     /// <summary>Returns a provider's reputation, from 0 to 1. An unknown provider has a reputation of 0.5.</summary>
     double GetReputation(string peerId);
 
-    /// <summary>Returns a provider's reputation from ratings alone, without the outcomes of this peer's own calls.</summary>
-    double GetRating(string peerId) => GetReputation(peerId);
+    /// <summary>Returns the votes of this peer, members and trusted peers that have judged a provider's answers.</summary>
+    Tally GetTrustedVotes(string peerId) => default;
 
     /// <summary>
     /// Returns true if the peer has failed this peer or a trusted one, has made false claims, or if at least three raters report

@@ -33,6 +33,9 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
     /// <summary>Whether the provider's latest answers were wrong, so that it ranks below an unknown provider whatever the other evidence.</summary>
     public bool HasTurnedBad { get; init; }
 
+    /// <inheritdoc cref="ITrust.GetTrustedVotes"/>
+    public Tally TrustedVotes { get; init; }
+
     /// <summary>The reputation, from 0 to 1.</summary>
     public double Score
     {
@@ -64,6 +67,7 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
         var calls = (record.Calls + new Tally(0, record.ExcessRejections)) * decay;
         calls = calls.CappedAt(MaxCallEvidence);
         Tally trusted = default,
+            judged = default,
             verified = default,
             anonymous = default,
             reported = default;
@@ -74,6 +78,7 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
             if (rater == state.Self || state.GetAssignedWeight(rater) > 0)
             {
                 trusted += tally;
+                judged += isJudged ? vote.Outcomes : default;
                 continue;
             }
 
@@ -97,6 +102,7 @@ internal readonly record struct ProviderReputation(Tally Calls, Tally KnownRatin
         var hasNegativeEvidence = isVotedDown || (calls + trusted + replays).Against >= MinNegativeEvidence;
         return new(calls, (trusted + verified).CappedAt(MaxRatingEvidence), anonymous, replays, hasNegativeEvidence)
         {
+            TrustedVotes = judged,
             HasTurnedBad = record.WrongRuns >= WrongRunsToLeave && decay >= MinNegativeEvidence,
         };
     }

@@ -20,8 +20,15 @@ internal sealed class TrustTable
     }
 
     /// <summary>The trust values of one peer.</summary>
-    internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence, double Rating)
-        : IInternalMessage;
+    internal readonly record struct Row(
+        double Earned,
+        double Weight,
+        double Reputation,
+        double Verified,
+        bool HasNegativeEvidence,
+        double VotesFor,
+        double VotesAgainst
+    ) : IInternalMessage;
 
     /// <summary>The replicated entry of one peer.</summary>
     internal sealed record PeerEntry(string Peer, Row Row) : IInternalMessage;
@@ -87,7 +94,15 @@ internal sealed class TrustTable
             var isJudged = earned > 0 || AuthorTrustRules.HasEvidence(evidence, state.RequiredConfirmations) || AuthorTrustRules.IsDoubted(evidence);
             var weight = isJudged ? earned : strangerWeight;
             var provider = ProviderReputation.From(state, peerId, Verified, now);
-            return new Row(earned, weight, provider.Score, Verified(peerId), provider.HasNegativeEvidence, (provider with { Calls = default }).Score);
+            return new Row(
+                earned,
+                weight,
+                provider.Score,
+                Verified(peerId),
+                provider.HasNegativeEvidence,
+                provider.TrustedVotes.For,
+                provider.TrustedVotes.Against
+            );
         }
     }
 
@@ -135,8 +150,8 @@ internal sealed class TrustTable
     /// <summary>Returns a provider's reputation, from 0 to 1.</summary>
     public double GetReputation(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Reputation : MinReputationFilter.Unknown;
 
-    /// <inheritdoc cref="ITrust.GetRating"/>
-    public double GetRating(string peerId) => _rows.TryGetValue(peerId, out var row) ? row.Rating : MinReputationFilter.Unknown;
+    /// <inheritdoc cref="ITrust.GetTrustedVotes"/>
+    public Tally GetTrustedVotes(string peerId) => _rows.TryGetValue(peerId, out var row) ? new(row.VotesFor, row.VotesAgainst) : default;
 
     /// <inheritdoc cref="ITrust.HasNegativeEvidence"/>
     public bool HasNegativeEvidence(string peerId) => _rows.TryGetValue(peerId, out var row) && row.HasNegativeEvidence;

@@ -24,9 +24,6 @@ internal static class TaskLimits
     /// <summary>The multiple of the usual price above which an unrated stranger gets only <see cref="UnprovenShare"/>.</summary>
     public const int MaxUnratedPriceRatio = 2;
 
-    /// <summary>The multiple of its slowest siblings' duration after which a stranger's step gets a backup. It is higher while few have ended.</summary>
-    public const int SlowStepRatio = 3;
-
     /// <summary>The part of the steps that all unrated strangers get beside a well-rated worker.</summary>
     public const double UnprovenShare = 0.1;
 
@@ -64,15 +61,6 @@ internal static class TaskLimits
 
     /// <summary>The time window for <see cref="MaxOffersReceived"/>.</summary>
     public static readonly TimeSpan OfferBudgetWindow = TimeSpan.FromHours(6);
-
-    /// <summary>The minimum time after which a stranger's step gets a backup.</summary>
-    public static readonly TimeSpan MinBackupDelay = TimeSpan.FromSeconds(5);
-
-    /// <summary>The minimum time without any answer from a worker after which its step can get a backup at a worker with worse or no ratings.</summary>
-    public static readonly TimeSpan MinUnprovenBackupDelay = TimeSpan.FromMinutes(2);
-
-    /// <summary>The time without any answer from a stranger after which its price counts as higher in the usual price, in proportion to that time.</summary>
-    public static readonly TimeSpan SilentPriceDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>The time for which the slower of a step's two workers can still answer and be paid. It is then stopped, and refunds its price.</summary>
     public static readonly TimeSpan SlowerCallGracePeriod = TimeSpan.FromMinutes(5);

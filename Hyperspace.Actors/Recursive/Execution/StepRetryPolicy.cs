@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>The circumstances of a step's call.</summary>
-/// <param name="IsProbe">Whether the worker was paused, so that its failure says nothing about the step.</param>
+/// <param name="IsProbe">Whether the worker may have been broken, so that its failure says nothing about the step.</param>
 /// <param name="IsStranger">Whether the worker is a stranger that this peer selected.</param>
 internal readonly record struct CallCircumstances(bool IsProbe, bool IsStranger);
 
@@ -103,6 +103,23 @@ internal static class StepRetryPolicy
             _ => (TurnOutcomes.OfResult(reply.Value!), reply.Value!.Error),
         };
 
+    /// <summary>Returns the meaning of a call for its worker's window, or null if the outcome is unknown, so that the worker still holds the step.</summary>
+    /// <param name="reply">The call's result or refusal.</param>
+    /// <param name="outcome">The outcome of the call's turn.</param>
+    /// <param name="isOver">Whether the attempt had already ended, for example with a cancellation.</param>
+    public static StepReport? GetReport(Reply<InvocationResult> reply, TurnOutcome outcome, bool isOver) =>
+        reply switch
+        {
+            { Value: { } result } when outcome == TurnOutcome.Served => WorkerQuestion.Parse(result.Structured) is null
+                ? StepReport.Delivered
+                : StepReport.Asked,
+            _ when isOver => StepReport.Released,
+            { Value.IsLost: true } => null,
+            { Refusal: { IsUnsent: false } refusal } when ClassifyError(refusal.Code) is null => null,
+            { Value.Cost.IsZero: false } or { Refusal.Code: ErrorCodes.AlreadyServed } => StepReport.Lost,
+            _ => outcome is TurnOutcome.Failed or TurnOutcome.Broken ? StepReport.Failed : StepReport.Released,
+        };
+
     /// <summary>Applies the circumstances of a call to its result. Also returns whether the step must not return to the worker.</summary>
     public static (StepResult Result, bool ExcludesWorker) Judge(StepState step, StepResult result, CallCircumstances call) =>
         result switch
@@ -118,7 +135,13 @@ internal static class StepRetryPolicy
             ),
 
             // No stranger has the last word on a step while another worker can be asked, even if it keeps the price.
-            { End: StepOutcome.Rejected or StepOutcome.Fatal } when call.IsStranger => (result with { End = StepOutcome.Failed }, true),
+            { End: StepOutcome.Rejected or StepOutcome.Fatal } when call.IsStranger => (
+                result with
+                {
+                    End = call.IsProbe && result.Cost.IsZero ? StepOutcome.Probed : StepOutcome.Failed,
+                },
+                true
+            ),
             _ => (result, false),
         };
 

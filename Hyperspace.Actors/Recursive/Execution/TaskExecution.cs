@@ -629,7 +629,7 @@ internal sealed record TaskExecution(TaskId Id)
             _ when step.Backup is null => this,
             { End: StepOutcome.Done } done => Emit(new TaskEffects.ReportSlow(step.Worker!.Value)).EndStep(step, done with { IsFromBackup = true }, now),
             { End: StepOutcome.Declined } when step.Status == WorkStatus.Working => AwaitBackup(step with { Backup = null }),
-            { End: null } => CallBackup(step, TaskLimits.MinBackupDelay),
+            { End: null } => CallBackup(step, QueueLimits.MinLateAge),
             _ => this,
         };
 

@@ -1,51 +1,74 @@
-using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Routing;
 
-/// <summary>The money that the waiting steps of this peer's tasks still need, and that a backup must therefore leave. This type is thread-safe.</summary>
-internal sealed class BudgetClaims(WorkerSelector workers)
+/// <summary>The money that this peer's waiting steps need, and that a backup or an expensive worker must leave. One actor owns an instance.</summary>
+internal sealed class BudgetClaims
 {
-    private readonly ConcurrentDictionary<TaskId, Func<TaskState?>> _tasks = [];
+    private readonly Dictionary<TaskId, Report> _tasks = [];
+    private readonly Dictionary<string, ulong> _latestPrices = [];
 
-    /// <summary>Adds a task. The function returns its current state, and is called on any thread.</summary>
-    public void Add(TaskId task, Func<TaskState?> getState) => _tasks[task] = getState;
-
-    public void Remove(TaskId task) => _tasks.TryRemove(task, out _);
-
-    /// <summary>Returns each session on which a task draws, with the amount that it must have left for a backup of a slow step.</summary>
-    public IEnumerable<(SessionId Session, Amount Required)> GetRequiredBudgets(TaskState task, StepState slow, Amount price)
+    public void Apply(Report report)
     {
-        var prices = workers.GetHighestPrices();
-        var open = _tasks.Values.Select(getState => getState()).OfType<TaskState>().Where(state => state.Ended is null).ToList();
-        foreach (var session in GetSessions(task))
+        if (_latestPrices.Count >= QueueLimits.MaxRememberedTargets)
         {
-            var steps = open.Where(state => GetSessions(state).Contains(session)).SelectMany(state => state.Steps).ToList();
-            var claimed = steps.Where(step => step is { Status: WorkStatus.Waiting, Step.Kind: not StepKind.Approval }).Sum(GetClaim);
-
-            // The steps of one worker become slow together, and their backups all check the budget before any has reserved its price.
-            var backups = claimed == 0 ? 1 : steps.Count(step => step is { Status: WorkStatus.Working, Backup: null } && step.Worker == slow.Worker);
-            yield return (session, new((ulong)Math.Min(claimed + ((decimal)price.MicroUnits * backups), Amount.MaxMicroUnits), price.Currency));
+            _latestPrices.Clear();
         }
 
-        decimal GetClaim(StepState step)
+        if (report.Started is { PriceMicro: { } price } step)
         {
-            var name = step.Step.Kind == StepKind.TaskType ? WorkerSelector.GetToolName(step.Step.Work) : step.Step.Work;
-            return step.Step.Budget?.MicroUnits ?? prices.GetValueOrDefault(name, price.MicroUnits);
+            _latestPrices[step.Step.Work] = price;
+        }
+
+        _tasks.Remove(report.Task.Id);
+        if (!report.Steps.IsEmpty)
+        {
+            _tasks[report.Task.Id] = report;
         }
     }
 
-    private IEnumerable<SessionId> GetSessions(TaskState task)
+    public Required Get(Query query) => new([.. GetSessions(query.Task).Select(session => (session, GetRequired(session, query.Step, query.Price)))]);
+
+    private Amount GetRequired(SessionId session, StepState own, Amount price)
+    {
+        var steps = _tasks.Values.Where(open => GetSessions(open.Task).Contains(session)).SelectMany(open => open.Steps).ToList();
+        var claimed = steps.Where(step => step is { Status: WorkStatus.Waiting, Step.Kind: not StepKind.Approval }).Sum(step => (decimal)GetClaim(step.Step));
+
+        // The steps of one worker become slow together, and their backups all check the budget before any has reserved its price.
+        var backups = claimed == 0 ? 1 : steps.Count(step => step is { Status: WorkStatus.Working, Backup: null } && step.Worker == own.Worker);
+        var required = claimed + (own.Status == WorkStatus.Working ? (decimal)price.MicroUnits * backups : 0);
+        return new((ulong)Math.Min(required, Amount.MaxMicroUnits), price.Currency);
+
+        ulong GetClaim(PlanStep step) =>
+            step.Budget?.MicroUnits ?? (step.Work == own.Step.Work ? price.MicroUnits : _latestPrices.GetValueOrDefault(step.Work, price.MicroUnits));
+    }
+
+    private IEnumerable<SessionId> GetSessions(TaskEvents.Begun task)
     {
         yield return task.SessionId;
-        for (var request = task.Begun.Request; request is { DrawsOnSession: true, SessionId: { } payer }; )
+        for (var request = task.Request; request is { DrawsOnSession: true, SessionId: { } payer }; )
         {
             yield return payer;
-            request = TaskCommands.FindOwner(payer) is { } owner ? _tasks.GetValueOrDefault(owner)?.Invoke()?.Begun.Request : null;
+            request = TaskCommands.FindOwner(payer) is { } owner ? _tasks.GetValueOrDefault(owner)?.Task.Request : null;
         }
     }
+
+    /// <summary>Reports a task's steps, and the one that has just started. A task that has ended or stopped reports none. No reply is sent.</summary>
+    public sealed record Report(TaskEvents.Begun Task, ImmutableList<StepState> Steps, StepState? Started = null)
+        : INoSerializationVerificationNeeded,
+            IDeadLetterSuppression;
+
+    /// <summary>Asks for the budgets that allow a price for a waiting step, or for a running step's backup. The reply is <see cref="Required"/>.</summary>
+    public sealed record Query(TaskEvents.Begun Task, StepState Step, Amount Price) : INoSerializationVerificationNeeded;
+
+    /// <summary>Each session on which a task draws, with the amount that it must have left.</summary>
+    public sealed record Required(List<(SessionId Session, Amount Amount)> Budgets) : INoSerializationVerificationNeeded;
 }

@@ -56,8 +56,8 @@ internal sealed class TaskNetwork(
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => identity.PeerId;
 
-    /// <inheritdoc cref="ITrust.GetRating"/>
-    public double GetRating(string peerId) => trust.GetRating(peerId);
+    /// <inheritdoc cref="ITrust.GetTrustedVotes"/>
+    public Tally GetTrustedVotes(string peerId) => trust.GetTrustedVotes(peerId);
 
     /// <summary>Registers the RPC handlers for bids, heartbeats and cancellations.</summary>
     public void RegisterHandlers()

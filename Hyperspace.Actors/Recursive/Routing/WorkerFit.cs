@@ -14,7 +14,6 @@ namespace Hyperspace.Actors.Recursive.Routing;
 /// </summary>
 internal sealed class WorkerFit
 {
-    // docs/search.md has the measurements.
     private const double MinSimilarity = 0.2;
     private const double MinScore = 0.4;
     private const int MaxListedWorkers = 3;
@@ -31,13 +30,11 @@ internal sealed class WorkerFit
 
     private readonly List<DiscoveredTool> _closestFirst;
     private readonly List<DiscoveredTool> _fitting;
-    private readonly Refusal? _searchFailure;
 
     /// <summary>Sorts the workers, given Matrix's results for the task's text.</summary>
     public WorkerFit(string task, List<DiscoveredTool> workers, Reply<MatrixHits> forTask)
     {
         var hits = (forTask.Value?.Hits ?? []).ToDictionary(hit => hit.Capability.Id);
-        _searchFailure = forTask.Refusal;
         _closestFirst = [.. workers.OrderByDescending(tool => hits.GetValueOrDefault(tool.Id.Value)?.Weight)];
         _fitting = [.. _closestFirst.Where(Matches), .. _closestFirst.Where(IsGeneral)];
 
@@ -45,19 +42,16 @@ internal sealed class WorkerFit
             hits.GetValueOrDefault(tool.Id.Value) is { Similarity: >= MinSimilarity } or { Score: >= MinScore } || NamesType(task, tool);
     }
 
-    public bool Fits(DiscoveredTool worker) => _fitting.Exists(tool => tool.Id == worker.Id);
-
     /// <summary>Returns the closest matching worker, otherwise a general agent, otherwise null.</summary>
     public DiscoveredTool? FindBest(List<DiscoveredTool> workers) => _fitting.Find(workers.Contains);
 
-    /// <summary>Returns the error for a task that no worker fits. It quotes no description, because a stranger's text could instruct the caller.</summary>
-    public Refusal ExplainNoFit() =>
-        _searchFailure
-        ?? new(
+    /// <summary>Returns the error for a task without a trusted worker. It quotes no stranger's description, which could instruct the caller.</summary>
+    public Refusal ExplainOnlyStrangers() =>
+        new(
             ErrorCodes.NotFound,
-            "No worker's description matches this task. Nothing was sent or paid. The closest workers are strangers': "
+            "A task without a type goes to no stranger, and no trusted worker was found. Nothing was sent or paid. The closest workers are: "
                 + string.Join(", ", _closestFirst.Take(MaxListedWorkers).Select(tool => tool.Id.Value))
-                + ". To use one anyway, pass its ID in 'worker', or set 'taskType'."
+                + ". To use one, pass its ID in 'worker', or set 'taskType'."
         );
 
     private static bool IsGeneral(DiscoveredTool tool)

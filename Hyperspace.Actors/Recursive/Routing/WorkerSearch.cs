@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
@@ -10,16 +9,10 @@ using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Recursive.Routing;
-
-/// <summary>A worker that can run a step.</summary>
-internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preference)
-    : QueueCandidate(new SlotTarget(Tool.PeerId, Tool.Definition.Name), Preference);
 
 /// <summary>A step's requirements for its worker.</summary>
 /// <param name="Step">The step.</param>
@@ -40,14 +33,17 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
     /// <summary>Whether the step's task has other steps.</summary>
     public bool HasSiblings { get; init; }
 
+    /// <summary>The lowest unusual price that the budget could not pay to all waiting steps, or null.</summary>
+    public Amount? RefusedPrice { get; init; }
+
     /// <inheritdoc cref="QueuedWork.IsBackup"/>
     public bool IsBackup { get; init; }
 
     public bool CanAfford(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(MaxPrice));
 }
 
-/// <summary>Finds and ranks the workers for a step, busy or not. A waiting line repeats the search of its first step. This type is not thread-safe.</summary>
-internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, RecentSteps recent, CallQueue queue, WorkerQuery query)
+/// <summary>Gathers the records for <see cref="WorkerSelection"/>. A waiting line repeats its first step's search. This type is not thread-safe.</summary>
+internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, CallQueue queue, WorkerQuery query, string job)
 {
     private const int MaxCandidates = 100;
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
@@ -76,6 +72,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             Scope.ToKey(),
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
             _approvedPriceMicro,
+            query.RefusedPrice,
             Join(query.Excluded),
             Join(query.Step.FailedWorkers)
         );
@@ -93,16 +90,14 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     public bool HasOnlyStrangers =>
         query.Only is null && (Request.Audience is null || Step.Kind == StepKind.Tool) && _listed.Count > 0 && !_listed.Any(MayReceive);
 
-    /// <summary>Whether the last search found only workers that cost far more than those that have just left.</summary>
+    /// <summary>Whether the last search found only workers that cost far more than usual.</summary>
     public bool HasOnlyOverpriced { get; private set; }
 
     private PlanStep Step => query.Step.Step;
+    private bool IsUntyped => Step.Work.Length == 0 && query.Only is null;
     private TaskRequest Request => query.Request;
     private ProjectScope Scope => Request.Scope with { TokenId = Request.TokenId };
     private List<DiscoveredTool> Allowed => [.. _listed.Concat(_bidders).DistinctBy(tool => tool.Id).Where(MayReceive)];
-
-    // A backup's worker must also stand comparison with the slow one, in price and in ratings.
-    private List<DiscoveredTool> SlowWorker => query.IsBackup ? Allowed.FindAll(tool => tool.Id == query.Step.Worker) : [];
 
     /// <summary>Returns the workers, best first. Returns a refusal if there are workers, but waiting for them cannot help.</summary>
     public async Task<Reply<IReadOnlyList<QueueCandidate>>> RunAsync()
@@ -125,33 +120,18 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             return allowed.Count == 0 || _hasFoundWorkers ? new List<QueueCandidate>() : ExplainUnusable(allowed);
         }
 
-        WorkerFit? fit = null;
-        if (Step.Work.Length == 0 && query.Only is null && _kind is null && usable.Exists(tool => GetPrice(tool) > 0))
+        if (IsUntyped && _kind is null && await ChooseKindAsync(usable).ConfigureAwait(false) is { } onlyStrangers)
         {
-            var text = TaskMessage.FromValue(Request.Input).Summary;
-            fit = new(text, usable, await services.RankAsync(text, usable.Select(tool => tool.Id.Value), Scope).ConfigureAwait(false));
-
-            // Descriptions miss too much honest work to overrule the user's trust.
-            usable = usable.FindAll(tool => IsTrusted(tool) || GetPrice(tool) == 0 || fit.Fits(tool));
-            if (usable.Count == 0)
-            {
-                return _hasFoundWorkers ? new List<QueueCandidate>() : fit.ExplainNoFit();
-            }
+            return _hasFoundWorkers ? new List<QueueCandidate>() : onlyStrangers;
         }
 
         _hasFoundWorkers = true;
-        await services.Outcomes.WaitAsync().ConfigureAwait(false);
-        var favorites = FindFavorites(usable, fit);
-        var ofKind = usable.FindAll(IsOfKind);
-        var fairlyPriced = ofKind.Count == 0 ? [] : await RemoveOverpricedAsync(ofKind).ConfigureAwait(false);
-        HasOnlyOverpriced = fairlyPriced.Count == 0 && ofKind.Count > 0;
-        var eligible = query.IsBackup && fairlyPriced.Count > 0 ? FindBackupWorkers(fairlyPriced) : fairlyPriced;
-        if (eligible.Count == 0 && ofKind.Count > 0 && query.Excluded.Count > 0)
-        {
-            return ExplainUnusable(allowed);
-        }
-
-        return eligible.Count == 0 ? [] : Rank(eligible, favorites);
+        usable.RemoveAll(tool => IsUntyped && (!IsTrusted(tool) || tool.Definition.Name != (_kind ?? tool.Definition.Name)));
+        var terms = new SelectionTerms(_approvedPriceMicro.Value, services.Time.GetElapsedTime(query.ReadyAt) >= QueueLimits.MinLateAge, query.IsBackup);
+        var workers = await GatherAsync(usable.FindAll(tool => IsTrusted(tool) || !(GetPrice(tool) >= query.RefusedPrice?.MicroUnits))).ConfigureAwait(false);
+        var selected = WorkerSelection.Select(workers, terms);
+        HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
+        return HasOnlyOverpriced && query.Excluded.Count > 0 ? ExplainUnusable(allowed) : selected;
     }
 
     /// <summary>Returns whether a worker is in the task's audience. A tool's name never selects a stranger.</summary>
@@ -175,7 +155,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
                 (true, StepKind.Tool) => $"Only strangers offer {Subject}, and a name never selects a stranger. The step was not sent or paid. "
                     + "Use the full ID from tool.discover, or trust the provider with trust.set.",
                 (true, _) => $"No trusted worker was found for {Subject}. Nothing was sent or paid for this step. Strangers offer {_listed.Count} public "
-                    + $"worker{(_listed.Count == 1 ? "" : "s")}. To use one, name it by its full ID, or set 'audience' to public in recursive.run.",
+                    + $"worker{(_listed.Count == 1 ? "" : "s")}. To use one, name it by its full ID, or set its 'taskType' and the 'audience' public. "
+                    + "In a plan, set 'audience' on this step only, so that strangers do not receive the others.",
+                _ when HasOnlyOverpriced => $"All workers for {Subject} ask far more than the usual price. Nothing was paid. Give the step a 'budget'.",
                 _ => $"No worker was found for {Subject}. Start a worker with recursive.serve, or specify another task type, a tool or a plan. "
                     + "The workers of another circle are used only if 'audience' names that circle.",
             }
@@ -185,11 +167,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     private static string Join(IEnumerable<ToolId> workers) => string.Join(' ', workers.Select(worker => worker.Value).Order(StringComparer.Ordinal));
 
-    private static List<DiscoveredTool> Prefer(List<DiscoveredTool> workers, Predicate<DiscoveredTool> condition) =>
-        workers.FindAll(condition) is { Count: > 0 } preferred ? preferred : workers;
+    private static SlotTarget GetTarget(DiscoveredTool tool) => new(tool.PeerId, tool.Definition.Name);
 
-    private bool IsUsable(DiscoveredTool tool) =>
-        (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id) && (!query.IsBackup || recent.HasAnswered(tool.Id));
+    private bool IsUsable(DiscoveredTool tool) => (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id);
 
     private async Task<Refusal?> DiscoverAsync()
     {
@@ -226,141 +206,53 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         }
     }
 
-    private List<DiscoveredTool> FindFavorites(List<DiscoveredTool> usable, WorkerFit? fit)
+    // Without a task type, the descriptions select the kind of worker. A stranger's description is only a claim.
+    private async Task<Refusal?> ChooseKindAsync(List<DiscoveredTool> usable)
     {
-        // Trust comes first, so that a slow response of a trusted worker does not send the step to a stranger.
-        var favorites = Prefer(Prefer(Prefer(usable, IsUntried), IsTrusted), IsResponsive);
-
-        // Without a task type, the description selects the kind of worker, and the outcomes select among the workers of that kind.
-        _kind ??= fit?.FindBest(favorites)?.Definition.Name;
-        if (Step.Work.Length == 0 && new DiscoveredToolRanker(Request.Input, []).Rank(favorites) is [var match, ..])
+        var trusted = usable.Where(IsTrusted).GroupBy(tool => (query.Step.FailedWorkers.Contains(tool.Id), network.IsUnresponsive(tool.PeerId)));
+        var favorites = trusted.MinBy(group => group.Key)?.ToList() ?? [];
+        if (favorites.Count == 0 || usable.Exists(tool => GetPrice(tool) > 0))
         {
-            _kind ??= match.Definition.Name;
-        }
-
-        return favorites;
-    }
-
-    // A low price counts only if its worker may deliver. Otherwise a free identity could exclude all honest workers.
-    private async Task<List<DiscoveredTool>> RemoveOverpricedAsync(List<DiscoveredTool> workers)
-    {
-        var proven = recent.ListRecentWorkers(workers[0].Definition.Name).Where(tool => MayReceive(tool) && !query.Excluded.Contains(tool.Id));
-        var market = workers.Concat(SlowWorker).Concat(proven).DistinctBy(tool => tool.Id).ToList();
-        var lowest = market.Select(GetPrice).Where(price => price > 0).DefaultIfEmpty().Min();
-        if (workers.TrueForAll(tool => IsFair(tool, lowest)))
-        {
-            return workers;
-        }
-
-        var credible = new List<DiscoveredTool>();
-        foreach (var tool in FindContenders(market))
-        {
-            var health = await queue.GetHealthAsync(new(tool.PeerId, tool.Definition.Name)).ConfigureAwait(false);
-            if ((!health.IsFailing && !query.Step.FailedWorkers.Contains(tool.Id) && IsResponsive(tool)) || proven.Any(other => other.Id == tool.Id))
+            var text = TaskMessage.FromValue(Request.Input).Summary;
+            var fit = new WorkerFit(text, usable, await services.RankAsync(text, usable.Select(tool => tool.Id.Value), Scope).ConfigureAwait(false));
+            if (favorites.Count == 0)
             {
-                credible.Add(tool);
-            }
-        }
-
-        var usual = GetUsualPrice(credible.Where(IsTrusted)) ?? GetUsualPrice(credible);
-        return usual is { } price ? workers.FindAll(tool => IsFair(tool, price)) : workers;
-
-        bool IsFair(DiscoveredTool tool, decimal usualPrice) =>
-            GetPrice(tool) <= usualPrice * TaskLimits.MaxPriceRatio || GetPrice(tool) <= _approvedPriceMicro;
-    }
-
-    private decimal? GetUsualPrice(IEnumerable<DiscoveredTool> workers) => WorkerRanking.GetUsualPrice(workers.Select(GetEffectivePrice));
-
-    // A cheap stranger that hangs looks like an honest one with long steps, so a higher price becomes acceptable only gradually.
-    private decimal GetEffectivePrice(DiscoveredTool tool)
-    {
-        var silence = IsTrusted(tool) || WorkerRanking.IsWellRated(GetRatings(tool)) ? TimeSpan.Zero : recent.GetSilence(tool.Id);
-        return GetPrice(tool) * (decimal)Math.Max(1, silence / TaskLimits.SilentPriceDelay);
-    }
-
-    // Instant wrong answers make every honest step look slow. A worker that ranks below the slow one therefore steps in only if that one seems to hang.
-    private List<DiscoveredTool> FindBackupWorkers(List<DiscoveredTool> workers)
-    {
-        var contenders = FindContenders([.. workers, .. SlowWorker]);
-        var seemsToHang = recent.GetSilence(query.Step.Worker!.Value) >= TaskLimits.MinUnprovenBackupDelay;
-        return workers.FindAll(tool => contenders.Contains(tool) || (seemsToHang && !IsMostlyWrong(tool)));
-    }
-
-    /// <summary>Returns the workers that get a full share: those that could be the best, without the unrated strangers if another is well rated.</summary>
-    private List<DiscoveredTool> FindContenders(List<DiscoveredTool> workers)
-    {
-        var contenders = WorkerRanking.FindContenders(Prefer(workers, tool => !IsKnownBad(tool)), GetRatings);
-        return contenders.Exists(tool => WorkerRanking.IsWellRated(GetRatings(tool)))
-            ? contenders.FindAll(tool => IsTrusted(tool) || GetRatings(tool).Count > 0)
-            : contenders;
-    }
-
-    private List<QueueCandidate> Rank(List<DiscoveredTool> workers, List<DiscoveredTool> favorites)
-    {
-        var contenders = FindContenders(Prefer(workers, IsResponsive));
-        var maxUnratedPrice = Math.Max((GetUsualPrice(contenders) ?? 0) * TaskLimits.MaxUnratedPriceRatio, _approvedPriceMicro!.Value);
-        contenders = Prefer(contenders, tool => GetPrice(tool) <= maxUnratedPrice || IsTrusted(tool) || GetRatings(tool).Count > 0);
-        var untried = Prefer(contenders, IsUntried);
-        var first = WorkerRanking.Choose(Prefer(untried, favorites.Contains), tool => Weigh(tool, countsErrors: true), random);
-        var promising = workers.FindAll(tool => !contenders.Contains(tool) && IsPromising(tool));
-
-        // Without siblings at other workers, a cheap stranger could hold a whole job unnoticed.
-        var overflowShare = IsTrusted(first) || recent.HasAnswered(first.Id) ? 0 : 2 * TaskLimits.UnprovenShare / contenders.Count;
-        return [.. workers.OrderBy(tool => (tool != first, !IsTrusted(tool), GetPrice(tool), -tool.Reputation)).Select(ToCandidate)];
-
-        WorkerCandidate ToCandidate(DiscoveredTool tool)
-        {
-            if (untried.Contains(tool))
-            {
-                var isEqual = IsTrusted(tool) == IsTrusted(first) && GetPrice(tool) <= GetPrice(first);
-                return isEqual ? new(tool, Preference.Preferred) : new(tool, Preference.Overflow) { TrialShare = overflowShare };
+                return query.Step.Error ?? fit.ExplainOnlyStrangers();
             }
 
-            if (contenders.Contains(tool) || !IsResponsive(tool))
-            {
-                return new(tool, Preference.Standby);
-            }
-
-            var share = promising.Contains(tool)
-                ? TaskLimits.UnprovenShare / promising.Count
-                : TaskLimits.LaggingShare / (workers.Count - contenders.Count - promising.Count);
-            return new(tool, IsMostlyWrong(tool) ? Preference.LastResort : Preference.Standby) { TrialShare = query.Step.FailedWorkers.IsEmpty ? share : 0 };
+            _kind = fit.FindBest(favorites)?.Definition.Name;
         }
+
+        _kind ??= new DiscoveredToolRanker(Request.Input, []).Rank(favorites) is [var match, ..] ? match.Definition.Name : null;
+        return null;
     }
 
-    // A retry avoids its failed workers, but does not wait long for a stranger that has never answered.
-    private bool IsUntried(DiscoveredTool tool) =>
-        !query.Step.FailedWorkers.Contains(tool.Id)
-        && (
-            query.Step.FailedWorkers.IsEmpty
-            || IsTrusted(tool)
-            || recent.HasAnswered(tool.Id)
-            || services.Time.GetElapsedTime(query.ReadyAt) < TaskLimits.MinBackupDelay
-        );
-
-    // A worker whose latest rating is well above its average may have been repaired.
-    private bool IsPromising(DiscoveredTool tool)
+    private async Task<List<WorkerRecord>> GatherAsync(List<DiscoveredTool> usable)
     {
-        var (sum, count) = GetRatings(tool);
-        var own = services.Outcomes.Find(OutcomeKind.Worker, tool.Id.Value).Where(history => history.Reporter == services.Outcomes.Self);
-        return count == 0 ? !IsKnownBad(tool) : own.SelectMany(history => history.Judgements.Take(1)).Any(latest => latest.Score > (1 + (sum / count)) / 2);
+        var allowed = Allowed;
+        var slow = allowed.FindAll(tool => query.IsBackup && tool.Id == query.Step.Worker);
+        await services.Outcomes.WaitAsync().ConfigureAwait(false);
+        var tracks = await queue.GetTrackRecordsAsync([.. usable.Concat(slow).Select(GetTarget)], job).ConfigureAwait(false);
+        var recent = tracks.Values.Select(track => track.RecentOffer).OfType<DiscoveredTool>().Where(tool => MayReceive(tool) && IsUsable(tool));
+        var departed = recent.ExceptBy(allowed.Select(tool => tool.Id), tool => tool.Id).ToList();
+
+        // The order of a search reflects strangers' ratings.
+        return
+        [
+            .. from tool in usable.Concat(slow).Concat(departed)
+            orderby IsTrusted(tool) ? 0 : random.Next()
+            let ratings = WorkerRatings.Read(services.Outcomes, tool, network.GetTrustedVotes(tool.PeerId))
+            select new WorkerRecord(tool, IsTrusted(tool), ratings, tracks[GetTarget(tool)])
+            {
+                IsUnresponsive = network.IsUnresponsive(tool.PeerId),
+                HasFailedStep = query.Step.FailedWorkers.Contains(tool.Id),
+                IsSlow = slow.Contains(tool),
+                HasLeft = departed.Contains(tool),
+            },
+        ];
     }
-
-    private bool IsMostlyWrong(DiscoveredTool tool) => IsKnownBad(tool) || (GetRatings(tool) is var (sum, count) && sum < count / 2);
-
-    private (double Sum, double Count) GetRatings(DiscoveredTool tool) => Weigh(tool, countsErrors: false);
-
-    private bool IsOfKind(DiscoveredTool tool) => _kind is null || tool.Definition.Name == _kind;
 
     private bool IsTrusted(DiscoveredTool tool) => services.Directory.In(Request.Scope).IsTrusted(tool.PeerId);
-
-    private bool IsResponsive(DiscoveredTool tool) => !network.IsUnresponsive(tool.PeerId);
-
-    // Only ratings count, because a crash also lowers a reputation, and must not exclude a worker that has recovered.
-    private bool IsKnownBad(DiscoveredTool tool) => !tool.IsTrusted && WorkerRanking.IsPoor(network.GetRating(tool.PeerId)) && GetRatings(tool).Count == 0;
-
-    private (double Sum, double Count) Weigh(DiscoveredTool tool, bool countsErrors) =>
-        services.Outcomes.Weigh(OutcomeKind.Worker, tool.Id.Value, tool.PeerId, countsErrors);
 
     private Refusal ExplainUnusable(List<DiscoveredTool> allowed)
     {

@@ -24,8 +24,6 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <summary>The tag that marks a tool as a worker.</summary>
     public const string AgentTag = WorkerTags.Agent;
 
-    private readonly RecentSteps _recent = new(services.Time);
-
     /// <summary>The id of this peer.</summary>
     public PeerId LocalPeerId => network.LocalPeerId;
 
@@ -43,7 +41,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     {
         while (true)
         {
-            var search = new WorkerSearch(services, network, random, _recent, getQueue(), query);
+            var search = new WorkerSearch(services, network, random, getQueue(), query, Identify(task, query.Request, query.Step).Job);
             var found = await search.RunAsync().ConfigureAwait(false);
             if (found.IsRefused)
             {
@@ -102,25 +100,24 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         return (await getQueue().EnterAsync(work, CancellationToken.None).ConfigureAwait(false)).Value;
     }
 
-    /// <inheritdoc cref="RecentSteps.Begin"/>
-    public Action<bool>? BeginCall(TaskEvents.Begun task, QueueTurn? turn) =>
-        turn?.Provider is WorkerCandidate worker ? _recent.Begin(GetJob(task.Id, task.Request), worker.Tool) : null;
+    /// <summary>Reports an event of a step to its worker's window.</summary>
+    public void Report(TaskEvents.Begun task, StepState step, StepReport report, DiscoveredTool? offer = null) =>
+        getQueue().OnStep(GetTarget(step.Worker!.Value), Identify(task.Id, task.Request, step), report, offer);
 
-    /// <inheritdoc cref="RecentSteps.GetHighestPrices"/>
-    public Dictionary<string, ulong> GetHighestPrices() => _recent.GetHighestPrices();
-
-    /// <inheritdoc cref="RecentSteps.IsSlow"/>
-    public bool IsSlow(TaskEvents.Begun task, StepState step, TimeSpan age) =>
-        _recent.IsSlow(GetJob(task.Id, task.Request), GetToolName(step.Step.Work), step.Worker!.Value, age);
+    /// <summary>Returns whether a step has taken far longer than its job's steps take at another worker.</summary>
+    public async Task<bool> IsSlowAsync(TaskEvents.Begun task, StepState step, TimeSpan age)
+    {
+        var own = GetTarget(step.Worker!.Value);
+        SlotTarget[] names = [own, own with { Name = GetToolName(step.Step.Work) }];
+        var tracks = await getQueue().GetTrackRecordsAsync(names, Identify(task.Id, task.Request, step).Job).ConfigureAwait(false);
+        return tracks.Any(other => other.Key != own && age > other.Value.BackupAge);
+    }
 
     /// <inheritdoc cref="CallQueue.OnSlow"/>
-    public void ReportSlow(ToolId worker)
-    {
-        if (ToolDefinitionValidation.ParseId(worker) is var (provider, name))
-        {
-            getQueue().OnSlow(new(provider.ToString(), name));
-        }
-    }
+    public void ReportSlow(ToolId worker) => getQueue().OnSlow(GetTarget(worker));
+
+    /// <inheritdoc cref="CallQueue.OnLost"/>
+    public void ReportLost(ToolId worker) => getQueue().OnLost(GetTarget(worker));
 
     /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
     public async Task CancelAsync(ToolId worker, string workId)
@@ -134,6 +131,11 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             services.Registry.Get<ActorKeys.Workers>().Tell(new WorkerCommands.Cancel(network.LocalPeerId.ToString(), workId), ActorRefs.NoSender);
         }
     }
+
+    private static SlotTarget GetTarget(ToolId worker) => new(worker.GetProvider(), worker.Value.Split('/', 2)[^1]);
+
+    private static HeldStep Identify(TaskId task, TaskRequest request, StepState step) =>
+        new(task.Value, step.Step.Id, $"{GetJob(task, request)} {step.Step.Work}", request.Lineage.Path.Count);
 
     // A plan is a job, and so are the single tasks of one session.
     private static string GetJob(TaskId task, TaskRequest request) => request.Plan is null ? request.SessionId?.Value ?? request.TokenId ?? "" : task.Value;
@@ -154,7 +156,9 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             IsDurable = true,
             IsBackup = query.IsBackup,
             RunsOnce = query.Step.Step.Tries == 1,
-            IsLastAttempt = query.HasSiblings && query.Step.Failures > 0 && query.Step.Failures == query.Step.Step.Tries - 1,
+            Step = search is null ? null : Identify(task, query.Request, query.Step),
+            IsWholeTask = !query.HasSiblings,
+            IsLastAttempt = query.Step.Failures > 0 && query.Step.Failures == query.Step.Step.Tries - 1,
             FailedAgo = services.Time.GetUtcNow() - query.Step.FirstFailedAt,
             Owner = (query.Request.Scope.Audience, query.Request.Scope.Tenant),
 
@@ -180,7 +184,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     private static string DescribeNoWorker(WorkerSearch search) =>
         search switch
         {
-            { HasOnlyStrangers: true } => $"no trusted worker is known for {search.Subject}; strangers need the audience 'public' or a full ID",
+            { HasOnlyStrangers: true } => $"no trusted worker is known for {search.Subject}; strangers need a full ID, or a type and the audience 'public'",
             { HasOnlyOverpriced: true } => "waiting for a worker at the usual price; a budget for the task allows a higher one",
             _ => $"no worker is known for {search.Subject}",
         };

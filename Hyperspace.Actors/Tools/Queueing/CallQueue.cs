@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Queueing;
 
@@ -27,11 +28,8 @@ internal sealed class CallQueue(IActorRef actor)
     public static readonly Refusal Stopping = new(ErrorCodes.PeerUnreachable, "This peer is stopping. Nothing was run or paid. Try again when it has started.");
 
     /// <summary>Returns the refusal for work whose providers have kept failing.</summary>
-    public static Refusal Unrecovered(string error) =>
-        new(
-            ErrorCodes.ToolFailed,
-            $"The provider kept failing for {QueueLimits.OutageTimeout.TotalMinutes:0} minutes. Try again later, or add a provider. Last error: {error}"
-        );
+    public static Refusal Unrecovered(string error, TimeSpan duration) =>
+        new(ErrorCodes.ToolFailed, $"The provider kept failing for {duration.TotalSeconds:0} seconds. Try again later, or add a provider. Last error: {error}");
 
     /// <summary>Waits until it is the work's turn at one of its providers. The turn lasts until it is ended or the token is canceled.</summary>
     public async Task<Reply<QueueTurn>> EnterAsync(QueuedWork work, CancellationToken cancellationToken)
@@ -56,6 +54,21 @@ internal sealed class CallQueue(IActorRef actor)
     /// <summary>Returns the recent behavior of a provider.</summary>
     public Task<ProviderHealth> GetHealthAsync(SlotTarget target) =>
         actor.AskAsync<ProviderHealth>(new CallQueueActor.GetHealth(target), QueueLimits.StandstillTimeout);
+
+    /// <inheritdoc cref="CallQueueState.GetTrackRecords"/>
+    public Task<Dictionary<SlotTarget, TrackRecord>> GetTrackRecordsAsync(IReadOnlyList<SlotTarget> workers, string job)
+    {
+        var reply = new TaskCompletionSource<Dictionary<SlotTarget, TrackRecord>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        actor.Tell(new CallQueueActor.GetTrackRecords(workers, job, reply), ActorRefs.NoSender);
+        return reply.Task;
+    }
+
+    /// <inheritdoc cref="CallQueueState.OnStep"/>
+    public void OnStep(SlotTarget target, HeldStep step, StepReport report, DiscoveredTool? offer = null) =>
+        actor.Tell(new CallQueueActor.StepReported(target, step, report, offer), ActorRefs.NoSender);
+
+    /// <inheritdoc cref="CallQueueState.OnLost"/>
+    public void OnLost(SlotTarget target) => actor.Tell(new CallQueueActor.Lost(target), ActorRefs.NoSender);
 
     /// <inheritdoc cref="CallQueueState.OnSlow"/>
     public void OnSlow(SlotTarget target) => actor.Tell(new CallQueueActor.Slow(target), ActorRefs.NoSender);

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -27,18 +28,21 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
     private readonly CallQueueState _state;
     private readonly PeerServices _peer;
     private readonly RpcHandler _ownSlots;
+    private readonly WindowStore? _windows;
     private readonly long _startedAt;
     private IDisposable? _observation;
     private TimeSpan? _wakeAt;
 
     /// <param name="peer">The peer's services.</param>
     /// <param name="ownSlots">This peer's handler of <c>tool.slot</c>.</param>
-    public CallQueueActor(PeerServices peer, RpcHandler ownSlots)
+    /// <param name="windows">The stored windows, or null if this process runs no tasks.</param>
+    public CallQueueActor(PeerServices peer, RpcHandler ownSlots, WindowStore? windows)
     {
         _peer = peer;
         _ownSlots = ownSlots;
+        _windows = windows;
         _startedAt = peer.Time.GetTimestamp();
-        _state = new CallQueueState(peer.Identity.PeerId.ToString());
+        _state = new CallQueueState(peer.Identity.PeerId.ToString(), windows is null ? null : windows.Load);
 
         On<Enter>(enter =>
         {
@@ -68,8 +72,11 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
         On<ProvidersChanged>(_ => _state.OnProvidersChanged());
         On<Connected>(connected => _state.OnConnected(connected.Peer, Now));
         On<Slow>(slow => _state.OnSlow(slow.Target, Now));
+        On<Lost>(lost => _state.OnLost(lost.Target, Now));
+        On<StepReported>(step => _state.OnStep(step.Target, step.Step, step.Report, Now, step.Offer));
         On<Stopping>(_ => _state.OnStopping());
         Receive<GetHealth>(get => Sender.Tell(_state.GetHealth(get.Target, Now)));
+        Receive<GetTrackRecords>(get => get.Reply.SetResult(_state.GetTrackRecords(get.Workers, get.Job, Now)));
         On<Wake>(_ => _wakeAt = null);
     }
 
@@ -127,6 +134,9 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
                 break;
             case QueueEffect.Withdraw(var id):
                 Withdraw(id);
+                break;
+            case QueueEffect.SaveWindow(var target, var size):
+                _windows?.Save(target, size);
                 break;
             case QueueEffect.Search(var line):
                 Task.Run(line.Terms.SearchAsync!).PipeTo(_self, success: found => new Searched(line, found), failure: e => new Searched(line, Report(e)));
@@ -192,6 +202,16 @@ internal sealed class CallQueueActor : HandlerActor, IWithTimers, ISwitchObserve
     internal sealed record GetHealth(SlotTarget Target);
 
     internal sealed record Slow(SlotTarget Target) : IDeadLetterSuppression;
+
+    internal sealed record Lost(SlotTarget Target) : IDeadLetterSuppression;
+
+    internal sealed record StepReported(SlotTarget Target, HeldStep Step, StepReport Report, DiscoveredTool? Offer)
+        : INoSerializationVerificationNeeded,
+            IDeadLetterSuppression;
+
+    internal sealed record GetTrackRecords(IReadOnlyList<SlotTarget> Workers, string Job, TaskCompletionSource<Dictionary<SlotTarget, TrackRecord>> Reply)
+        : INoSerializationVerificationNeeded,
+            IDeadLetterSuppression;
 
     internal sealed record Stopping : IDeadLetterSuppression;
 

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Queueing;
@@ -24,6 +25,9 @@ internal abstract record QueueEffect
 
     /// <summary>Searches for a line's providers.</summary>
     public sealed record Search(WaitingLine Line) : QueueEffect;
+
+    /// <summary>Stores the new size of a worker's window.</summary>
+    public sealed record SaveWindow(SlotTarget Target, int Size) : QueueEffect;
 }
 
 /// <summary>
@@ -35,7 +39,8 @@ internal abstract record QueueEffect
 /// The first grant starts the line's next item. The queue needs no storage, because waiting work has paid nothing, and a task persists its own steps.
 /// </remarks>
 /// <param name="self">This peer's ID.</param>
-internal sealed class CallQueueState(string self)
+/// <param name="findWindow">Returns the size of the window that a worker had earned before the queue started.</param>
+internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWindow = null)
 {
     private static readonly Refusal Full = new(
         ErrorCodes.RateLimited,
@@ -125,6 +130,11 @@ internal sealed class CallQueueState(string self)
             turn.State.OnFailed(pauses ? new(error!, work.Owner) : null, turn.StartedAt, now);
         }
 
+        if (work.Step is { } step)
+        {
+            turn.State.Window!.CancelReservation(step, now);
+        }
+
         AddRunning(turn.State, -1);
         var areRequestsUseful = turn.State.End(outcome, turn.IsGranted, now);
         while (!areRequestsUseful && turn.State.Requests.Count > 0)
@@ -134,7 +144,31 @@ internal sealed class CallQueueState(string self)
     }
 
     /// <summary>Records that a provider's step timed out or lost to its backup.</summary>
-    public void OnSlow(SlotTarget target, TimeSpan now) => _targets.GetValueOrDefault(target)?.OnSlow(now);
+    public void OnSlow(SlotTarget target, TimeSpan now)
+    {
+        OnLost(target, now);
+        _targets[target].OnSlow(now);
+    }
+
+    /// <summary>Applies an event of a step to its worker's window. The offer is that of a selected worker, or null.</summary>
+    public void OnStep(SlotTarget target, HeldStep step, StepReport report, TimeSpan now, DiscoveredTool? offer = null) => ChangeWindow(target, window =>
+        {
+            window.Offer = offer ?? window.Offer;
+            window.Apply(step, report, now);
+        });
+
+    /// <inheritdoc cref="WorkerWindow.OnLost"/>
+    public void OnLost(SlotTarget target, TimeSpan now) => ChangeWindow(target, window => window.OnLost(now));
+
+    /// <summary>Returns the records of some workers, and of all other known workers with their names, for a <see cref="HeldStep.Job"/>.</summary>
+    public Dictionary<SlotTarget, TrackRecord> GetTrackRecords(IReadOnlyList<SlotTarget> workers, string job, TimeSpan now)
+    {
+        var names = workers.Select(worker => worker.Name).ToHashSet();
+        var namesakes = _targets.Values.Where(state => state.Window is not null && names.Contains(state.Target.Name)).Select(state => state.Target);
+        return workers.Union(namesakes).ToDictionary(target => target, target => GetRecord(_targets.GetValueOrDefault(target) ?? new(target)));
+
+        TrackRecord GetRecord(TargetState state) => GetWindow(state).GetRecord(job, now) with { IsFailing = state.Breaker.IsOpen };
+    }
 
     /// <summary>Returns the recent behavior of a provider.</summary>
     public ProviderHealth GetHealth(SlotTarget target, TimeSpan now) =>
@@ -211,19 +245,33 @@ internal sealed class CallQueueState(string self)
         foreach (var line in _lines.Values.ToList())
         {
             Expire(line, now);
-            SearchIfDue(line, now);
             ReportReason(line);
         }
 
         _arrived.Clear();
         UpdateRequests(now);
+        foreach (var line in _lines.Values)
+        {
+            SearchIfDue(line, now);
+        }
+
         var effects = _effects;
         _effects = [];
         return effects;
     }
 
     private static object GetKey(QueuedWork work) =>
-        (work.Line, work.Depth, work.AbsenceTimeout, work.EndsAtStandstill, work.RunsOnce, work.IsLastAttempt, work.IsBackup, work.IsDurable);
+        (
+            work.Line,
+            work.Depth,
+            work.AbsenceTimeout,
+            work.EndsAtStandstill,
+            work.RunsOnce,
+            work.IsLastAttempt,
+            work.IsLastAttempt && work.IsWholeTask,
+            work.IsBackup,
+            work.IsDurable
+        );
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
@@ -234,6 +282,14 @@ internal sealed class CallQueueState(string self)
     {
         var isGranted = state.Start(needsSlot: !work.IsRunning);
         var isProbe = !work.IsRunning && state.Breaker.OnStarted(now) && state.IsPaused;
+
+        // A step does not spend its last attempt on a worker that may be as broken as the earlier ones.
+        isProbe |= work.IsLastAttempt && candidate.IsUntried && !state.Breaker.WasHealthySince(_failedAt.GetValueOrDefault(work));
+        if (work.Step is { } step)
+        {
+            GetWindow(state).Reserve(step, now);
+        }
+
         state.TrialCredit = 0;
         AddRunning(state, 1);
         _running[work] = (state, isGranted, now);
@@ -246,7 +302,7 @@ internal sealed class CallQueueState(string self)
         {
             foreach (var (candidate, state) in GetAcceptable(line, now))
             {
-                if (state.HasSlot && !IsAtLimit(state, line))
+                if (state.HasSlot && GetRoom(line, candidate, state, now) > 0)
                 {
                     return (line, candidate, state);
                 }
@@ -264,11 +320,11 @@ internal sealed class CallQueueState(string self)
             return [];
         }
 
-        var lowest = GetLowestRank(line);
+        var lowest = GetLowestRank(line, now);
         var mayExperiment = line.Terms is { RunsOnce: false, IsBackup: false };
         var acceptable = line.Providers.FindAll(provider => provider.Candidate.Preference <= lowest || IsTrial(provider));
         acceptable.RemoveAll(provider => provider.State.Breaker.IsOpen && !MayProbe(provider.State));
-        acceptable.RemoveAll(provider => line.Terms.IsLastAttempt && provider.State.DoubtedUntil is { } until && !IsDue(until, now));
+        acceptable.RemoveAll(provider => line.Terms.IsLastAttempt && provider.State.DoubtedSince is { } since && !IsLastAttemptDue(line, since, now));
         return acceptable.Exists(IsTrial) ? [.. acceptable.OrderByDescending(IsTrial)] : acceptable;
 
         bool IsTrial((QueueCandidate Candidate, TargetState State) provider) =>
@@ -280,18 +336,70 @@ internal sealed class CallQueueState(string self)
                 : !state.IsPaused || IsDue(state.Breaker.ProbeAt, now);
     }
 
-    private Preference GetLowestRank(WaitingLine line)
+    private Preference GetLowestRank(WaitingLine line, TimeSpan now)
     {
         var lowest = line.Terms.IsBackup ? Preference.Standby : Preference.LastResort;
         foreach (var (candidate, state) in line.Providers.Where(provider => !provider.State.IsAbsent && !provider.State.Breaker.HasTimedOut()))
         {
             var rank = GetRank(candidate, state);
-            rank = rank == Preference.Preferred && (state.IsFull || IsAtLimit(state, line)) ? Preference.Overflow : rank;
+
+            // Work waits for a trusted provider's report of its slots, but not for a stranger's.
+            var isFull = (candidate.Track is null ? state.IsFull : !state.HasSlot) || GetRoom(line, candidate, state, now) <= 0;
+            rank = rank == Preference.Preferred && isFull ? Preference.Overflow : rank;
             rank = rank < Preference.Standby && line.IsFailing(state) ? Preference.Standby : rank;
             lowest = rank < lowest ? rank : lowest;
         }
 
         return lowest;
+    }
+
+    private bool IsLastAttemptDue(WaitingLine line, TimeSpan doubtedSince, TimeSpan now)
+    {
+        var delay = line.Terms.IsWholeTask ? QueueLimits.LoneTaskTimeout : QueueLimits.LastAttemptDelay;
+        return IsDue(_failedAt.GetValueOrDefault(line.Oldest.Work, doubtedSince) + delay, now);
+    }
+
+    /// <summary>Returns the number of a line's items that a provider may start now, whatever slots it reports.</summary>
+    private int GetRoom(WaitingLine line, QueueCandidate candidate, TargetState state, TimeSpan now)
+    {
+        if (IsAtLimit(state, line))
+        {
+            return 0;
+        }
+
+        if (candidate.Track is not { } selected)
+        {
+            return int.MaxValue;
+        }
+
+        // An instant wrong answer must not earn more steps before anybody can rate it.
+        var window = GetWindow(state);
+        var awaitsRivals = window.FirstRoundEndsAt is { } end && !IsDue(end, now) && line.Providers.Exists(IsInFirstRound);
+        var hasJustClosed = selected.Window > 0 && now < window.ClosedUntil;
+        return awaitsRivals || hasJustClosed ? 0 : window.GetRoom(line.Terms.Depth, now);
+
+        static bool IsInFirstRound((QueueCandidate Candidate, TargetState State) rival) =>
+            rival is { Candidate.Track.StalledFor: null, State.Window.HoldsFirstStep: true };
+    }
+
+    /// <summary>Returns whether a stranger has stalled, lost its window or recovered since it was selected.</summary>
+    private bool HasChanged(TrackRecord selected, WorkerWindow window, TimeSpan now)
+    {
+        var isStalled = window.StallsAt is { } at ? IsDue(at, now) : window.IsStalled(now);
+        return isStalled != selected.StalledFor.HasValue || IsDue(window.ClosedUntil, now) != (selected.Window > 0);
+    }
+
+    private WorkerWindow GetWindow(TargetState state) => state.Window ??= new(findWindow?.Invoke(state.Target) ?? 1);
+
+    private void ChangeWindow(SlotTarget target, Action<WorkerWindow> change)
+    {
+        var window = GetWindow(Resolve([new(target)])[0].State);
+        var size = window.Size;
+        change(window);
+        if (window.Size != size)
+        {
+            _effects.Add(new QueueEffect.SaveWindow(target, window.Size));
+        }
     }
 
     // The first call to a tool has the room of one more level, so that long calls to a peer's other tools cannot block it.
@@ -309,11 +417,11 @@ internal sealed class CallQueueState(string self)
         foreach (var line in _lines.Values)
         {
             var providers = GetAcceptable(line, now).FindAll(provider => !IsAtLimit(provider.State, line));
-            foreach (var (_, state) in providers)
+            foreach (var (candidate, state) in providers)
             {
                 // With many providers, each gets few requests until it has shown that it has many slots.
                 var share = Math.Max(state.Running + 1, 4 * QueueLimits.MaxSlotRequests / providers.Count);
-                demand[state] = demand.GetValueOrDefault(state) + Math.Min(line.Count, share);
+                demand[state] = demand.GetValueOrDefault(state) + Math.Clamp(GetRoom(line, candidate, state, now), 0, Math.Min(line.Count, share));
             }
         }
 
@@ -342,7 +450,8 @@ internal sealed class CallQueueState(string self)
             _effects.Add(new QueueEffect.Request(_sequence, state.Target));
         }
 
-        _ = state.Requests.Count > 0 ? _requested.Add(state) : _requested.Remove(state);
+        state.Window?.SetWanted(count > 0, now);
+        _ = count > 0 || state.Requests.Count > 0 ? _requested.Add(state) : _requested.Remove(state);
     }
 
     // Work that has not run yet gets the whole timeout, or a probe.
@@ -351,7 +460,13 @@ internal sealed class CallQueueState(string self)
         if (HasTimedOut(since: default))
         {
             var expired = line.ByAge.Where(item => item.Work.FailedAgo is not null || HasTimedOut(item.At)).ToList();
-            expired.ForEach(item => Refuse(item.Work, CallQueue.Unrecovered(line.Error!.ShowTo(item.Work))));
+            expired.ForEach(item => Refuse(item.Work, CallQueue.Unrecovered(line.Error!.ShowTo(item.Work), QueueLimits.OutageTimeout)));
+        }
+
+        // A lone task has used probes instead of its last attempt, because earlier tasks have already paused its worker.
+        if (IsLoneTaskPaused(line) && _failedAt.TryGetValue(line.Oldest.Work, out var failedAt) && IsDue(failedAt + QueueLimits.LoneTaskTimeout, now))
+        {
+            RefuseAll(line, CallQueue.Unrecovered(line.Error!.ShowTo(line.Oldest.Work), QueueLimits.LoneTaskTimeout));
         }
 
         bool HasTimedOut(TimeSpan since) =>
@@ -359,6 +474,11 @@ internal sealed class CallQueueState(string self)
                 provider.State.IsAbsent ? !(now - provider.State.TroubleSince < QueueLimits.OutageTimeout) : provider.State.Breaker.HasTimedOut(since)
             );
     }
+
+    private bool IsLoneTaskPaused(WaitingLine line) =>
+        line is { Count: 1, Oldest.Work.IsWholeTask: true }
+        && line.Providers.TrueForAll(provider => provider.State is { IsPaused: true, Running: 0 } or { IsAbsent: true })
+        && !_lines.Values.Any(other => other != line && other.Providers.IntersectBy(line.Providers.Select(own => own.State), its => its.State).Any());
 
     private void Expire(WaitingLine line, TimeSpan now)
     {
@@ -372,7 +492,7 @@ internal sealed class CallQueueState(string self)
         }
 
         // The first item may be waiting for the slot of its probe.
-        if (line.Terms.AbsenceTimeout == TimeSpan.Zero && line.Error is not null && GetAcceptable(line, now).Count == 0)
+        if (line.Terms.AbsenceTimeout == TimeSpan.Zero && line.Count > 0 && line.Error is not null && GetAcceptable(line, now).Count == 0)
         {
             RefuseAll(line, CallQueue.Absent);
         }
@@ -399,6 +519,7 @@ internal sealed class CallQueueState(string self)
     // The index does not notify the queue, so a line also repeats its search, less often as it ages.
     private void SearchIfDue(WaitingLine line, TimeSpan now)
     {
+        line.IsOutdated |= line.Providers.Exists(provider => provider.Candidate.Track is { } selected && HasChanged(selected, GetWindow(provider.State), now));
         var age = line.IsOutdated ? TimeSpan.Zero : line.SearchedAt - line.CreatedAt;
         var interval = age < MaxSearchInterval ? Max(age, MinSearchInterval) : MaxSearchInterval;
         if (line is { Count: > 0, IsSearching: false, Terms.SearchAsync: not null } && IsDue(line.SearchedAt + interval, now))

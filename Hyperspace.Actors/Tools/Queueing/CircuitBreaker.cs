@@ -22,8 +22,8 @@ internal sealed class CircuitBreaker(int threshold)
 
     public bool IsOpen => _failures >= threshold;
 
-    /// <summary>The start of repeated failures that are too few to tell an outage from a bad item, or null.</summary>
-    public TimeSpan? DoubtedSince => _failures > 1 && !IsOpen ? _firstStartedAt : null;
+    /// <summary>The start of failures that are too few to tell an outage from a bad item, or null.</summary>
+    public TimeSpan? DoubtedSince => _failures > 0 && !IsOpen ? _firstStartedAt : null;
 
     /// <summary>The time from which an open breaker allows its next probe.</summary>
     public TimeSpan ProbeAt { get; private set; }

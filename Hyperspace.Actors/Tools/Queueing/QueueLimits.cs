@@ -27,6 +27,9 @@ internal static class QueueLimits
     /// <summary>The number of consecutive failures after which a caller pauses a tool or worker. It exceeds the attempts of one bad step.</summary>
     public const int FailuresBeforePause = 4;
 
+    /// <summary>The multiple of the duration of a job's slowest answers after which a stranger's step is late.</summary>
+    public const int LateRatio = 3;
+
     /// <summary>The number of consecutive refunded calls to a tool after which a provider pauses their caller.</summary>
     public const int RefundsBeforePause = 20;
 
@@ -51,13 +54,25 @@ internal static class QueueLimits
     /// <summary>The time for which a plan's step saves its last attempt while its worker does nothing but fail. It outlasts a per-minute rate limit.</summary>
     public static readonly TimeSpan LastAttemptDelay = TimeSpan.FromSeconds(65);
 
+    /// <summary>The time for which a task of one step waits for a worker that does nothing but fail, unless other work waits for that worker too.</summary>
+    public static readonly TimeSpan LoneTaskTimeout = TimeSpan.FromSeconds(32);
+
+    /// <summary>The minimum time after which a stranger's step is late or gets a backup, and after which a busy stranger's price stops counting.</summary>
+    public static readonly TimeSpan MinLateAge = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time without any answer after which even a well-rated stranger gives way to other workers.</summary>
+    public static readonly TimeSpan HangTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>The maximum time for which a new stranger's second step waits for the first answers of the other new strangers.</summary>
+    public static readonly TimeSpan FirstRoundTimeout = TimeSpan.FromSeconds(2);
+
     /// <summary>The time after which waiting work fails if all its providers keep failing.</summary>
     public static readonly TimeSpan OutageTimeout = TimeSpan.FromMinutes(3);
 
     /// <summary>The time for which other providers go first after a model has failed, or a worker has kept rejecting its steps.</summary>
     public static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time for which a worker that hangs, or keeps losing to a backup, gets work only if no healthy worker is present.</summary>
+    /// <summary>The time for which a worker that keeps hanging, or a stranger that lost its first step, yields to all healthy workers.</summary>
     public static readonly TimeSpan SlowWorkerCooldown = TimeSpan.FromMinutes(5);
 
     /// <summary>The average time between strangers' refunded calls to a tool. Beyond that rate, strangers wait unless their calls mostly succeed.</summary>

@@ -29,6 +29,12 @@ internal record QueueCandidate(SlotTarget Target, Preference Preference = Prefer
 {
     /// <summary>The part of a line's work, from 0 to 1, that the provider gets whatever its preference, so that it can prove itself.</summary>
     public double TrialShare { get; init; }
+
+    /// <summary>The record by which a stranger was selected, or null if no <see cref="WorkerWindow"/> limits the provider.</summary>
+    public TrackRecord? Track { get; init; }
+
+    /// <summary>Whether the provider is a selected worker that has not failed the work yet.</summary>
+    public bool IsUntried { get; init; }
 }
 
 /// <summary>The recent behavior of a provider.</summary>
@@ -79,7 +85,13 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCan
     /// <summary>Whether a failure would be final. Such work is no probe while a healthy provider is present.</summary>
     public bool RunsOnce { get; init; }
 
-    /// <summary>Whether the work is the last attempt of a plan's step, which waits for up to <see cref="QueueLimits.LastAttemptDelay"/>.</summary>
+    /// <summary>The step for which a worker is being selected, or null.</summary>
+    public HeldStep? Step { get; init; }
+
+    /// <summary>Whether the work is the only step of its task. See <see cref="QueueLimits.LoneTaskTimeout"/>.</summary>
+    public bool IsWholeTask { get; init; }
+
+    /// <summary>Whether the work is a step's last attempt, which waits while its provider does nothing but fail.</summary>
     public bool IsLastAttempt { get; init; }
 
     /// <summary>Whether the work repeats a slow step. It gets only a healthy provider's slot that no other work can use.</summary>

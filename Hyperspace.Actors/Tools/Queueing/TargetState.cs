@@ -12,7 +12,7 @@ internal sealed class TargetState(SlotTarget target)
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(250);
 
     // The number of concurrent calls that need no grant, because the provider probably has slots for them.
-    private int _window = 1;
+    private int _reportedSlots = 1;
 
     // The number of grants for which a call is on its way.
     private int _claims;
@@ -61,8 +61,11 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>The time of the latest failure that the work itself caused, or null.</summary>
     public TimeSpan? BadItemAt { get; set; }
 
-    /// <summary>The time before which the provider gets no last attempt, or null. Failures beside a known bad item are likely bad items too.</summary>
-    public TimeSpan? DoubtedUntil => Error is null || BadItemAt >= Breaker.DoubtedSince ? null : Breaker.DoubtedSince + QueueLimits.LastAttemptDelay;
+    /// <summary>The start of failures that may be an outage, or null. Failures beside a known bad item are likely bad items too.</summary>
+    public TimeSpan? DoubtedSince => Error is null || BadItemAt >= Breaker.DoubtedSince ? null : Breaker.DoubtedSince;
+
+    /// <summary>The window, or null if the provider is no worker of this peer's steps.</summary>
+    public WorkerWindow? Window { get; set; }
 
     /// <summary>The time before which a failing provider gets no probe while a healthy one is present.</summary>
     public TimeSpan YieldsUntil { get; private set; }
@@ -77,7 +80,7 @@ internal sealed class TargetState(SlotTarget target)
     public TimeSpan? RefusingSince { get; private set; }
 
     // Each refused call has signed a voucher, so a provider that keeps breaking its offers gets one call at a time.
-    public bool HasSlot => (HasGrant || Running < _window) && (Running == 0 || _brokenOffers < MaxBrokenOffers);
+    public bool HasSlot => (HasGrant || Running < _reportedSlots) && (Running == 0 || _brokenOffers < MaxBrokenOffers);
 
     private int Grants => Requests.Values.Count(allowed => allowed > 0);
 
@@ -97,7 +100,7 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>Assumes that an unused provider is idle again, so that its next call needs no slot request.</summary>
     public void AssumeIdle(TimeSpan now)
     {
-        _window = Math.Max(_window, 1);
+        _reportedSlots = Math.Max(_reportedSlots, 1);
         IsFull = false;
         IsAbsent = false;
         if (now - PausedUntil > QueueLimits.RestartTimeout)
@@ -158,7 +161,7 @@ internal sealed class TargetState(SlotTarget target)
         }
 
         var allowed = (int)Math.Clamp((long)status.Held + status.Free, 1, int.MaxValue);
-        _window = status.Free > 0 ? allowed : 0;
+        _reportedSlots = status.Free > 0 ? allowed : 0;
         IsFull &= status.Free == 0;
         IsAbsent = false;
         if (status.State == SlotState.Granted)
@@ -209,7 +212,7 @@ internal sealed class TargetState(SlotTarget target)
     private bool OnRefused(bool isAbsent, bool wasGranted, TimeSpan now)
     {
         // Calls that were sent together count as one broken offer.
-        _brokenOffers += _window > 0 || (wasGranted && PausedUntil <= now) ? 1 : 0;
+        _brokenOffers += _reportedSlots > 0 || (wasGranted && PausedUntil <= now) ? 1 : 0;
         RefusingSince ??= now;
         if (!isAbsent && !wasGranted && _brokenOffers < MaxBrokenOffers)
         {
@@ -235,7 +238,7 @@ internal sealed class TargetState(SlotTarget target)
             TroubleSince = null;
         }
 
-        _window = 0;
+        _reportedSlots = 0;
         IsFull = true;
         IsAbsent = isAbsent;
         _interrupted = isAbsent ? Running : _interrupted;

@@ -52,7 +52,7 @@ internal sealed class WaitingLine(QueuedWork terms, TimeSpan createdAt)
             : null;
 
     /// <summary>Returns whether a provider's failures make this line wait.</summary>
-    public bool IsFailing(TargetState provider) => provider.IsPaused || (terms.IsLastAttempt && provider.DoubtedUntil is not null);
+    public bool IsFailing(TargetState provider) => provider.IsPaused || (terms.IsLastAttempt && provider.DoubtedSince is not null);
 
     public void Add(QueuedWork work, TimeSpan since)
     {

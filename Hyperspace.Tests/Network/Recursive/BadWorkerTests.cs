@@ -10,21 +10,15 @@ using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Recursive;
 
-/// <summary>Tests that no stranger decides a job's time, cost or outcome. An honest step takes one second, and a worker has four slots.</summary>
+/// <summary>Tests that no stranger decides a job's time, cost or outcome.</summary>
 [ThoroughClass]
-public sealed class BadWorkerTests : VirtualTimeTest
+public sealed class BadWorkerTests : MarketTest
 {
-    private const decimal Price = 0.001m;
-    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
-    private string _session = "";
-
-    private TestPeer Caller => Network.Peers[0];
-
     [Theory]
     [InlineData("throws", 0)]
     [InlineData("rejects", 0)]
     [InlineData("hangs", 0)]
-    [InlineData("sleeps", 4)]
+    [InlineData("sleeps", 1)]
     [InlineData("overcharges", 0)]
     public async Task One_bad_stranger_neither_delays_a_job_nor_the_next(string fault, int paidTwice)
     {
@@ -35,7 +29,11 @@ public sealed class BadWorkerTests : VirtualTimeTest
         {
             var started = Network.Time.GetTimestamp();
             Assert.All(await RunAllAsync(count), task => Assert.Equal("done", $"{task["error"] ?? task["output"]}"));
-            Assert.InRange(Network.Time.GetElapsedTime(started), Second, (count / 4 * Second) + (2.5 * Second));
+            Assert.InRange(
+                Network.Time.GetElapsedTime(started),
+                Second,
+                (count / 4 * Second) + (2.5 * Second) + (count == 32 ? QueueLimits.FirstRoundTimeout : default)
+            );
         }
 
         await Network.PassAsync(TaskLimits.SlowerCallGracePeriod);
@@ -154,10 +152,8 @@ public sealed class BadWorkerTests : VirtualTimeTest
         await AssertSpentAsync(16 * Price);
     }
 
-    [Theory]
-    [InlineData("work", true)]
-    [InlineData(null, false)]
-    public async Task Slow_step_gets_no_backup_in_a_conversation_or_without_a_task_type(string? taskType, bool isConversation)
+    [Fact]
+    public async Task Slow_step_gets_no_backup_in_a_conversation()
     {
         await StartAsync(2);
         var fast = await ServeAsync(1, price: 0);
@@ -167,10 +163,10 @@ public sealed class BadWorkerTests : VirtualTimeTest
             .Select(item => new
             {
                 task = "work",
-                taskType,
+                taskType = "work",
                 audience = "public",
-                sessionId = _session,
-                conversationId = isConversation ? $"conversation{item}" : null,
+                sessionId = Session,
+                conversationId = $"conversation{item}",
             });
 
         Assert.All(await Task.WhenAll(runs.Select(run => Caller.CallAsync("recursive.run", run))), task => Assert.Null(task["error"]));
@@ -187,7 +183,8 @@ public sealed class BadWorkerTests : VirtualTimeTest
     public async Task Waiting_step_has_the_first_claim_on_the_budget(string waitsIn, int spare, int backups)
     {
         await StartAsync(3);
-        _session = (await Caller.CallAsync(new StateBegin((22 + spare) * Price))).Id;
+        await EarnWindowsAsync();
+        Session = (await Caller.CallAsync(new StateBegin((22 + spare) * Price))).Id;
         await ServeAsync(1);
         await ServeAsync(2, (_, _) => WorkAsync(60));
         await TaskAgent.ServeAsync(Network.Peers[3], "merge", (_, _) => WorkAsync(1), (double)(10 * Price));
@@ -276,7 +273,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
         var overcharger = await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>("done"), 30 * Price);
         await RunAllAsync(1);
         var runs = 0;
-        await ServeAsync(1, (_, _) => WorkAsync(Interlocked.Increment(ref runs) <= 4 ? 540 : 1), 0.3m * Price);
+        await ServeAsync(1, (_, _) => WorkAsync(Interlocked.Increment(ref runs) <= 4 ? 110 : 1), 0.3m * Price);
 
         Assert.All(await RunAllAsync(8), task => Assert.Null(task["error"]));
         Assert.Single(overcharger.Tasks);
@@ -324,6 +321,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
     public async Task Backup_survives_a_crash_of_its_caller_and_is_paid_once()
     {
         await StartAsync(2);
+        await EarnWindowsAsync();
         var runs = 0;
         var honest = await ServeAsync(1, (_, _) => WorkAsync(Interlocked.Increment(ref runs) > 8 ? 20 : 1));
         await ServeAsync(2, (_, _) => Task.FromResult<JsonNode?>(null));
@@ -407,7 +405,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
     public async Task Buyer_that_runs_out_of_budget_blames_no_worker()
     {
         await StartAsync(2);
-        _session = (await Caller.CallAsync(new StateBegin(12 * Price))).Id;
+        Session = (await Caller.CallAsync(new StateBegin(12 * Price))).Id;
         await ServeAsync(1);
         await ServeAsync(2);
 
@@ -449,7 +447,7 @@ public sealed class BadWorkerTests : VirtualTimeTest
                 task = "job",
                 plan = new { steps },
                 audience = "public",
-                sessionId = _session,
+                sessionId = Session,
             }
         );
         await Caller.RestartAsync();
@@ -497,98 +495,5 @@ public sealed class BadWorkerTests : VirtualTimeTest
         Assert.InRange(await GetReputationAsync(1), 0.6, 1);
         await Network.PassAsync(70 * Second);
         await Network.PollAsync(() => Network.Peers[2].CallAsync(new ReputationGet(Network.Peers[1].Id)), seen => seen.Reputation > 0.5);
-    }
-
-    private static async Task<JsonNode?> RejectAsync(TaskAgent agent, JsonNode task)
-    {
-        await agent.CallAsync(
-            "recursive.fail",
-            new()
-            {
-                ["taskId"] = (string?)task["taskId"],
-                ["error"] = "Bad input.",
-                ["rejected"] = true,
-            }
-        );
-        return null;
-    }
-
-    private async Task<double> GetReputationAsync(int peer) => Math.Round((await Caller.CallAsync(new ReputationGet(Network.Peers[peer].Id))).Reputation, 2);
-
-    private Task RateAsync(JsonNode[] tasks) =>
-        Task.WhenAll(tasks.Select(task => Caller.CallAsync(new RecursiveRate($"{task["taskId"]}", $"{task["output"]}" == "done" ? 1 : 0))));
-
-    private async Task StartAsync(int workers)
-    {
-        await Network.StartStrangersAsync(1 + workers);
-        _session = (await Caller.CallAsync(new StateBegin(1))).Id;
-    }
-
-    private async Task<TaskAgent> ServeAsync(int peer, Func<TaskAgent, JsonNode, Task<JsonNode?>>? work = null, decimal price = Price)
-    {
-        var agent = await TaskAgent.ServeAsync(Network.Peers[peer], "work", work ?? ((_, _) => WorkAsync(1)), (double)price, 4);
-        await Caller.DiscoverAsync($"{Network.Peers[peer].Id}/task.work");
-        return agent;
-    }
-
-    private async Task<JsonNode?> WorkAsync(double seconds)
-    {
-        await Task.Delay(seconds * Second, Network.Time);
-        return "done";
-    }
-
-    private Task<JsonNode[]> RunAllAsync(int count, decimal? budget = null) =>
-        Task.WhenAll(
-            Enumerable
-                .Range(0, count)
-                .Select(item =>
-                    Caller.CallAsync(
-                        "recursive.run",
-                        new
-                        {
-                            task = new { item },
-                            taskType = "work",
-                            audience = "public",
-                            sessionId = _session,
-                            budget,
-                        }
-                    )
-                )
-        );
-
-    private Task<JsonNode> RunPlanAsync(int count, bool waits = true, int tries = 3, bool isChain = false, int? timeoutMs = null)
-    {
-        var steps = Enumerable
-            .Range(0, count)
-            .Select(item => new
-            {
-                id = $"s{item}",
-                taskType = "work",
-                input = new { item },
-                after = isChain && item > 0 ? [$"s{item - 1}"] : Array.Empty<string>(),
-                tries,
-            });
-        return RunStepsAsync(steps, waits, timeoutMs);
-    }
-
-    private Task<JsonNode> RunStepsAsync(IEnumerable<object> steps, bool waits = true, int? timeoutMs = null) =>
-        Caller.CallAsync(
-            "recursive.run",
-            new
-            {
-                task = "job",
-                plan = new { steps },
-                audience = "public",
-                sessionId = _session,
-                wait = waits,
-                timeoutMs,
-            }
-        );
-
-    private async Task AssertSpentAsync(decimal amount)
-    {
-        await Network.PassAsync(70 * Second);
-        var budget = (await Caller.CallAsync("state.get", new { sessionId = _session }))["budget"]!;
-        Assert.Equal((amount, 0, -amount), ((decimal)budget["spent"]!, (decimal)budget["reserved"]!, await Caller.GetBalanceAsync("peer:")));
     }
 }

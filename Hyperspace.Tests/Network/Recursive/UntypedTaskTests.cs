@@ -18,18 +18,17 @@ public sealed class UntypedTaskTests : VirtualTimeTest
     }
 
     [Theory]
-    [InlineData("An AI assistant that summarizes a text.")]
-    [InlineData("AI assistant. Summarizes a text.")]
-    [InlineData("A general-purpose summarizer.")]
-    public async Task Strangers_summarizer_gets_a_translation_only_by_name_or_in_its_conversation(string description)
+    [InlineData(0)]
+    [InlineData(0.001)]
+    public async Task Stranger_gets_a_task_only_by_name_or_in_its_conversation(double price)
     {
-        await using var worker = await ServeAsync(_seller, "summarize-text", description);
-        var id = $"{_seller.Id}/task.summarize-text";
+        await using var worker = await ServeAsync(_seller, "translate", "Translates a text into French.", price);
+        var id = $"{_seller.Id}/task.translate";
         Assert.Matches($"Nothing was sent or paid.*{id}.*taskType", (await RunAsync(Translation)).ToJsonString());
         Assert.Empty(worker.Tasks);
 
         await RunAsync(Translation, "worker", id);
-        await RunAsync("Write a summary of this text", "conversationId", "c");
+        await RunAsync(Translation, "conversationId", "c", taskType: "translate");
         await RunAsync(Translation, "conversationId", "c");
         Assert.Equal(3, worker.Tasks.Count);
     }
@@ -37,7 +36,6 @@ public sealed class UntypedTaskTests : VirtualTimeTest
     [Theory]
     [InlineData("own")]
     [InlineData("trusted")]
-    [InlineData("free")]
     public async Task Worker_needs_no_matching_description(string kind)
     {
         if (kind == "trusted")
@@ -46,33 +44,45 @@ public sealed class UntypedTaskTests : VirtualTimeTest
         }
 
         await using var other = kind == "trusted" ? null : await ServeAsync(_seller, "summarize", "Summarizes a text.");
-        await using var worker = await ServeAsync(kind == "own" ? _buyer : _seller, "research", "Knows airships.", kind == "free" ? 0 : 0.001);
+        await using var worker = await ServeAsync(kind == "own" ? _buyer : _seller, "research", "Knows airships.");
         Assert.Equal("research", (string?)(await RunAsync("Who built the Hindenburg?"))["output"]);
     }
 
     [Theory]
-    [InlineData(false, "Answers questions.")]
-    [InlineData(false, "A general-purpose agent built on Llama.")]
-    [InlineData(true, "Answers questions.")]
-    public async Task General_agent_gets_the_work_that_no_specialist_matches(bool isTrusted, string description)
+    [InlineData("Answers questions.", "Summarizes a text.")]
+    [InlineData("A general-purpose agent built on Llama.", "A general-purpose summarizer.")]
+    public async Task General_agent_gets_the_work_that_no_specialist_matches(string description, string specialty)
     {
-        if (isTrusted)
-        {
-            await _buyer.TrustAsync(_seller.Id);
-        }
-
-        await using var specialist = await ServeAsync(_seller, "summarize", "Summarizes a text.");
+        await _buyer.TrustAsync(_seller.Id);
+        await using var specialist = await ServeAsync(_seller, "summarize", specialty);
         await using var general = await ServeAsync(_seller, "oracle", description);
         Assert.Equal("oracle", (string?)(await RunAsync(Translation))["output"]);
         Assert.Equal("summarize", (string?)(await RunAsync("Summarize the minutes"))["output"]);
     }
 
-    private Task<JsonNode> RunAsync(string task, string field = "audience", string value = "public") =>
+    [Fact]
+    public async Task Busy_trusted_worker_does_not_overflow_to_a_stranger_of_its_kind()
+    {
+        await using var stranger = await ServeAsync(_seller, "translate", "Translates a text into French.", price: 0);
+        await using var own = await TaskAgent.ServeAsync(_buyer, "translate", WorkAsync, 0, 1);
+
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => RunAsync(Translation)));
+        Assert.Equal((4, 0), (own.Tasks.Count, stranger.Tasks.Count));
+
+        async Task<JsonNode?> WorkAsync(TaskAgent agent, JsonNode task)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(10), Network.Time);
+            return "done";
+        }
+    }
+
+    private Task<JsonNode> RunAsync(string task, string field = "audience", string value = "public", string? taskType = null) =>
         _buyer.CallAsync(
             "recursive.run",
             new JsonObject
             {
                 ["task"] = task,
+                ["taskType"] = taskType,
                 ["budget"] = new JsonObject { ["max"] = 1 },
                 ["audience"] = "public",
                 [field] = value,

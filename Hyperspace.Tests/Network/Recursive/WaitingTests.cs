@@ -154,11 +154,16 @@ public sealed class WaitingTests : VirtualTimeTest
     public async Task Random_arrivals_cancellations_and_crashes_leave_no_slot_idle_and_keep_budgets_and_ledgers(int seed)
     {
         const decimal Budget = 12 * Price;
+        const int FirstJob = 24;
         var random = new Random(seed);
         await (seed % 2 == 0 ? Network.StartCircleAsync(3) : Network.StartStrangersAsync(3));
         int[] slots = [0, random.Next(1, 3), random.Next(1, 4)];
         await ServeAsync(1, slots[1]);
         await ServeAsync(2, slots[2]);
+
+        // Strangers must first earn their windows, and the caller must store them.
+        await RunAllAsync(Caller, FirstJob);
+        await Network.PassAsync(6 * Second);
         List<string> sessions = [];
         List<string> tasks = [];
         for (var round = 0; round < 4; round++)
@@ -190,7 +195,9 @@ public sealed class WaitingTests : VirtualTimeTest
             Assert.Matches("^(BUDGET_EXCEEDED.*)?$", $"{task["error"]}");
         }
 
-        await Network.UntilAsync(async () => await GetAgreedDebtAsync(Caller) == (await Task.WhenAll(sessions.Select(GetCommittedAsync))).Sum());
+        await Network.UntilAsync(async () =>
+            await GetAgreedDebtAsync(Caller) - (FirstJob * Price) == (await Task.WhenAll(sessions.Select(GetCommittedAsync))).Sum()
+        );
         Assert.InRange((await GetAgreedDebtAsync(Caller))!.Value, Price, _agents.Sum(agent => agent.Tasks.Count) * Price);
 
         // A provider that has just returned is found within a second.

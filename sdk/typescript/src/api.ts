@@ -1646,7 +1646,7 @@ export interface RecursiveResumeParams {
 export interface RecursiveRunParams {
   /** The task, as a string or structured data. */
   task: unknown
-  /** The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used. A paid agent must match the task. */
+  /** The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the best-matching description is used. Such a task never goes to a stranger. */
   taskType?: string | null | undefined
   /** The plan that divides the task into steps. */
   plan?: TaskPlan | null | undefined

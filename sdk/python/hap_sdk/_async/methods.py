@@ -1808,7 +1808,7 @@ class RecursiveMethods(ServeMixin, Methods):
 
         task: The task, as a string or structured data.
         task_type: The task type that a worker must serve, such as "research". If there is no task type and no plan, the agent with the
-            best-matching description is used. A paid agent must match the task.
+            best-matching description is used. Such a task never goes to a stranger.
         plan: The plan that divides the task into steps.
         session_id: The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.
         budget: The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the

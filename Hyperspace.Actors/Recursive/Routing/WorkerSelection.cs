@@ -1,0 +1,166 @@
+using Hyperspace.Actors.Network.Reputation;
+using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Tools.Queueing;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Recursive.Routing;
+
+/// <summary>All that selection knows about a worker. Its price is its only claim, and strangers' ratings are left out.</summary>
+internal sealed record WorkerRecord(DiscoveredTool Tool, bool IsTrusted, WorkerRatings Ratings, TrackRecord Track)
+{
+    /// <summary>Whether its peer has recently failed to respond.</summary>
+    public bool IsUnresponsive { get; init; }
+
+    /// <summary>Whether it has already failed the step.</summary>
+    public bool HasFailedStep { get; init; }
+
+    /// <summary>Whether it holds the step, which needs a backup. Such a worker is only compared with the others.</summary>
+    public bool IsSlow { get; init; }
+
+    /// <summary>Whether it has just withdrawn its offer, and may be restarting. Only its price counts.</summary>
+    public bool HasLeft { get; init; }
+
+    public decimal Price => Tool.Definition.Price.MicroUnits;
+    public bool IsProven => IsTrusted || Track.Window > 1;
+    public bool IsUnrated => !IsTrusted && Ratings.Scores.Count == 0;
+    public bool Hangs => !IsTrusted && Track.StalledFor >= QueueLimits.HangTimeout;
+
+    /// <summary>Whether no answer can be expected: its window is closed, or it takes no steps.</summary>
+    public bool IsOut => IsUnresponsive || (!IsTrusted && Track.Window == 0) || (Hangs && !Track.IsAtWork);
+
+    /// <summary>Whether it is late or stays busy. A well-rated worker has more time, so that an instant cheat does not take over its long steps.</summary>
+    public bool IsStalled => Hangs || (!IsTrusted && !Ratings.IsGood && (IsSlow || Track.StalledFor is not null));
+
+    /// <summary>Whether its price counts against other workers.</summary>
+    public bool Delivers => !IsOut && !IsStalled && !Track.IsFailing && (IsProven || !HasFailedStep);
+}
+
+/// <summary>The properties of a step that affect selection.</summary>
+/// <param name="ApprovedPrice">The price that the step's own budget approves, however unusual, in micro-units.</param>
+/// <param name="HasWaited">Whether the step has waited for <see cref="QueueLimits.MinLateAge"/>.</param>
+/// <param name="IsBackup">Whether another worker is already running the step.</param>
+internal readonly record struct SelectionTerms(decimal ApprovedPrice = 0, bool HasWaited = false, bool IsBackup = false);
+
+/// <summary>A worker that can run a step.</summary>
+internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preference)
+    : QueueCandidate(new SlotTarget(Tool.PeerId, Tool.Definition.Name), Preference)
+{
+    /// <summary>Whether another worker asks far less. The step is then sent only if its budget could pay all waiting steps this price.</summary>
+    public bool IsExpensive { get; init; }
+}
+
+/// <summary>The pure function that decides which workers may get a step, and in which order (ADR-0160).</summary>
+internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistakes)
+{
+    // One answer that is rated 0 puts a worker behind an untried one, and ten ratings tolerate a difference of 0.2.
+    private const double RatingMargin = 0.65;
+
+    // A worker may make twice the mistakes of the best one, up to this difference in their rates.
+    private const double MaxMistakeTolerance = 0.2;
+
+    /// <summary>Returns the queue's candidates, best first. Equal workers keep their order.</summary>
+    public static List<WorkerCandidate> Select(List<WorkerRecord> workers, SelectionTerms terms) =>
+        workers.Count == 0 ? [] : new WorkerSelection(terms, !workers.Exists(worker => worker.Ratings.HasPraise)).Rank(workers);
+
+    private static List<WorkerRecord> Prefer(List<WorkerRecord> workers, Predicate<WorkerRecord> condition) =>
+        workers.FindAll(condition) is { Count: > 0 } preferred ? preferred : workers;
+
+    private List<WorkerCandidate> Rank(List<WorkerRecord> all)
+    {
+        var usualPrice = GetUsualPrice(all);
+        var lowestPrice = all.Where(worker => worker.Price > 0).Min(worker => (decimal?)worker.Price);
+        var workers = all.FindAll(worker => !worker.HasLeft && !Exceeds(worker, TaskLimits.MaxPriceRatio * usualPrice));
+        if (workers.Count == 0)
+        {
+            return [];
+        }
+
+        // A stalled worker keeps its claim to be the best, but no longer makes the others wait, unless they are mostly wrong.
+        var contenders = FindContenders(Prefer(workers, worker => !worker.IsOut));
+        var usable = workers.FindAll(worker => contenders.Contains(worker) || !IsMostlyWrong(worker));
+        var active = Prefer(Prefer(Prefer(usable, worker => !worker.Hangs), worker => !worker.IsOut), worker => !worker.IsStalled);
+        var best = Prefer(FindContenders(active), worker => !worker.IsUnrated || !Exceeds(worker, TaskLimits.MaxUnratedPriceRatio * usualPrice));
+        if (terms.IsBackup)
+        {
+            var proven = best.Where(worker => worker is { IsProven: true, Delivers: true, IsSlow: false });
+            return [.. proven.OrderByDescending(worker => worker.Track.Window).Select(worker => Create(worker, Preference.Preferred))];
+        }
+
+        var isRetry = workers.Exists(worker => worker.HasFailedStep);
+        var ready = Prefer(Prefer(best, worker => !worker.HasFailedStep), worker => !isRetry || worker.IsProven);
+        var ordered = workers.OrderBy(worker => (!ready.Contains(worker), !worker.IsTrusted, -GetOptimisticScore(worker), worker.Price, -worker.Track.Window));
+        var first = ordered.First();
+        var onTrial = workers.Where(worker => !best.Contains(worker) && !worker.IsOut).ToLookup(GetTrialShare);
+        return [.. ordered.Select(ToCandidate)];
+
+        WorkerCandidate ToCandidate(WorkerRecord worker)
+        {
+            if (ready.Contains(worker))
+            {
+                return Create(worker, worker.IsTrusted == first.IsTrusted && worker.Price <= first.Price ? Preference.Preferred : Preference.Overflow);
+            }
+
+            if (worker.IsStalled && contenders.Contains(worker) && !isRetry)
+            {
+                return Create(worker, Preference.Overflow);
+            }
+
+            var share = GetTrialShare(worker);
+            var candidate = Create(worker, usable.Contains(worker) && !worker.IsOut ? Preference.Standby : Preference.LastResort);
+            return isRetry || worker.IsOut ? candidate : candidate with { TrialShare = share / onTrial[share].Count() };
+        }
+
+        WorkerCandidate Create(WorkerRecord worker, Preference preference) =>
+            new(worker.Tool, preference)
+            {
+                Track = worker.IsTrusted ? null : worker.Track,
+                IsUntried = !worker.HasFailedStep,
+                IsExpensive = !worker.IsTrusted && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice),
+            };
+    }
+
+    // Identities are free, so a majority proves nothing: only the three lowest prices count. A free worker says nothing about prices.
+    private decimal? GetUsualPrice(List<WorkerRecord> all)
+    {
+        var delivering = all.FindAll(worker => worker.Delivers);
+
+        // An honest worker with long steps also looks late, so one stranger alone cannot raise the price until the cheaper worker hangs.
+        if (delivering.Count(worker => worker.Price > 0) < 2)
+        {
+            delivering = all.FindAll(worker => worker is { Delivers: true } or { Track.IsAtWork: true, IsOut: false, Hangs: false });
+        }
+
+        var credible = delivering.Exists(worker => worker.Ratings.IsGood) ? FindContenders(delivering) : Prefer(delivering, worker => !IsMostlyWrong(worker));
+        var prices = Prefer(credible.FindAll(worker => worker.Price > 0), worker => worker.IsTrusted).Select(worker => (decimal?)worker.Price).Order().ToList();
+        return prices.ElementAtOrDefault(terms.HasWaited && prices.Count > 2 ? 1 : 0);
+    }
+
+    private bool Exceeds(WorkerRecord worker, decimal? limit) => worker.Price > limit && worker.Price > terms.ApprovedPrice;
+
+    /// <summary>Returns the workers that could still be the best, without the unrated strangers if another is well rated.</summary>
+    private List<WorkerRecord> FindContenders(List<WorkerRecord> workers)
+    {
+        var bar = workers.Select(GetScores).Max(GetBar);
+        var contenders = workers.FindAll(worker => GetOptimisticScore(worker) >= bar);
+        return contenders.Exists(worker => worker.Ratings.IsGood) ? contenders.FindAll(worker => !worker.IsUnrated) : contenders;
+    }
+
+    /// <summary>Returns the optimistic score that a worker needs beside one with these scores.</summary>
+    private double GetBar(Tally scores)
+    {
+        var mistakes = scores.Count > 0 ? scores.Against / scores.Count : 0;
+        return ratesOnlyMistakes ? 1 - mistakes - Math.Min(mistakes, MaxMistakeTolerance) : (scores.For + MinReputationFilter.Unknown) / (scores.Count + 1);
+    }
+
+    /// <summary>Returns an upper confidence bound. It is capped at a perfect score, so that nobody pays more while a cheaper worker satisfies.</summary>
+    private double GetOptimisticScore(WorkerRecord worker) =>
+        GetScores(worker) is { Count: > 0 } scores ? Math.Min(1, (scores.For / scores.Count) + (RatingMargin / Math.Sqrt(scores.Count + 1))) : 1;
+
+    // An unrated answer says nothing, unless the raters report only mistakes.
+    private Tally GetScores(WorkerRecord worker) => ratesOnlyMistakes ? worker.Ratings.Answers : worker.Ratings.Scores;
+
+    private bool IsMostlyWrong(WorkerRecord worker) => GetScores(worker).For < GetScores(worker).Against;
+
+    private double GetTrialShare(WorkerRecord worker) =>
+        GetScores(worker).Count == 0 || worker.Ratings.IsImproving ? TaskLimits.UnprovenShare : TaskLimits.LaggingShare;
+}
