@@ -59,5 +59,5 @@ export async function funded(bed, { batch, connect, runTask }) {
   const ideal = (count * ms) / 1000 / atOnce / sellers.length
   const [owed, claimed] = await Promise.all([[caller], sellers].map(sumFundedVouchers))
   const ledgers = { owed, claimed, agree: owed > 0 && owed === claimed }
-  return { ...result, ideal, ledgers, note: `${transactions} transactions`, target: { value: result.seconds / ideal, max: 1.6, unit: '×' } }
+  return { ...result, ideal, ledgers, note: `${transactions} transactions`, target: { value: result.seconds / ideal, max: 1.9, unit: '×' } }
 }

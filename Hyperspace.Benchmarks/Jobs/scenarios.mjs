@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { costScenarios } from './cost.mjs'
 import { fileScenarios } from './files.mjs'
 import { funded } from './funded.mjs'
+import { strangerScenarios } from './strangers.mjs'
 import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
 
 const price = 0.001
@@ -120,11 +121,10 @@ const calls = (count, { hasCircle, fallback } = {}) => async bed => {
 /** Runs public tasks in a new session. The cost includes the prices that slower workers may still earn. */
 async function runJob(bed, caller, count, msOf = () => stepMs) {
   const { id } = await caller.api.state.begin({ budget: 1 })
-  const tasks = []
   const request = item => ({ task: { item, ms: msOf(item) }, taskType: 'convert', audience: 'public', sessionId: id })
-  const result = await batch(bed, count, async item => tasks.push(await runTask(bed, caller, request(item))))
+  const result = await batch(bed, count, item => runTask(bed, caller, request(item)))
   const { spent, reserved } = (await caller.api.state.get({ sessionId: id })).budget
-  return [{ ...result, cost: (spent + reserved) / count / price }, tasks]
+  return { ...result, cost: (spent + reserved) / count / price }
 }
 
 const strangers = { atOnce: 4, audience: 'public' }
@@ -132,10 +132,10 @@ const strangers = { atOnce: 4, audience: 'public' }
 /** Compares a job among two honest strangers and a bad one with the same job before the bad one joined. */
 const badStranger = offer => async bed => {
   const { caller, sellers } = await setUp(bed, 3, strangers, 2)
-  const [control] = await runJob(bed, caller, 200)
+  const control = await runJob(bed, caller, 200)
   await bed.startService(sellers[2], { price, ...strangers, ...offer })
   await until('the bad worker', async () => (await caller.api.tool.discover({ query: 'convert' })).length === 3)
-  const [result] = await runJob(bed, caller, 200)
+  const result = await runJob(bed, caller, 200)
   const target = result.cost > 1.15 ? { value: result.cost, max: 1.15, unit: '× the cost' } : { value: result.seconds / control.seconds, max: 1.5, unit: '×' }
   return { ...result, ideal: control.seconds, target, note: `${result.cost.toFixed(3)}× the cost` }
 }
@@ -222,25 +222,11 @@ export const scenarios = {
     const { caller } = await setUp(bed, 3, strangers)
     // From 0.5 to 10 seconds, evenly on a logarithmic scale, in an order that is the same for every build.
     const msOf = item => Math.round(500 * 20 ** (((37 * item) % 100) / 99))
-    const [result] = await runJob(bed, caller, 100, msOf)
+    const result = await runJob(bed, caller, 100, msOf)
     return { ...result, ideal: times(100, msOf).reduce((a, b) => a + b) / 12_000, target: { value: result.cost, max: 1.05, unit: '× the cost' } }
   },
 
-  async 'new-buyer'(bed) {
-    const { caller, sellers } = await setUp(bed, 3, strangers)
-    const isWrong = ({ output }) => output === sellers[0].name
-    const [, first] = await runJob(bed, caller, 100)
-    for (const { name } of sellers) {
-      const rated = first.filter(({ output }) => output === name).filter((_, index) => index % 5 === 0)
-      for (const task of rated) await caller.api.recursive.rate({ taskId: task.taskId, reward: isWrong(task) ? 0 : 1 })
-    }
-    // Ratings are published with a delay.
-    await delay(30_000)
-    const buyer = await bed.startPeer('buyer')
-    await Promise.all([caller, ...sellers].map(peer => connect(buyer, peer)))
-    const [result, second] = await runJob(bed, buyer, 100)
-    return { ...result, ideal: 100 / 8, target: { value: second.filter(isWrong).length, max: 10, unit: '%' } }
-  },
+  ...strangerScenarios({ batch, connect, createCircle, runTask, setUp }),
 
   async 'cpu-per-step'(bed) {
     const { caller, sellers } = await setUp(bed, 1, { atOnce: 8 })
