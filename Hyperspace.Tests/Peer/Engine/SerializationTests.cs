@@ -144,6 +144,8 @@ public sealed class SerializationTests(SerializationTests.SerializerFixture shar
             return new Amount((ulong)seed * 1_000_003, Currency.Usdc);
         if (inner == typeof(DateTimeOffset))
             return new DateTimeOffset(2026, 1, 2, 3, 4, seed, TimeSpan.Zero);
+        if (inner == typeof(DateOnly))
+            return new DateOnly(2026, 1, seed);
         if (inner == typeof(TimeSpan))
             return TimeSpan.FromTicks(1234567 * seed);
         if (inner == typeof(byte[]))
@@ -170,6 +172,15 @@ public sealed class SerializationTests(SerializationTests.SerializerFixture shar
                 .Invoke(null, [seed])!;
         if (inner == typeof(IReadOnlyDictionary<string, string>))
             return new System.Collections.ObjectModel.ReadOnlyDictionary<string, string>(new Dictionary<string, string> { ["a"] = "b", ["c"] = $"{seed}" });
+        if (inner.IsGenericType && inner.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>))
+        {
+            var map = (System.Collections.IDictionary)Activator.CreateInstance(typeof(Dictionary<,>).MakeGenericType(inner.GenericTypeArguments))!;
+            map.Add(Sample(inner.GenericTypeArguments[0], seed), Sample(inner.GenericTypeArguments[1], seed));
+            return map;
+        }
+
+        if (inner.IsAbstract)
+            return Sample(KnownTypes.Records.Where(inner.IsAssignableFrom).Take(seed).Last(), seed);
         var constructor = inner.GetConstructors().OrderByDescending(c => c.GetParameters().Length).FirstOrDefault();
         return constructor is null
             ? RuntimeHelpers.GetUninitializedObject(inner)

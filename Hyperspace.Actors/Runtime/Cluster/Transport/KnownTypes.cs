@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Hyperion;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Runtime.Cluster.Transport;
@@ -25,9 +26,11 @@ internal static partial class KnownTypes
         typeof(uint),
         typeof(ulong),
         typeof(double),
+        typeof(DateOnly),
         typeof(DateTimeOffset),
         typeof(TimeSpan),
         typeof(Dictionary<string, string>),
+        typeof(Dictionary<string, ReputationCommands.Judged>),
         typeof(System.Collections.DictionaryEntry),
         typeof(WireMessage),
     ];
