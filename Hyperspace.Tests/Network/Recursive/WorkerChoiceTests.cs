@@ -175,7 +175,8 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
         await Caller.CallAsync(new ReputationRate(1, SessionId: session));
         await Caller.CallAsync(new ReputationRate(-1, SessionId: session));
 
-        Assert.Equal([0, 1], Assert.Single(Caller.Get<OutcomeLog>().List(OutcomeKind.Worker)).Latest.Select(outcome => outcome.Score));
+        // A task's reward is counted in the background, so the scores have no fixed order.
+        Assert.Equal([0, 1], Assert.Single(Caller.Get<OutcomeLog>().List(OutcomeKind.Worker)).Latest.Select(outcome => outcome.Score).Order());
     }
 
     private async Task LimitAsync(TaskAgent worker, string audience)
