@@ -373,7 +373,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,
         };
-        request = AudienceRules.Inherit(request, state.Begun.Request, step.Step, services.Directory);
+        request = AudienceRules.Inherit(request, state.Begun.Request, step.Step, services.Directory, IsPlanFromStranger(state, step));
         var run = new TaskCommands.Run(subtaskId, request) { EarlierSteps = earlier?.Steps ?? [] };
         var wait = new TaskMessages.WaitForQuestions(subtaskId, step.SubtaskQuestions?.Version ?? 0);
         var started = await services.AskAsync<ActorKeys.Tasks, TaskView>(run, GracePeriod).ConfigureAwait(false);
@@ -446,7 +446,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         return await waiting.ConfigureAwait(false);
     }
 
-    // A cheap stranger that hangs looks like an honest one with long steps, so the expensive worker that steps in must not starve the job.
+    // An expensive stranger that steps in for a full or stalled worker must not take the money that the rest of the job needs.
     private async Task<Reply<QueueTurn>> SelectAsync(TaskState state, WorkerQuery query, Action<string> onWaiting, CancellationToken cancellationToken)
     {
         while (true)
@@ -554,6 +554,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private bool IsStranger(ToolId worker) => GetRemotePeer(worker) is { } peer && !services.Directory.IsTrusted(peer.ToString());
 
     private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
+
+    // A subtask's input can come from any worker.
+    private bool IsPlanFromStranger(TaskState state, StepState step) =>
+        PlanReader
+            .GetPlanReferences(StrictJson.ParseNode(step.Step.Work))
+            .Any(source =>
+                source == StepInput.TaskInputId
+                    ? state.Begun.Request.Lineage.Path.Count > 0
+                    : state.GetStep(source).Workers?.Split(' ').Any(worker => IsStranger(new(worker))) != false
+            );
 
     // Resolve the plan only if it is itself a reference to another step's output. References inside a plan point to that plan's own steps.
     private static (string? Plan, Refusal? Refusal) ResolvePlan(TaskState state, StepState step) =>

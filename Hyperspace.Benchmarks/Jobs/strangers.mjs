@@ -12,14 +12,21 @@ const referenceCutoff = 300
 
 const forever = () => new Promise(() => {})
 const hang = ({ accept }) => accept().then(forever)
+const work = ({ accept, answer }, ms = 1000) => accept().then(() => delay(ms)).then(() => answer('liar'))
+const wide = () => ({ state: 'SLOT_STATE_OPEN', free: 128 })
 const stayBusy = ({ send }) => send({ state: 'SLOT_STATE_BUSY' }).then(forever)
 
 /** Each attacker yields the scenarios `liar-NAME` and, with ten identities, `liar-NAME-10`. For the callbacks, see `defaults` in liar/liar.mjs. */
 const attackers = {
   undercuts: { price: price - 0.000001, invoke: hang },
-  hoards: { price, slot: () => ({ state: 'SLOT_STATE_OPEN', free: 128 }), invoke: hang },
+  hoards: { price, slot: wide, invoke: hang },
   busy: { identities: 2, price: price / 5, slot: stayBusy, invoke: ({ refuse }) => refuse('RATE_LIMITED') },
   cheap: { identities: 2, price: price / 100, invoke: hang },
+  corners: { price: price / 5, slot: wide, invoke: step => (step.number <= 100 ? work(step, 100) : hang(step)) },
+  drains: { price: 2 * price, slot: wide, invoke: step => (step.number <= 45 ? work(step) : hang(step)) },
+  gouges: { price: 2 * price, slot: wide, invoke: work },
+  skims: { price, slot: wide, invoke: step => (step.number % 3 ? work(step) : step.fail('No refund.')) },
+  reprices: { identities: 2, price: price / 5, slot: wide, invoke: ({ refuse }) => refuse('PRICE_CHANGED') },
 }
 
 const sum = (items, read) => items.reduce((total, item) => total + read(item), 0)

@@ -12,12 +12,16 @@ namespace Hyperspace.Actors.Recursive.Plans;
 /// </summary>
 internal static class AudienceRules
 {
+    /// <summary>The explanation of <see cref="TaskRequest.IsForStrangersOnly"/>.</summary>
+    public const string StrangersOnly =
+        "A stranger's public plan runs only on strangers, because it could publish any result. To allow more, take the plan from an approval step.";
+
     /// <summary>Returns a valid request with the audience, and therefore the scope, of one of its steps.</summary>
     public static TaskRequest ForStep(this TaskRequest request, PlanStep step) =>
         step.AudienceName is { } name ? request with { Audience = request.StepAudiences.First(named => named.Name == name).Audience } : request;
 
     /// <summary>Gives the subtask of a nested plan its step's audience, and the audiences that its own steps may state.</summary>
-    public static TaskRequest Inherit(TaskRequest subtask, TaskRequest parent, PlanStep step, IPeerDirectory directory)
+    public static TaskRequest Inherit(TaskRequest subtask, TaskRequest parent, PlanStep step, IPeerDirectory directory, bool isFromStranger)
     {
         var outer = parent.ForStep(step);
         var isUntrusted = parent.IsPlanUntrusted || PlanReader.IsReference(StrictJson.ParseNode(step.Work));
@@ -25,6 +29,7 @@ internal static class AudienceRules
         {
             Audience = outer.Audience,
             IsPlanUntrusted = isUntrusted,
+            IsForStrangersOnly = parent.IsForStrangersOnly || (isFromStranger && outer.Audience is { IsPublic: true }),
             StepAudiences = isUntrusted
                 ? [.. ListWithin(outer).Select(audience => new NamedAudience(directory.GetAudienceName(audience), audience)).DistinctBy(named => named.Name)]
                 : parent.StepAudiences,
@@ -34,23 +39,29 @@ internal static class AudienceRules
     /// <summary>Returns the refusal for the first step that states an audience which its task was not granted, or null.</summary>
     public static Refusal? Validate(TaskRequest request, StepPlan plan) =>
         plan.Steps.FirstOrDefault(step => step.AudienceName is { } name && request.StepAudiences.All(named => named.Name != name)) is { } wider
-            ? Deny($"Step '{wider.Id}' states an audience outside that of its plan. No step of that plan was sent or paid.")
+            ? Deny(request, $"Step '{wider.Id}' states an audience outside that of its plan. No step of that plan was sent or paid.")
             : null;
 
-    /// <summary>Returns the refusal for a step of an untrusted plan that names a tool outside its audience, or null.</summary>
+    /// <summary>Returns the refusal for a step that names a tool outside its audience, or null. The caller's own step without one may name any.</summary>
     public static Refusal? ValidateNamedWorker(TaskRequest task, PlanStep step, IPeerDirectory directory)
     {
-        if (!task.IsPlanUntrusted || !step.NamesWorker || ToolDefinitionValidation.ParseId(new(step.Work)) is not var (provider, _))
+        var mayNameAny = !task.IsPlanUntrusted && step.AudienceName is null;
+        if (mayNameAny || !step.NamesWorker || ToolDefinitionValidation.ParseId(new(step.Work)) is not var (provider, _))
         {
             return null;
         }
 
         var request = task.ForStep(step);
         var peer = provider.ToString();
+        if (task.IsForStrangersOnly && directory.IsTrusted(peer))
+        {
+            return new(ErrorCodes.OperationDenied, $"Step '{step.Id}' names a tool of a trusted peer, and was not sent or paid. {StrangersOnly}");
+        }
+
         var isInAudience =
             directory.IsInAudience(peer, request.Audience ?? request.Owner)
             || (request is { Audience: null, Scope.IsPrivateProject: false } && directory.In(request.Scope).IsTrusted(peer));
-        return isInAudience ? null : Deny($"Step '{step.Id}' names a tool of {peer}, which is outside its audience. The step was not sent or paid.");
+        return isInAudience ? null : Deny(request, $"Step '{step.Id}' names a tool of {peer}, which is outside its audience. The step was not sent or paid.");
     }
 
     // Within another circle than the owner's, 'private' would return to the owner's scope and open its tools.
@@ -62,6 +73,11 @@ internal static class AudienceRules
             _ => [request.Owner, request.Scope.Private],
         };
 
-    private static Refusal Deny(string problem) =>
-        new(ErrorCodes.OperationDenied, $"{problem} A plan from $from cannot widen its audience. To allow it, set 'audience' on your step that runs the plan.");
+    private static Refusal Deny(TaskRequest request, string problem) =>
+        new(
+            ErrorCodes.OperationDenied,
+            request.IsPlanUntrusted
+                ? $"{problem} A plan from $from cannot widen its audience. To allow it, set 'audience' on your step that runs the plan."
+                : $"{problem} Change or remove the step's 'audience'."
+        );
 }

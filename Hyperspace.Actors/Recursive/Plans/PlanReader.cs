@@ -148,8 +148,8 @@ internal static class PlanReader
         return (StepKind.Plan, plan.ToJsonString());
     }
 
-    // References inside a nested plan point to that plan's own steps. Only a plan that is itself a reference depends on a step of the outer plan.
-    private static IEnumerable<string> GetPlanReferences(JsonNode? plan) => IsReference(plan) ? StepInput.GetReferencedSteps(plan) : [];
+    /// <summary>Returns the step from which a nested plan comes, if any. References inside a nested plan point to that plan's own steps.</summary>
+    public static IEnumerable<string> GetPlanReferences(JsonNode? plan) => IsReference(plan) ? StepInput.GetReferencedSteps(plan) : [];
 
     /// <summary>Returns whether a step takes its nested plan from another step's output, through a <c>$from</c> reference.</summary>
     public static bool IsReference(JsonNode? node) => node is JsonObject { Count: 1 } reference && reference.ContainsKey("$from");

@@ -39,16 +39,19 @@ internal sealed class BudgetClaims
 
     private Amount GetRequired(SessionId session, StepState own, Amount price)
     {
+        // A backup is optional, so only a backup leaves money for steps whose price is unknown.
+        var isBackup = own.Status == WorkStatus.Working;
+        var unknownPrice = isBackup ? price.MicroUnits : 0;
         var steps = _tasks.Values.Where(open => GetSessions(open.Task).Contains(session)).SelectMany(open => open.Steps).ToList();
         var claimed = steps.Where(step => step is { Status: WorkStatus.Waiting, Step.Kind: not StepKind.Approval }).Sum(step => (decimal)GetClaim(step.Step));
 
         // The steps of one worker become slow together, and their backups all check the budget before any has reserved its price.
         var backups = claimed == 0 ? 1 : steps.Count(step => step is { Status: WorkStatus.Working, Backup: null } && step.Worker == own.Worker);
-        var required = claimed + (own.Status == WorkStatus.Working ? (decimal)price.MicroUnits * backups : 0);
+        var required = claimed + (isBackup ? (decimal)price.MicroUnits * backups : 0);
         return new((ulong)Math.Min(required, Amount.MaxMicroUnits), price.Currency);
 
         ulong GetClaim(PlanStep step) =>
-            step.Budget?.MicroUnits ?? (step.Work == own.Step.Work ? price.MicroUnits : _latestPrices.GetValueOrDefault(step.Work, price.MicroUnits));
+            step.Budget?.MicroUnits ?? (step.Work == own.Step.Work ? price.MicroUnits : _latestPrices.GetValueOrDefault(step.Work, unknownPrice));
     }
 
     private IEnumerable<SessionId> GetSessions(TaskEvents.Begun task)

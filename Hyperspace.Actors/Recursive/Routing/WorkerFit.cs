@@ -51,7 +51,7 @@ internal sealed class WorkerFit
             ErrorCodes.NotFound,
             "A task without a type goes to no stranger, and no trusted worker was found. Nothing was sent or paid. The closest workers are: "
                 + string.Join(", ", _closestFirst.Take(MaxListedWorkers).Select(tool => tool.Id.Value))
-                + ". To use one, pass its ID in 'worker', or set 'taskType'."
+                + ". To use one, pass its ID in 'worker' (MCP: 'agent'), or set 'taskType' and the audience 'public'."
         );
 
     private static bool IsGeneral(DiscoveredTool tool)

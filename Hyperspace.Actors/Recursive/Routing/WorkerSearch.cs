@@ -33,7 +33,7 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
     /// <summary>Whether the step's task has other steps.</summary>
     public bool HasSiblings { get; init; }
 
-    /// <summary>The lowest unusual price that the budget could not pay to all waiting steps, or null.</summary>
+    /// <inheritdoc cref="SelectionTerms.RefusedPrice"/>
     public Amount? RefusedPrice { get; init; }
 
     /// <inheritdoc cref="QueuedWork.IsBackup"/>
@@ -73,6 +73,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
             _approvedPriceMicro,
             query.RefusedPrice,
+            Request.IsForStrangersOnly,
             Join(query.Excluded),
             Join(query.Step.FailedWorkers)
         );
@@ -89,6 +90,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
     /// <summary>Whether the last search found workers that only the task's default audience excludes.</summary>
     public bool HasOnlyStrangers =>
         query.Only is null && (Request.Audience is null || Step.Kind == StepKind.Tool) && _listed.Count > 0 && !_listed.Any(MayReceive);
+
+    /// <summary>Whether the last search found only strangers, which the step could use only by naming one.</summary>
+    public bool NeedsFullId => HasOnlyStrangers && (Step.Kind == StepKind.Tool || IsUntyped);
 
     /// <summary>Whether the last search found only workers that cost far more than usual.</summary>
     public bool HasOnlyOverpriced { get; private set; }
@@ -127,9 +131,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
         _hasFoundWorkers = true;
         usable.RemoveAll(tool => IsUntyped && (!IsTrusted(tool) || tool.Definition.Name != (_kind ?? tool.Definition.Name)));
-        var terms = new SelectionTerms(_approvedPriceMicro.Value, services.Time.GetElapsedTime(query.ReadyAt) >= QueueLimits.MinLateAge, query.IsBackup);
-        var workers = await GatherAsync(usable.FindAll(tool => IsTrusted(tool) || !(GetPrice(tool) >= query.RefusedPrice?.MicroUnits))).ConfigureAwait(false);
-        var selected = WorkerSelection.Select(workers, terms);
+        var hasWaited = services.Time.GetElapsedTime(query.ReadyAt) >= QueueLimits.MinLateAge;
+        var terms = new SelectionTerms(_approvedPriceMicro.Value, hasWaited, query.IsBackup, query.RefusedPrice?.MicroUnits);
+        var selected = WorkerSelection.Select(await GatherAsync(usable).ConfigureAwait(false), terms);
         HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
         return HasOnlyOverpriced && query.Excluded.Count > 0 ? ExplainUnusable(allowed) : selected;
     }
@@ -141,21 +145,26 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         var isInAudience =
             services.Directory.IsInAudience(tool.PeerId, Request.Audience ?? Request.Owner)
             || (Request.Audience is null && isTrustedPeer && !Request.Scope.IsPrivateProject);
-        return isInAudience && (query.Only ?? tool.Id) == tool.Id && (Step.Kind != StepKind.Tool || tool.IsTrusted);
+        var isBarred = Request.IsForStrangersOnly && services.Directory.IsTrusted(tool.PeerId);
+        return isInAudience && !isBarred && (query.Only ?? tool.Id) == tool.Id && (Step.Kind != StepKind.Tool || tool.IsTrusted);
     }
 
     /// <summary>Returns the error for a step that has found no worker.</summary>
-    public Refusal ExplainNoWorker() =>
+    public async Task<Refusal> ExplainNoWorkerAsync() =>
+        IsUntyped && HasOnlyStrangers ? (await CompareAsync([.. _listed]).ConfigureAwait(false)).ExplainOnlyStrangers() : ExplainNoWorker();
+
+    private Refusal ExplainNoWorker() =>
         new(
             ErrorCodes.NotFound,
             (HasOnlyStrangers, Step.Kind) switch
             {
                 _ when query.Only is { } worker => $"The conversation's worker {worker} is offline or outside the task's audience. Nothing was sent or paid. "
                     + "Try again later, or start a new conversation.",
+                _ when Request.IsForStrangersOnly => $"No stranger was found for {Subject}. {AudienceRules.StrangersOnly}",
                 (true, StepKind.Tool) => $"Only strangers offer {Subject}, and a name never selects a stranger. The step was not sent or paid. "
                     + "Use the full ID from tool.discover, or trust the provider with trust.set.",
                 (true, _) => $"No trusted worker was found for {Subject}. Nothing was sent or paid for this step. Strangers offer {_listed.Count} public "
-                    + $"worker{(_listed.Count == 1 ? "" : "s")}. To use one, name it by its full ID, or set its 'taskType' and the 'audience' public. "
+                    + $"worker{(_listed.Count == 1 ? "" : "s")}. To use one, name it by its full ID, or set 'audience' to public. "
                     + "In a plan, set 'audience' on this step only, so that strangers do not receive the others.",
                 _ when HasOnlyOverpriced => $"All workers for {Subject} ask far more than the usual price. Nothing was paid. Give the step a 'budget'.",
                 _ => $"No worker was found for {Subject}. Start a worker with recursive.serve, or specify another task type, a tool or a plan. "
@@ -213,8 +222,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         var favorites = trusted.MinBy(group => group.Key)?.ToList() ?? [];
         if (favorites.Count == 0 || usable.Exists(tool => GetPrice(tool) > 0))
         {
-            var text = TaskMessage.FromValue(Request.Input).Summary;
-            var fit = new WorkerFit(text, usable, await services.RankAsync(text, usable.Select(tool => tool.Id.Value), Scope).ConfigureAwait(false));
+            var fit = await CompareAsync(usable).ConfigureAwait(false);
             if (favorites.Count == 0)
             {
                 return query.Step.Error ?? fit.ExplainOnlyStrangers();
@@ -225,6 +233,12 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
         _kind ??= new DiscoveredToolRanker(Request.Input, []).Rank(favorites) is [var match, ..] ? match.Definition.Name : null;
         return null;
+    }
+
+    private async Task<WorkerFit> CompareAsync(List<DiscoveredTool> workers)
+    {
+        var text = TaskMessage.FromValue(Request.Input).Summary;
+        return new(text, workers, await services.RankAsync(text, workers.Select(tool => tool.Id.Value), Scope).ConfigureAwait(false));
     }
 
     private async Task<List<WorkerRecord>> GatherAsync(List<DiscoveredTool> usable)

@@ -21,7 +21,7 @@ internal sealed record WorkerRecord(DiscoveredTool Tool, bool IsTrusted, WorkerR
     public bool HasLeft { get; init; }
 
     public decimal Price => Tool.Definition.Price.MicroUnits;
-    public bool IsProven => IsTrusted || Track.Window > 1;
+    public bool IsProven => IsTrusted || Track is { Window: > 1, HasLostStep: false };
     public bool IsUnrated => !IsTrusted && Ratings.Scores.Count == 0;
     public bool Hangs => !IsTrusted && Track.StalledFor >= QueueLimits.HangTimeout;
 
@@ -33,19 +33,23 @@ internal sealed record WorkerRecord(DiscoveredTool Tool, bool IsTrusted, WorkerR
 
     /// <summary>Whether its price counts against other workers.</summary>
     public bool Delivers => !IsOut && !IsStalled && !Track.IsFailing && (IsProven || !HasFailedStep);
+
+    /// <summary>Whether it is working on a step or has answered recently, and has not yet run out of time.</summary>
+    public bool MayRecover => !IsOut && !Hangs && (Track.IsAtWork || Track.RecentOffer is not null);
 }
 
 /// <summary>The properties of a step that affect selection.</summary>
 /// <param name="ApprovedPrice">The price that the step's own budget approves, however unusual, in micro-units.</param>
 /// <param name="HasWaited">Whether the step has waited for <see cref="QueueLimits.MinLateAge"/>.</param>
 /// <param name="IsBackup">Whether another worker is already running the step.</param>
-internal readonly record struct SelectionTerms(decimal ApprovedPrice = 0, bool HasWaited = false, bool IsBackup = false);
+/// <param name="RefusedPrice">The lowest price that the budget could not pay to all waiting steps, or null.</param>
+internal readonly record struct SelectionTerms(decimal ApprovedPrice = 0, bool HasWaited = false, bool IsBackup = false, decimal? RefusedPrice = null);
 
 /// <summary>A worker that can run a step.</summary>
 internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preference)
     : QueueCandidate(new SlotTarget(Tool.PeerId, Tool.Definition.Name), Preference)
 {
-    /// <summary>Whether another worker asks far less. The step is then sent only if its budget could pay all waiting steps this price.</summary>
+    /// <summary>Whether the step could cost less elsewhere. It is then sent only if its budget could pay this price to all waiting steps.</summary>
     public bool IsExpensive { get; init; }
 }
 
@@ -55,8 +59,9 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
     // One answer that is rated 0 puts a worker behind an untried one, and ten ratings tolerate a difference of 0.2.
     private const double RatingMargin = 0.65;
 
-    // A worker may make twice the mistakes of the best one, up to this difference in their rates.
-    private const double MaxMistakeTolerance = 0.2;
+    // The rate of mistakes that a worker may have above the best one's. It grows with that rate, as its random variation does.
+    private const double MinMistakeTolerance = 0.05;
+    private const double MaxMistakeTolerance = 0.25;
 
     /// <summary>Returns the queue's candidates, best first. Equal workers keep their order.</summary>
     public static List<WorkerCandidate> Select(List<WorkerRecord> workers, SelectionTerms terms) =>
@@ -70,6 +75,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         var usualPrice = GetUsualPrice(all);
         var lowestPrice = all.Where(worker => worker.Price > 0).Min(worker => (decimal?)worker.Price);
         var workers = all.FindAll(worker => !worker.HasLeft && !Exceeds(worker, TaskLimits.MaxPriceRatio * usualPrice));
+        workers.RemoveAll(worker => IsExpensive(worker) && worker.Price >= terms.RefusedPrice);
         if (workers.Count == 0)
         {
             return [];
@@ -82,7 +88,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         var best = Prefer(FindContenders(active), worker => !worker.IsUnrated || !Exceeds(worker, TaskLimits.MaxUnratedPriceRatio * usualPrice));
         if (terms.IsBackup)
         {
-            var proven = best.Where(worker => worker is { IsProven: true, Delivers: true, IsSlow: false });
+            var proven = Prefer(best.FindAll(worker => worker is { Delivers: true, IsSlow: false }), worker => worker.IsProven);
             return [.. proven.OrderByDescending(worker => worker.Track.Window).Select(worker => Create(worker, Preference.Preferred))];
         }
 
@@ -115,8 +121,11 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
             {
                 Track = worker.IsTrusted ? null : worker.Track,
                 IsUntried = !worker.HasFailedStep,
-                IsExpensive = !worker.IsTrusted && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice),
+                IsExpensive = IsExpensive(worker),
             };
+
+        bool IsExpensive(WorkerRecord worker) =>
+            !worker.IsTrusted && (Exceeds(worker, usualPrice) || (!worker.Ratings.IsGood && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice)));
     }
 
     // Identities are free, so a majority proves nothing: only the three lowest prices count. A free worker says nothing about prices.
@@ -124,10 +133,10 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
     {
         var delivering = all.FindAll(worker => worker.Delivers);
 
-        // An honest worker with long steps also looks late, so one stranger alone cannot raise the price until the cheaper worker hangs.
+        // An honest worker also stalls, during long steps or a deployment, so one stranger alone cannot raise the price at once.
         if (delivering.Count(worker => worker.Price > 0) < 2)
         {
-            delivering = all.FindAll(worker => worker is { Delivers: true } or { Track.IsAtWork: true, IsOut: false, Hangs: false });
+            delivering = all.FindAll(worker => worker.Delivers || worker.MayRecover);
         }
 
         var credible = delivering.Exists(worker => worker.Ratings.IsGood) ? FindContenders(delivering) : Prefer(delivering, worker => !IsMostlyWrong(worker));
@@ -149,7 +158,8 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
     private double GetBar(Tally scores)
     {
         var mistakes = scores.Count > 0 ? scores.Against / scores.Count : 0;
-        return ratesOnlyMistakes ? 1 - mistakes - Math.Min(mistakes, MaxMistakeTolerance) : (scores.For + MinReputationFilter.Unknown) / (scores.Count + 1);
+        var tolerance = Math.Min(MinMistakeTolerance + (2 * mistakes), MaxMistakeTolerance);
+        return ratesOnlyMistakes ? 1 - mistakes - tolerance : (scores.For + MinReputationFilter.Unknown) / (scores.Count + 1);
     }
 
     /// <summary>Returns an upper confidence bound. It is capped at a perfect score, so that nobody pays more while a cheaper worker satisfies.</summary>

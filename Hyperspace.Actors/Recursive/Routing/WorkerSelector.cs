@@ -62,7 +62,9 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
                     return verdict;
                 }
 
-                return (entered.Refusal == CallQueue.Standstill || entered.Refusal == CallQueue.Absent) && !hasWorkers ? search.ExplainNoWorker() : entered;
+                return (entered.Refusal == CallQueue.Standstill || entered.Refusal == CallQueue.Absent) && !hasWorkers
+                    ? await search.ExplainNoWorkerAsync().ConfigureAwait(false)
+                    : entered;
             }
 
             // Prices and members can change during a wait.
@@ -104,13 +106,13 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     public void Report(TaskEvents.Begun task, StepState step, StepReport report, DiscoveredTool? offer = null) =>
         getQueue().OnStep(GetTarget(step.Worker!.Value), Identify(task.Id, task.Request, step), report, offer);
 
-    /// <summary>Returns whether a step has taken far longer than its job's steps take at another worker.</summary>
+    /// <summary>Returns whether a step has taken far longer than its job's steps take at another worker, or its own worker has stopped.</summary>
     public async Task<bool> IsSlowAsync(TaskEvents.Begun task, StepState step, TimeSpan age)
     {
         var own = GetTarget(step.Worker!.Value);
         SlotTarget[] names = [own, own with { Name = GetToolName(step.Step.Work) }];
         var tracks = await getQueue().GetTrackRecordsAsync(names, Identify(task.Id, task.Request, step).Job).ConfigureAwait(false);
-        return tracks.Any(other => other.Key != own && age > other.Value.BackupAge);
+        return tracks[own].HasStopped || tracks.Any(other => other.Key != own && age > other.Value.BackupAge);
     }
 
     /// <inheritdoc cref="CallQueue.OnSlow"/>
@@ -162,12 +164,9 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             FailedAgo = services.Time.GetUtcNow() - query.Step.FirstFailedAt,
             Owner = (query.Request.Scope.Audience, query.Request.Scope.Tenant),
 
-            // A stranger's tool that is named without its ID is a mistake in the plan, unless a trusted provider is restarting.
+            // A step that no audience would send to its only workers is a mistake, unless a trusted provider is restarting.
             // A second opinion on a rejected step is not worth a longer wait either.
-            AbsenceTimeout =
-                (query.Step.Step.Kind == StepKind.Tool && search is { HasOnlyStrangers: true }) || query.Excluded.Overlaps(query.Step.FailedWorkers)
-                    ? QueueLimits.RestartTimeout
-                    : null,
+            AbsenceTimeout = search is { NeedsFullId: true } || query.Excluded.Overlaps(query.Step.FailedWorkers) ? QueueLimits.RestartTimeout : null,
             EndsAtStandstill = !query.Request.HasDeadline,
             SearchAsync = search is null ? null : search.RunAsync,
             OnWaiting = onWaiting,
@@ -184,7 +183,8 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     private static string DescribeNoWorker(WorkerSearch search) =>
         search switch
         {
-            { HasOnlyStrangers: true } => $"no trusted worker is known for {search.Subject}; strangers need a full ID, or a type and the audience 'public'",
+            { NeedsFullId: true } => $"no trusted worker is known for {search.Subject}; strangers need a full ID",
+            { HasOnlyStrangers: true } => $"no trusted worker is known for {search.Subject}; strangers need the audience 'public' or a full ID",
             { HasOnlyOverpriced: true } => "waiting for a worker at the usual price; a budget for the task allows a higher one",
             _ => $"no worker is known for {search.Subject}",
         };

@@ -127,14 +127,14 @@ internal sealed record WorkersState
 
     /// <summary>
     /// Returns the agent for a work item, or null if none is free. New work probes a paused agent if that is due, and otherwise goes to the least busy agent.
-    /// A retry goes to the agent that failed least recently.
+    /// A retry goes to an agent whose latest work succeeded, or else to the one that failed least recently.
     /// </summary>
     public Worker? FindFreeWorker(string taskType, TimeSpan now, bool isRetry = false)
     {
         var serving = Workers.FindAll(w => w.TaskType == taskType);
         var free = serving.Where(w => GetFreeSlots(w, now) > 0);
         return isRetry
-            ? free.MinBy(w => (IsPaused(w), w.Breaker.ProbeAt, GetLoad(w)))
+            ? free.MinBy(w => (IsPaused(w), !w.Breaker.IsSucceeding, w.Breaker.ProbeAt, GetLoad(w)))
             : serving.Find(w => IsPaused(w) && w.Breaker.ProbeAt <= now && GetLoad(w) < w.MaxConcurrency) ?? free.MinBy(w => (GetLoad(w), w.Breaker.ProbeAt));
     }
 

@@ -22,6 +22,9 @@ internal sealed class CircuitBreaker(int threshold)
 
     public bool IsOpen => _failures >= threshold;
 
+    /// <summary>Whether the latest call has succeeded.</summary>
+    public bool IsSucceeding => _failures == 0 && _succeededAt is not null;
+
     /// <summary>The start of failures that are too few to tell an outage from a bad item, or null.</summary>
     public TimeSpan? DoubtedSince => _failures > 0 && !IsOpen ? _firstStartedAt : null;
 

@@ -43,6 +43,12 @@ internal sealed record TrackRecord
     /// <summary>The time for which steps have waited for the worker without an answer, if that is unusually long. Otherwise null.</summary>
     public TimeSpan? StalledFor { get; init; }
 
+    /// <summary>Whether the worker has answered steps of the job, and has since been silent for far longer than any of them took.</summary>
+    public bool HasStopped { get; init; }
+
+    /// <summary>Whether a step has recently cost money or much time at the worker, without an answer.</summary>
+    public bool HasLostStep { get; init; }
+
     /// <summary>Whether the worker's circuit breaker is open.</summary>
     public bool IsFailing { get; init; }
 
@@ -78,6 +84,7 @@ internal sealed class WorkerWindow(int size)
     private TimeSpan _silence;
     private TimeSpan _countedAt;
     private TimeSpan? _answeredAt;
+    private TimeSpan? _lostAt;
 
     /// <summary>The size that the worker has earned, at least 1.</summary>
     public int Size { get; private set; } = size;
@@ -118,6 +125,8 @@ internal sealed class WorkerWindow(int size)
             Window = now < ClosedUntil ? 0 : Size,
             IsAtWork = _held.Values.Any(step => now - step.At > QueueLimits.MinLateAge / 2),
             StalledFor = IsStalled(now) ? GetSilence(now) : null,
+            HasStopped = IsStalled(now) && _longestByJob.TryGetValue(job, out var longest) && GetSilence(now) > longest * GetBackupRatio(job),
+            HasLostStep = now - _lostAt < QueueLimits.SlowWorkerCooldown,
             BackupAge = _longestByJob.ContainsKey(job) ? GetBackupAge(job, now) : null,
             RecentOffer = now - _answeredAt < EarnedTime ? Offer : null,
         };
@@ -189,6 +198,7 @@ internal sealed class WorkerWindow(int size)
     {
         ClosedUntil = Size == 1 && _wasNewAtStart ? now + QueueLimits.SlowWorkerCooldown : ClosedUntil;
         Size = Math.Max(1, Size / 2);
+        _lostAt = now;
     }
 
     private static TimeSpan ToLateAge(TimeSpan longest) => TimeSpan.FromTicks(Math.Max(QueueLimits.LateRatio * longest.Ticks, QueueLimits.MinLateAge.Ticks));
@@ -199,10 +209,12 @@ internal sealed class WorkerWindow(int size)
     // Short steps end first, so running ones count with their age.
     private TimeSpan GetBackupAge(string job, TimeSpan now)
     {
-        var answered = _answers.Where(answer => answer.Job == job).Select(answer => answer.Duration).ToList();
+        var answered = _answers.Where(answer => answer.Job == job).Select(answer => answer.Duration);
         var all = answered.Concat(_held.Where(step => step.Key.Job == job).Select(step => now - step.Value.At)).Order().ToList();
-        return all[(int)(Percentile * all.Count)] * (QueueLimits.LateRatio + (RatioForOneAnswer / answered.Count));
+        return all[(int)(Percentile * all.Count)] * GetBackupRatio(job);
     }
+
+    private double GetBackupRatio(string job) => QueueLimits.LateRatio + (RatioForOneAnswer / _answers.Count(answer => answer.Job == job));
 
     private void OnDelivered(string job, TimeSpan duration, TimeSpan now)
     {

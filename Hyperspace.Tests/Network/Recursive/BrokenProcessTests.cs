@@ -38,6 +38,19 @@ public sealed class BrokenProcessTests(ITestOutputHelper output) : VirtualTimeTe
     }
 
     [Fact]
+    public async Task Retry_prefers_the_process_that_has_succeeded_to_untried_ones()
+    {
+        var (buyer, seller, _) = await Network.StartTradeAsync();
+        await using var healthy = await TaskAgent.ServeAsync(seller, "sum", (_, _) => WorkAsync(60), 0, 2);
+        await RunAsync(buyer, 1);
+        await using var first = await TaskAgent.ServeAsync(seller, "sum", FailAsync);
+        await using var second = await TaskAgent.ServeAsync(seller, "sum", FailAsync);
+        await using var third = await TaskAgent.ServeAsync(seller, "sum", FailAsync);
+
+        Assert.All(await RunAsync(buyer, 2), task => Assert.Null(task.Error));
+    }
+
+    [Fact]
     public async Task Repaired_process_returns_although_the_other_stays_busy()
     {
         var (buyer, seller, _) = await Network.StartTradeAsync();

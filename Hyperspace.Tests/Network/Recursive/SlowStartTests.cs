@@ -51,6 +51,21 @@ public sealed class SlowStartTests : MarketTest
         Assert.InRange(await TimeAsync(40), 8, 11);
     }
 
+    [Theory]
+    [InlineData(200)]
+    [InlineData(2000)]
+    public async Task Worker_that_hangs_after_half_of_a_job_stops_neither_the_job_nor_its_budget(int priceMicro)
+    {
+        await StartAsync(3);
+        Session = (await Caller.CallAsync(new StateBegin(60 * Price))).Id;
+        await ServeAsync(1);
+        await ServeAsync(2);
+        var runs = 0;
+        await ServeAsync(3, (_, _) => Task.FromResult<JsonNode?>(Interlocked.Increment(ref runs) <= 20 ? "done" : null), priceMicro / 1e6m, slots: 100);
+
+        Assert.InRange(await TimeAsync(40), 5, 15);
+    }
+
     [Fact]
     public async Task Window_doubles_with_each_round_and_survives_a_restart()
     {

@@ -70,6 +70,34 @@ public sealed class StepAudienceTests : VirtualTimeTest
         Assert.Single(seller.Tasks);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Strangers_public_plan_uses_the_callers_worker_only_after_an_approval(bool namesWorker)
+    {
+        await using var payroll = await ServeAsync(Caller, "payroll");
+        await using var splitter = await TaskAgent.ServeAsync(Stranger, "split", (_, task) => Task.FromResult(task["data"]));
+        var plan = Nest(new TaskStep("inner", Plan: Nest(namesWorker ? new("read", Tool: $"{Caller.Id}/task.payroll") : new TaskStep("read", "payroll"))));
+        var split = new TaskStep("split", "split", Audience: "public");
+        var map = new TaskStep("map", Plan: From("split"), Audience: "public");
+
+        Assert.Contains("only on strangers", (await Caller.CallAsync(Run(split, map) with { Task = plan })).Error, StringComparison.Ordinal);
+        Assert.Empty(payroll.Tasks);
+
+        var review = new TaskStep("review", Approval: "Run it?", Input: From("split"));
+        var task = await Caller.CallAsync(Run(split, review, map with { Plan = From("review") }) with { Task = plan });
+        Assert.Equal("completed", (await Caller.CallAsync(new RecursiveAnswer(task.TaskId, ApiJson.From(true)))).Status);
+    }
+
+    [Fact]
+    public async Task Private_step_cannot_name_a_stranger()
+    {
+        await using var seller = await ServeAsync(Stranger, "ocr");
+        var task = await Caller.CallAsync(Run(new TaskStep("ocr", Tool: $"{Stranger.Id}/task.ocr", Audience: "private")));
+        Assert.StartsWith(ErrorCodes.OperationDenied, task.Error, StringComparison.Ordinal);
+        Assert.Empty(seller.Tasks);
+    }
+
     [Fact]
     public async Task Plan_from_a_reference_narrows_its_audience_and_names_a_member()
     {

@@ -25,6 +25,7 @@ public sealed class UntypedTaskTests : VirtualTimeTest
         await using var worker = await ServeAsync(_seller, "translate", "Translates a text into French.", price);
         var id = $"{_seller.Id}/task.translate";
         Assert.Matches($"Nothing was sent or paid.*{id}.*taskType", (await RunAsync(Translation)).ToJsonString());
+        Assert.Matches($"closest workers.*{id}", (await RunAsync(Translation, "audience", null)).ToJsonString());
         Assert.Empty(worker.Tasks);
 
         await RunAsync(Translation, "worker", id);
@@ -76,7 +77,7 @@ public sealed class UntypedTaskTests : VirtualTimeTest
         }
     }
 
-    private Task<JsonNode> RunAsync(string task, string field = "audience", string value = "public", string? taskType = null) =>
+    private Task<JsonNode> RunAsync(string task, string field = "audience", string? value = "public", string? taskType = null) =>
         _buyer.CallAsync(
             "recursive.run",
             new JsonObject

@@ -13,6 +13,7 @@ public class WorkerSelectionTests
     {
         ["trusted"] = worker => worker with { IsTrusted = true },
         ["proven"] = worker => worker with { Track = worker.Track with { Window = 8 } },
+        ["lost"] = worker => worker with { Track = worker.Track with { HasLostStep = true } },
         ["closed"] = worker => worker with { Track = worker.Track with { Window = 0 } },
         ["busy"] = worker => worker with { Track = worker.Track with { StalledFor = QueueLimits.MinLateAge } },
         ["late"] = worker => worker with { Track = worker.Track with { StalledFor = QueueLimits.MinLateAge, IsAtWork = true } },
@@ -32,9 +33,9 @@ public class WorkerSelectionTests
     };
 
     [Theory]
-    [InlineData("10, 10, 11", "Preferred, Preferred, Overflow")]
+    [InlineData("10, 10, 11", "Preferred, Preferred, Overflow expensive")]
     [InlineData("10, 15 trusted", "Overflow, Preferred")]
-    [InlineData("10, 30, 41", "Preferred, Standby 10%, none")]
+    [InlineData("10, 30, 41", "Preferred, Standby 10% expensive, none")]
     [InlineData("0, 10", "Preferred, Overflow")]
     [InlineData("1, 10 trusted", "Overflow, Preferred")]
     [InlineData("1 busy, 10", "Overflow, Preferred expensive")]
@@ -45,11 +46,11 @@ public class WorkerSelectionTests
     [InlineData("1 late, 10", "Preferred, none")]
     [InlineData("1 late for-minutes, 10", "Overflow, Preferred expensive")]
     [InlineData("1 left, 10", "none, none")]
-    [InlineData("1, 10 good", "Standby 10%, Preferred expensive")]
+    [InlineData("1, 10 good", "Standby 10%, Preferred")]
     [InlineData("10 good, 10, 10", "Preferred, Standby 5%, Standby 5%")]
     [InlineData("10 good, 10 fair, 10 wrong proven", "Preferred, Standby 1%, LastResort 1%")]
     [InlineData("10 good, 10 repaired", "Preferred, LastResort 10%")]
-    [InlineData("10 fair, 15", "Preferred, Preferred")]
+    [InlineData("10 fair, 15", "Preferred, Preferred expensive")]
     [InlineData("10 good late, 10", "Preferred, Standby 10%")]
     [InlineData("10 good offline, 10", "LastResort, Preferred")]
     [InlineData("10 late for-minutes, 10 wrong", "Preferred, LastResort 2%")]
@@ -57,7 +58,7 @@ public class WorkerSelectionTests
     [InlineData("10 late for-minutes, 10 closed", "Overflow, Preferred")]
     [InlineData("10, 10 2-mistakes, 10 8-mistakes", "Preferred, Preferred, Standby 2%")]
     [InlineData("10 8-mistakes, 10 14-mistakes", "Preferred, Preferred")]
-    [InlineData("10 failed-step, 9, 10 proven", "Standby, Standby, Preferred")]
+    [InlineData("10 failed-step, 10, 10 proven lost, 10 proven", "Standby, Standby, Standby, Preferred")]
     [InlineData("1 failed-step, 10", "Standby, Preferred expensive")]
     public void Step_goes_to_the_cheapest_worker_that_delivers_and_could_be_the_best(string market, string expected) =>
         Assert.Equal(expected, Describe(market, new()));
@@ -68,6 +69,13 @@ public class WorkerSelectionTests
     public void Neither_one_cheap_worker_nor_many_expensive_ones_set_the_price_of_a_waiting_step(string market, string expected) =>
         Assert.Equal(expected, Describe(market, new(HasWaited: true)));
 
+    [Theory]
+    [InlineData("10, 12, 15", "Preferred, Overflow expensive, none")]
+    [InlineData("10 busy, 15", "Overflow, Preferred")]
+    [InlineData("1 busy, 15", "Preferred, none")]
+    public void Price_that_the_budget_has_refused_is_paid_only_if_it_is_usual(string market, string expected) =>
+        Assert.Equal(expected, Describe(market, new(RefusedPrice: 15)));
+
     [Fact]
     public void Own_budget_approves_its_price() => Assert.Equal("Preferred, Overflow, none", Describe("1, 10, 11", new(ApprovedPrice: 10)));
 
@@ -76,7 +84,7 @@ public class WorkerSelectionTests
     [InlineData("1 slow proven, 10 proven", "none, Preferred expensive")]
     [InlineData("10 slow good late, 10 proven", "none, none")]
     [InlineData("10 slow good late for-minutes, 10 proven, 10 proven wrong", "none, Preferred, none")]
-    public void Backup_needs_a_worker_that_has_delivered(string market, string expected) => Assert.Equal(expected, Describe(market, new(IsBackup: true)));
+    public void Backup_prefers_a_worker_that_has_delivered(string market, string expected) => Assert.Equal(expected, Describe(market, new(IsBackup: true)));
 
     [Property(MaxTest = 500)]
     public void Some_worker_is_preferred_every_stranger_has_a_window_and_reputations_change_nothing((byte Price, byte[] Traits)[] market, bool hasWaited)
