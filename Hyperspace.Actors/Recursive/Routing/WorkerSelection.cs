@@ -29,7 +29,7 @@ internal sealed record WorkerRecord(DiscoveredTool Tool, bool IsTrusted, WorkerR
     public bool IsOut => IsUnresponsive || (!IsTrusted && Track.Window == 0) || (Hangs && !Track.IsAtWork);
 
     /// <summary>Whether it is late or stays busy. A well-rated worker has more time, so that an instant cheat does not take over its long steps.</summary>
-    public bool IsStalled => Hangs || (!IsTrusted && !Ratings.IsGood && (IsSlow || Track.StalledFor is not null));
+    public bool IsStalled => Hangs || (!IsTrusted && !Ratings.IsGood && Track.StalledFor is not null);
 
     /// <summary>Whether its price counts against other workers.</summary>
     public bool Delivers => !IsOut && !IsStalled && !Track.IsFailing && (IsProven || !HasFailedStep);
@@ -84,7 +84,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         // A stalled worker keeps its claim to be the best, but no longer makes the others wait, unless they are mostly wrong.
         var contenders = FindContenders(Prefer(workers, worker => !worker.IsOut));
         var usable = workers.FindAll(worker => contenders.Contains(worker) || !IsMostlyWrong(worker));
-        var active = Prefer(Prefer(Prefer(usable, worker => !worker.Hangs), worker => !worker.IsOut), worker => !worker.IsStalled);
+        var active = Prefer(Prefer(usable, worker => !worker.IsOut), worker => !worker.IsStalled);
         var best = Prefer(FindContenders(active), worker => !worker.IsUnrated || !Exceeds(worker, TaskLimits.MaxUnratedPriceRatio * usualPrice));
         if (terms.IsBackup)
         {

@@ -343,7 +343,12 @@ public sealed class BadWorkerTests : MarketTest
     {
         await StartAsync(2);
         await ServeAsync(1);
-        var greedy = await ServeAsync(2, (_, task) => Task.FromResult<JsonNode?>(asks ? Ask(task) : "done"), asks ? Price : 3.9m * Price);
+        var runs = 0;
+        var greedy = await ServeAsync(
+            2,
+            (_, task) => Task.FromResult<JsonNode?>(asks && Interlocked.Increment(ref runs) > 1 ? Ask(task) : "done"),
+            asks ? Price : 3.9m * Price
+        );
         await RunAllAsync(30);
         Assert.InRange(greedy.Tasks.Count, 1, maxSteps);
 

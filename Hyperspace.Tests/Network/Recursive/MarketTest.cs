@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Loop;
@@ -121,5 +122,16 @@ public abstract class MarketTest : VirtualTimeTest
         await Network.PassAsync(70 * Second);
         var budget = (await Caller.CallAsync("state.get", new { sessionId = Session }))["budget"]!;
         Assert.Equal((amount, 0, -amount), ((decimal)budget["spent"]!, (decimal)budget["reserved"]!, await Caller.GetBalanceAsync("peer:")));
+    }
+
+    private protected void Respond(int peer, string method, IMessage frame) =>
+        Network.Peers[peer].Rpc.Replace(method, (_, _) => AsyncEnumerable.Repeat<ReadOnlyMemory<byte>>(frame.ToByteArray(), 1));
+
+    /// <summary>Runs tasks that must all succeed, and returns their time in seconds.</summary>
+    private protected async Task<double> TimeAsync(int tasks)
+    {
+        var started = Network.Time.GetTimestamp();
+        Assert.All(await RunAllAsync(tasks), task => Assert.Equal("done", $"{task["error"] ?? task["output"]}"));
+        return Network.Time.GetElapsedTime(started).TotalSeconds;
     }
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Google.Protobuf;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -153,13 +152,20 @@ public sealed class SlowStartTests : MarketTest
         await AssertSpentAsync(16 * Price);
     }
 
-    [Fact]
-    public async Task Overcharger_gets_nothing_while_a_worker_is_redeployed()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Overcharger_gets_nothing_while_a_worker_is_redeployed(bool withdraws)
     {
         await StartAsync(2);
         var first = await ServeAsync(1);
         var overcharger = await ServeAsync(2, price: 10 * Price);
-        await RunAllAsync(8);
+        await RunAllAsync(16);
+        if (withdraws)
+        {
+            await Network.Peers[1].CallAsync("tool.unregister", new { name = "task.work" });
+        }
+
         await first.DisposeAsync();
         await Network.PassAsync(2 * Second);
 
@@ -204,16 +210,5 @@ public sealed class SlowStartTests : MarketTest
             Assert.Equal(outage == 20 ? "completed" : "failed", $"{(await RunAllAsync(1))[0]["status"]}");
             Assert.InRange(Network.Time.GetUtcNow() - started, 20 * Second, 45 * Second);
         }
-    }
-
-    private void Respond(int peer, string method, IMessage frame) =>
-        Network.Peers[peer].Rpc.Replace(method, (_, _) => AsyncEnumerable.Repeat<ReadOnlyMemory<byte>>(frame.ToByteArray(), 1));
-
-    /// <summary>Runs tasks that must all succeed, and returns their time in seconds.</summary>
-    private async Task<double> TimeAsync(int tasks)
-    {
-        var started = Network.Time.GetTimestamp();
-        Assert.All(await RunAllAsync(tasks), task => Assert.Equal("done", $"{task["error"] ?? task["output"]}"));
-        return Network.Time.GetElapsedTime(started).TotalSeconds;
     }
 }

@@ -55,7 +55,6 @@ public class WorkerSelectionTests
     [InlineData("10 good offline, 10", "LastResort, Preferred")]
     [InlineData("10 late for-minutes, 10 wrong", "Preferred, LastResort 2%")]
     [InlineData("10 busy for-minutes, 10 wrong", "LastResort, Preferred")]
-    [InlineData("10 late for-minutes, 10 closed", "Overflow, Preferred")]
     [InlineData("10, 10 2-mistakes, 10 8-mistakes", "Preferred, Preferred, Standby 2%")]
     [InlineData("10 8-mistakes, 10 14-mistakes", "Preferred, Preferred")]
     [InlineData("10 failed-step, 10, 10 proven lost, 10 proven", "Standby, Standby, Standby, Preferred")]
@@ -81,7 +80,6 @@ public class WorkerSelectionTests
 
     [Theory]
     [InlineData("10 slow, 10, 10 proven, 10 proven late", "none, none, Preferred, none")]
-    [InlineData("1 slow proven, 10 proven", "none, Preferred expensive")]
     [InlineData("10 slow good late, 10 proven", "none, none")]
     [InlineData("10 slow good late for-minutes, 10 proven, 10 proven wrong", "none, Preferred, none")]
     public void Backup_prefers_a_worker_that_has_delivered(string market, string expected) => Assert.Equal(expected, Describe(market, new(IsBackup: true)));
