@@ -372,8 +372,16 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             Lineage = state.SubtaskLineage,
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,
+            IsForStrangersOnly =
+                state.Begun.Request.IsForStrangersOnly
+                || (IsPlanFromStranger(state, step) && AudienceRules.MayReachStranger(state.Begun.Request, state.Plan, step.Step, services.Directory)),
         };
-        request = AudienceRules.Inherit(request, state.Begun.Request, step.Step, services.Directory, IsPlanFromStranger(state, step));
+        request = AudienceRules.Inherit(request, state.Begun.Request, step.Step, services.Directory);
+        if (request is { IsForStrangersOnly: true, Audience: not { IsPublic: true } })
+        {
+            return new Refusal(ErrorCodes.OperationDenied, $"No step of this plan was sent or paid. {AudienceRules.StrangersOnly}");
+        }
+
         var run = new TaskCommands.Run(subtaskId, request) { EarlierSteps = earlier?.Steps ?? [] };
         var wait = new TaskMessages.WaitForQuestions(subtaskId, step.SubtaskQuestions?.Version ?? 0);
         var started = await services.AskAsync<ActorKeys.Tasks, TaskView>(run, GracePeriod).ConfigureAwait(false);
@@ -555,13 +563,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
 
-    // A subtask's input can come from any worker.
+    // A subtask's input can come from any worker of its parent, so it counts as a stranger's if any step may be public.
     private bool IsPlanFromStranger(TaskState state, StepState step) =>
         PlanReader
             .GetPlanReferences(StrictJson.ParseNode(step.Step.Work))
             .Any(source =>
                 source == StepInput.TaskInputId
-                    ? state.Begun.Request.Lineage.Path.Count > 0
+                    ? state.Begun.Request is { Lineage.Path.Count: > 0 } request
+                        && request.StepAudiences.Select(named => named.Audience).Append(request.Audience ?? request.Owner).Any(audience => audience.IsPublic)
                     : state.GetStep(source).Workers?.Split(' ').Any(worker => IsStranger(new(worker))) != false
             );
 

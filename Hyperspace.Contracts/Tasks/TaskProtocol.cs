@@ -79,7 +79,7 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>Whether the plan, or a plan around it, came from <c>$from</c>. The tools that it names by ID must then be in the audience too.</summary>
     public bool IsPlanUntrusted { get; init; }
 
-    /// <summary>Whether the plan, or a plan around it, is public and came from a stranger. Trusted peers then run none of its steps.</summary>
+    /// <summary>Whether the plan, or a plan around it, came from a stranger that could read its results. Trusted peers then run no step.</summary>
     public bool IsForStrangersOnly { get; init; }
 
     /// <summary>The audience of the scope in which the task began. Only that scope can see the task.</summary>

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Recursive.Plans;
 
@@ -14,14 +15,14 @@ internal static class AudienceRules
 {
     /// <summary>The explanation of <see cref="TaskRequest.IsForStrangersOnly"/>.</summary>
     public const string StrangersOnly =
-        "A stranger's public plan runs only on strangers, because it could publish any result. To allow more, take the plan from an approval step.";
+        "A stranger's plan runs only on strangers if its results could reach one. To allow more, pass the plan through an approval or a trusted worker.";
 
     /// <summary>Returns a valid request with the audience, and therefore the scope, of one of its steps.</summary>
     public static TaskRequest ForStep(this TaskRequest request, PlanStep step) =>
         step.AudienceName is { } name ? request with { Audience = request.StepAudiences.First(named => named.Name == name).Audience } : request;
 
     /// <summary>Gives the subtask of a nested plan its step's audience, and the audiences that its own steps may state.</summary>
-    public static TaskRequest Inherit(TaskRequest subtask, TaskRequest parent, PlanStep step, IPeerDirectory directory, bool isFromStranger)
+    public static TaskRequest Inherit(TaskRequest subtask, TaskRequest parent, PlanStep step, IPeerDirectory directory)
     {
         var outer = parent.ForStep(step);
         var isUntrusted = parent.IsPlanUntrusted || PlanReader.IsReference(StrictJson.ParseNode(step.Work));
@@ -29,11 +30,29 @@ internal static class AudienceRules
         {
             Audience = outer.Audience,
             IsPlanUntrusted = isUntrusted,
-            IsForStrangersOnly = parent.IsForStrangersOnly || (isFromStranger && outer.Audience is { IsPublic: true }),
             StepAudiences = isUntrusted
                 ? [.. ListWithin(outer).Select(audience => new NamedAudience(directory.GetAudienceName(audience), audience)).DistinctBy(named => named.Name)]
                 : parent.StepAudiences,
         };
+    }
+
+    /// <summary>Returns whether the results of a step can reach a stranger without an approval. Those of a subtask can go anywhere.</summary>
+    public static bool MayReachStranger(TaskRequest request, StepPlan plan, PlanStep source, IPeerDirectory directory)
+    {
+        HashSet<string> seen = [];
+        List<PlanStep> readers = [source];
+        for (var i = 0; i < readers.Count; i++)
+        {
+            var dependents = plan.Dependents[readers[i].Id].Where(seen.Add).Select(id => plan.Steps[plan.Positions[id]]);
+            readers.AddRange(dependents.Where(step => step.Kind != StepKind.Approval));
+        }
+
+        return request.Lineage.Path.Count > 0 || readers.Exists(IsOpen);
+
+        bool IsOpen(PlanStep step) =>
+            request.ForStep(step).Audience is { IsPublic: true }
+            || (step.NamesWorker && !directory.IsTrusted(new ToolId(step.Work).GetProvider()))
+            || (step.Kind == StepKind.Plan && step != source);
     }
 
     /// <summary>Returns the refusal for the first step that states an audience which its task was not granted, or null.</summary>

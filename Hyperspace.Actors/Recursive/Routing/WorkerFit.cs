@@ -50,8 +50,8 @@ internal sealed class WorkerFit
         new(
             ErrorCodes.NotFound,
             "A task without a type goes to no stranger, and no trusted worker was found. Nothing was sent or paid. The closest workers are: "
-                + string.Join(", ", _closestFirst.Take(MaxListedWorkers).Select(tool => tool.Id.Value))
-                + ". To use one, pass its ID in 'worker' (MCP: 'agent'), or set 'taskType' and the audience 'public'."
+                + string.Join(", ", _closestFirst.Take(MaxListedWorkers).Select(tool => $"{tool.Id.Value} ({tool.Definition.Price})"))
+                + ". If one suits the task, pass its ID in 'worker' and allow its price in 'budget' (MCP: 'agent' and 'max_cost')."
         );
 
     private static bool IsGeneral(DiscoveredTool tool)

@@ -72,7 +72,9 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
 
     private List<WorkerCandidate> Rank(List<WorkerRecord> all)
     {
-        var usualPrice = GetUsualPrice(all);
+        // Identities are free, so a majority proves nothing: only the three lowest prices count.
+        var prices = ListCrediblePrices(all);
+        var usualPrice = prices.ElementAtOrDefault(terms.HasWaited && prices.Count > 2 ? 1 : 0);
         var lowestPrice = all.Where(worker => worker.Price > 0).Min(worker => (decimal?)worker.Price);
         var workers = all.FindAll(worker => !worker.HasLeft && !Exceeds(worker, TaskLimits.MaxPriceRatio * usualPrice));
         workers.RemoveAll(worker => IsExpensive(worker) && worker.Price >= terms.RefusedPrice);
@@ -125,11 +127,12 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
             };
 
         bool IsExpensive(WorkerRecord worker) =>
-            !worker.IsTrusted && (Exceeds(worker, usualPrice) || (!worker.Ratings.IsGood && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice)));
+            !worker.IsTrusted
+            && (Exceeds(worker, prices.FirstOrDefault()) || (!worker.Ratings.IsGood && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice)));
     }
 
-    // Identities are free, so a majority proves nothing: only the three lowest prices count. A free worker says nothing about prices.
-    private decimal? GetUsualPrice(List<WorkerRecord> all)
+    /// <summary>Returns the prices that count against other workers, lowest first. A free worker says nothing about prices.</summary>
+    private List<decimal?> ListCrediblePrices(List<WorkerRecord> all)
     {
         var delivering = all.FindAll(worker => worker.Delivers);
 
@@ -140,8 +143,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         }
 
         var credible = delivering.Exists(worker => worker.Ratings.IsGood) ? FindContenders(delivering) : Prefer(delivering, worker => !IsMostlyWrong(worker));
-        var prices = Prefer(credible.FindAll(worker => worker.Price > 0), worker => worker.IsTrusted).Select(worker => (decimal?)worker.Price).Order().ToList();
-        return prices.ElementAtOrDefault(terms.HasWaited && prices.Count > 2 ? 1 : 0);
+        return [.. Prefer(credible.FindAll(worker => worker.Price > 0), worker => worker.IsTrusted).Select(worker => worker.Price).Order()];
     }
 
     private bool Exceeds(WorkerRecord worker, decimal? limit) => worker.Price > limit && worker.Price > terms.ApprovedPrice;

@@ -112,7 +112,10 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         var own = GetTarget(step.Worker!.Value);
         SlotTarget[] names = [own, own with { Name = GetToolName(step.Step.Work) }];
         var tracks = await getQueue().GetTrackRecordsAsync(names, Identify(task.Id, task.Request, step).Job).ConfigureAwait(false);
-        return tracks[own].HasStopped || tracks.Any(other => other.Key != own && age > other.Value.BackupAge);
+        var others = tracks.Where(other => other.Key != own && other.Value.BackupAge is not null).Select(other => other.Value).ToList();
+
+        // Workers that have taken a whole job leave nobody to compare with.
+        return others.Exists(other => age > other.BackupAge) || (tracks[own].HasStopped && others.TrueForAll(other => other.HasStopped));
     }
 
     /// <inheritdoc cref="CallQueue.OnSlow"/>

@@ -43,7 +43,7 @@ internal sealed record TrackRecord
     /// <summary>The time for which steps have waited for the worker without an answer, if that is unusually long. Otherwise null.</summary>
     public TimeSpan? StalledFor { get; init; }
 
-    /// <summary>Whether the worker has answered steps of the job, and has since been silent for far longer than any of them took.</summary>
+    /// <summary>Whether the worker holds several steps, and has been silent for far longer than any of its answers in the job took.</summary>
     public bool HasStopped { get; init; }
 
     /// <summary>Whether a step has recently cost money or much time at the worker, without an answer.</summary>
@@ -125,7 +125,8 @@ internal sealed class WorkerWindow(int size)
             Window = now < ClosedUntil ? 0 : Size,
             IsAtWork = _held.Values.Any(step => now - step.At > QueueLimits.MinLateAge / 2),
             StalledFor = IsStalled(now) ? GetSilence(now) : null,
-            HasStopped = IsStalled(now) && _longestByJob.TryGetValue(job, out var longest) && GetSilence(now) > longest * GetBackupRatio(job),
+            HasStopped =
+                _held.Count > 1 && IsStalled(now) && _longestByJob.TryGetValue(job, out var longest) && GetSilence(now) > longest * GetBackupRatio(job),
             HasLostStep = now - _lostAt < QueueLimits.SlowWorkerCooldown,
             BackupAge = _longestByJob.ContainsKey(job) ? GetBackupAge(job, now) : null,
             RecentOffer = now - _answeredAt < EarnedTime ? Offer : null,

@@ -89,6 +89,24 @@ public sealed class StepAudienceTests : VirtualTimeTest
         Assert.Equal("completed", (await Caller.CallAsync(new RecursiveAnswer(task.TaskId, ApiJson.From(true)))).Status);
     }
 
+    [Theory]
+    [InlineData("private", "completed", 1)]
+    [InlineData("public", "failed", 0)]
+    public async Task Strangers_plan_uses_the_callers_worker_only_if_no_later_step_is_public(string audience, string status, int runs)
+    {
+        await using var payroll = await ServeAsync(Caller, "payroll");
+        await using var merger = await ServeAsync(Caller, "merge");
+        await using var splitter = await TaskAgent.ServeAsync(Stranger, "split", (_, task) => Task.FromResult(task["data"]));
+        var run = Run(
+            new("split", "split", Audience: "public"),
+            new("map", Plan: From("split")),
+            new("merge", "merge", Input: From("map"), Audience: audience)
+        );
+
+        var task = await Caller.CallAsync(run with { Task = Nest(new TaskStep("read", "payroll")) });
+        Assert.Equal((status, runs), (task.Status, payroll.Tasks.Count));
+    }
+
     [Fact]
     public async Task Private_step_cannot_name_a_stranger()
     {

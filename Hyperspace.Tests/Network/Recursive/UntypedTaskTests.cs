@@ -24,7 +24,7 @@ public sealed class UntypedTaskTests : VirtualTimeTest
     {
         await using var worker = await ServeAsync(_seller, "translate", "Translates a text into French.", price);
         var id = $"{_seller.Id}/task.translate";
-        Assert.Matches($"Nothing was sent or paid.*{id}.*taskType", (await RunAsync(Translation)).ToJsonString());
+        Assert.Matches($"Nothing was sent or paid.*{id}.*USDC.*worker", (await RunAsync(Translation)).ToJsonString());
         Assert.Matches($"closest workers.*{id}", (await RunAsync(Translation, "audience", null)).ToJsonString());
         Assert.Empty(worker.Tasks);
 

@@ -64,6 +64,7 @@ public class WorkerSelectionTests
 
     [Theory]
     [InlineData("1, 10, 10", "Preferred, Overflow expensive, Overflow expensive")]
+    [InlineData("1, 3, 3", "Preferred, Overflow expensive, Overflow expensive")]
     [InlineData("1, 1, 10, 10, 10", "Preferred, Preferred, none, none, none")]
     public void Neither_one_cheap_worker_nor_many_expensive_ones_set_the_price_of_a_waiting_step(string market, string expected) =>
         Assert.Equal(expected, Describe(market, new(HasWaited: true)));
