@@ -52,6 +52,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private SessionState? _state;
     private TimeSpan _lastUsedAt;
     private bool _isStopping;
+    private bool _syncsNextWrite;
     private byte[]? _adoptedSnapshot;
 
     public SessionActor(string id, SessionOptions options, TimeProvider time, IReadOnlyActorRegistry registry)
@@ -85,6 +86,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             )
         );
         Command<ISessionMessage>(OnMessage);
+        Command<Synced>(OnSynced);
         Command<PollPayment>(OnPollPayment);
         Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(missed.Session, missed.Key), ActorRefs.Nobody));
         Command<PaymentStatus>(OnPolled);
@@ -221,6 +223,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private void Execute(ISessionMessage command)
     {
         var (events, refusal) = Decide(command);
+        _syncsNextWrite |= refusal is null && events.Length > 0 && SessionDurability.NeedsSync(Find(command.SessionId), command);
         Append(events);
         if (refusal is not null)
         {
@@ -336,17 +339,41 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             _deferredReservations.Clear();
         }
 
+        var needsSync = _syncsNextWrite;
+        _syncsNextWrite = false;
         var remaining = events.Count;
         PersistAllAsync(events, _ =>
         {
             remaining--;
             if (remaining > 0)
                 return;
-            _commits.EndWrite();
             if (isSnapshotDue)
                 SaveSnapshot(state);
-            WriteOrStop();
+            if (needsSync)
+                JournalSync.RunAsync(Context.System).PipeTo(Self, success: failure => new Synced(failure));
+            else
+                EndWrite();
         });
+    }
+
+    private void OnSynced(Synced synced)
+    {
+        if (synced.Failure is null)
+        {
+            EndWrite();
+            return;
+        }
+
+        // Recovery releases the reservations whose callers were refused.
+        _commits.Fail(synced.Failure);
+        ReplyWriteFailed();
+        StopAfterJournalFailure();
+    }
+
+    private void EndWrite()
+    {
+        _commits.EndWrite();
+        WriteOrStop();
     }
 
     // A request to this peer's own model counts against the budget, but pays nobody. A task's calls were already counted.
@@ -425,4 +452,6 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         state.Refundable.Values.Any(paid => _time.GetUtcNow() - state.Trace[paid.Step].StartedAt <= RefundTimeout);
 
     private sealed record IdleCheck;
+
+    private sealed record Synced(Refusal? Failure) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 }

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -6,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.State;
 
 /// <summary>A session event that is persisted to the journal.</summary>
-internal interface ISessionEvent;
+internal interface ISessionEvent : ISyncedOnDemand;
 
 /// <summary>The events from which a session's state is rebuilt.</summary>
 internal static class SessionEvents

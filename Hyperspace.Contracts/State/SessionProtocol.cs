@@ -109,6 +109,9 @@ public static class SessionCommands
         /// <summary>Whether a provider has already billed the cost, which then counts even beyond the reservation and the budget.</summary>
         public bool IsBilled { get; init; }
 
+        /// <summary>Whether the operation is a step of a task. The reply then does not wait for the disk, because the task's reply does.</summary>
+        public bool IsTaskStep { get; init; }
+
         /// <summary>The input and output tokens of a model request.</summary>
         public long Tokens { get; init; }
     }

@@ -84,6 +84,7 @@ internal sealed class ChainsFileEditor
             if (text is null)
             {
                 File.Delete(Path);
+                PrivateFiles.SyncEntry(Path);
             }
             else
             {

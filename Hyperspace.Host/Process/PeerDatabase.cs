@@ -80,6 +80,11 @@ internal sealed class PeerDatabase : IAsyncDisposable
             database = database with { Term = lease.Term, SignedUntilMs = lease.SignedUntilMs };
             await Task.Run(() => replicas.PrepareForLeadership(database, cancellationToken), cancellationToken);
             await Task.Run(() => PrepareStores(isLeader: true), cancellationToken);
+            if (!JournalAccess.IsDurable(database.Url))
+            {
+                warn("PostgreSQL runs with fsync=off, so a power failure can undo payments and revocations. Set fsync=on in postgresql.conf.");
+            }
+
             return new PeerDatabase(lease, database);
         }
         catch

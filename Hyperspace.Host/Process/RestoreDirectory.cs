@@ -77,6 +77,7 @@ internal sealed class RestoreDirectory : IDisposable
         }
 
         Directory.Delete(StagingFolder);
+        PrivateFiles.SyncEntry(StagingFolder);
         _isCommitted = true;
     }
 

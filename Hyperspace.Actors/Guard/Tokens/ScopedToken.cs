@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
@@ -69,7 +70,7 @@ public sealed record TokenGrant(IReadOnlyList<string> TaskTypes, IReadOnlyList<s
 /// <param name="Name">The name that the user chose.</param>
 /// <param name="Limit">The maximum amount that the token can spend over its lifetime. Other currencies count at face value.</param>
 /// <param name="CreatedAt">The creation time.</param>
-public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset CreatedAt)
+public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset CreatedAt) : ISyncedOnDemand
 {
     /// <summary>The token's purpose.</summary>
     public TokenScope Scope { get; init; }

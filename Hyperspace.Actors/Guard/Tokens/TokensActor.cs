@@ -86,6 +86,14 @@ internal sealed class TokensActor : JournaledActor
     {
         _state = _state.Apply(token);
         _publish(_state, command is ScopedTokenCommand.Revoke or ScopedTokenCommand.Update);
-        replyTo.Tell(command is ScopedTokenCommand.Reserve reserve ? new LimitReserved(reserve.RequestId) : token);
+        object reply = command is ScopedTokenCommand.Reserve reserve ? new LimitReserved(reserve.RequestId) : token;
+        if (replyTo.IsNobody() || command is ScopedTokenCommand.Reserve { Total.IsZero: true })
+        {
+            replyTo.Tell(reply);
+            return;
+        }
+
+        // The actor continues meanwhile, so that concurrent requests share a sync.
+        JournalSync.RunAsync(Context.System).PipeTo(replyTo, Self, failure => failure ?? reply);
     }
 }

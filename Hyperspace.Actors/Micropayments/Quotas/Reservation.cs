@@ -52,6 +52,9 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <inheritdoc cref="SessionCommands.Commit.IsBilled"/>
     public bool IsBilled { get; set; }
 
+    /// <inheritdoc cref="SessionCommands.Commit.IsTaskStep"/>
+    public bool IsTaskStep { get; init; }
+
     public DateTimeOffset StartedAt { get; init; } = time.GetUtcNow();
 
     /// <summary>Whether the last <see cref="OpenAsync"/> failed because another operation holds the ID or the idempotency key.</summary>
@@ -116,6 +119,7 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
             Result = result,
             Tokens = Tokens,
             IsBilled = IsBilled,
+            IsTaskStep = IsTaskStep,
         });
 
     /// <summary>Returns the amount to the budget, and returns <paramref name="reason"/>. The key stays in use only if the operation may have run.</summary>

@@ -117,14 +117,17 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>Deletes private or public records from this peer only, without a tombstone. Circle records stay, because members would return them.</summary>
     public void Discard(IReadOnlyList<string> ids) =>
         WithFile(file =>
-            Commit(commit =>
-            {
-                var headers = ids.SelectMany(id => file.Headers("WHERE id = $0", Convert.FromHexString(id))).ToList();
-                foreach (var header in headers.Where(header => header.Audience.CircleId is null))
+            Commit(
+                commit =>
                 {
-                    Delete(header, commit);
-                }
-            })
+                    var headers = ids.SelectMany(id => file.Headers("WHERE id = $0", Convert.FromHexString(id))).ToList();
+                    foreach (var header in headers.Where(header => header.Audience.CircleId is null))
+                    {
+                        Delete(header, commit);
+                    }
+                },
+                isSynced: true
+            )
         );
 
     /// <summary>Deletes the private tombstones that earlier versions stored, which count against the quota.</summary>

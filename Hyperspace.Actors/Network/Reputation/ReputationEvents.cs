@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
@@ -5,7 +6,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Network.Reputation;
 
 /// <summary>An event in the reputation journal.</summary>
-internal interface IReputationEvent
+internal interface IReputationEvent : ISyncedOnDemand
 {
     /// <summary>The local time at which the event occurred.</summary>
     DateTimeOffset At { get; }

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -7,7 +8,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Recursive.Execution;
 
 /// <summary>A task event that is persisted to the journal.</summary>
-internal interface ITaskEvent;
+internal interface ITaskEvent : ISyncedOnDemand;
 
 /// <summary>The events from which a task's state is rebuilt.</summary>
 internal static class TaskEvents

@@ -27,7 +27,7 @@ internal sealed class TaskArchive(string directory, Func<StoreOutboxWriter>? sha
         CREATE INDEX IF NOT EXISTS tasks_by_tree ON tasks (tree);
         """;
 
-    private readonly SqliteDatabase _database = new(Path.Combine(directory, FileName), Schema) { CreateMirror = share };
+    private readonly SqliteDatabase _database = new(Path.Combine(directory, FileName), Schema) { IsSynced = true, CreateMirror = share };
 
     /// <summary>Declares that the rows are also copied to the peer's shared database, if one is configured.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["tasks"]);

@@ -217,9 +217,20 @@ internal sealed class TaskListActor : JournaledActor
         {
             _nextArchiveCount = int.MaxValue;
             var rows = _state.Closed.Select(id => _state.Rows[id]).ToList();
-            _archiving = _archive.AddAsync(rows);
+            _archiving = ArchiveAsync(rows, Context.System);
             _archiving.PipeTo(Self, success: () => new Archived(rows, null), failure: e => new Archived([], e));
         }
+    }
+
+    // The archive must not list a task that a power failure can still remove from the journal.
+    private async Task ArchiveAsync(List<TaskRow> rows, ActorSystem system)
+    {
+        if (await JournalSync.RunAsync(system).ConfigureAwait(false) is { } failure)
+        {
+            throw new IOException(failure.Message);
+        }
+
+        await _archive.AddAsync(rows).ConfigureAwait(false);
     }
 
     // The move needs no event: after a crash, the rows are written again.

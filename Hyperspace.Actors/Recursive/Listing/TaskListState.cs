@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -6,7 +7,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive.Listing;
 
 /// <summary>A task list event that is persisted to the journal.</summary>
-internal interface ITaskListEvent;
+internal interface ITaskListEvent : ISyncedOnDemand;
 
 /// <summary>The events from which the task list is rebuilt.</summary>
 internal static class TaskListEvents

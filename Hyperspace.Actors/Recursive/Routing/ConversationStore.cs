@@ -32,6 +32,7 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
     private readonly Lock _gate = new();
     private readonly SqliteDatabase _database = new(Path.Combine(options.DataDirectory, FileName), Schema)
     {
+        IsSynced = true,
         CreateMirror = Shared.GetWriterFactory(options, log),
     };
 

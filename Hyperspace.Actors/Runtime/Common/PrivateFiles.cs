@@ -1,9 +1,11 @@
+using System.Runtime.InteropServices;
 using Hyperspace.Libp2p;
+using Microsoft.Win32.SafeHandles;
 
 namespace Hyperspace.Actors.Runtime.Common;
 
 /// <summary>Creates directories and files that only their owner can access. On Windows, they inherit the permissions of the parent directory instead.</summary>
-public static class PrivateFiles
+public static partial class PrivateFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const int MaxReplaceAttempts = 20;
@@ -15,9 +17,10 @@ public static class PrivateFiles
         {
             Directory.CreateDirectory(path);
         }
-        else
+        else if (!Directory.Exists(path))
         {
             Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute);
+            SyncEntry(path);
         }
     }
 
@@ -68,6 +71,33 @@ public static class PrivateFiles
         {
             File.Delete(temporaryPath);
         }
+
+        SyncEntry(path);
+    }
+
+    /// <summary>
+    /// Flushes the directory that contains a path, so that a power failure cannot undo the path's creation, replacement or deletion. Does nothing on Windows,
+    /// or if the directory cannot be read.
+    /// </summary>
+    /// <exception cref="IOException">The disk reported an error.</exception>
+    public static void SyncEntry(string path)
+    {
+        // .NET refuses to open a directory.
+        var directory = OperatingSystem.IsWindows() ? 0 : OpenDirectory(Path.GetFullPath(Path.Combine(path, "..")));
+        if (directory == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            using var handle = new SafeFileHandle(GetDescriptor(directory), ownsHandle: false);
+            RandomAccess.FlushToDisk(handle);
+        }
+        finally
+        {
+            _ = CloseDirectory(directory);
+        }
     }
 
     /// <summary>Moves a file over another. Windows refuses this while a reader or a virus scanner has either open, so it is retried for two seconds.</summary>
@@ -104,4 +134,13 @@ public static class PrivateFiles
 
         return new FileStream(path, options);
     }
+
+    [LibraryImport("libc", EntryPoint = "opendir", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial nint OpenDirectory(string path);
+
+    [LibraryImport("libc", EntryPoint = "dirfd")]
+    private static partial int GetDescriptor(nint directory);
+
+    [LibraryImport("libc", EntryPoint = "closedir")]
+    private static partial int CloseDirectory(nint directory);
 }

@@ -353,6 +353,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         if (!OperatingSystem.IsWindows() || !File.Exists(GetPath(file.Hash)))
         {
             PrivateFiles.Replace(partialPath, GetPath(file.Hash));
+            PrivateFiles.SyncEntry(GetPath(file.Hash));
         }
 
         lock (_gate)

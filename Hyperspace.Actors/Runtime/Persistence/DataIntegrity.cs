@@ -119,6 +119,7 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
     {
         SqliteFile.MoveAside(PathOf(file));
         File.Move(copy, PathOf(file));
+        PrivateFiles.SyncEntry(PathOf(file));
     }
 
     private string PathOf(DataFile file) => Path.Combine(directory, file.Name);

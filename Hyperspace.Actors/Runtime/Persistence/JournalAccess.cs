@@ -31,6 +31,9 @@ public static class JournalAccess
     /// <exception cref="System.Data.Common.DbException">The database is unavailable.</exception>
     public static Task WarmUpAsync(DatabaseUrl url, CancellationToken cancellationToken) => PostgresJournals.WarmUpAsync(url, cancellationToken);
 
+    /// <inheritdoc cref="PostgresJournals.IsDurable"/>
+    public static bool IsDurable(DatabaseUrl url) => PostgresJournals.IsDurable(url);
+
     /// <summary>Opens a peer's journal for reading concurrently with its writer.</summary>
     internal static JournalReader OpenReader(PeerOptions options, string journal) =>
         options.Database is { } database ? new PostgresJournalReader(database.Url, journal) : new SqliteJournalReader(GetFilePath(options, journal));

@@ -80,6 +80,7 @@ public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database =
         }
 
         File.Delete(GetPath(name));
+        PrivateFiles.SyncEntry(GetPath(name));
     }
 
     private string GetPath(string name) => Path.Combine(dataDirectory, name);

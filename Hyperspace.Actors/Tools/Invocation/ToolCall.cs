@@ -52,6 +52,7 @@ internal abstract class ToolCall : IDisposable
             IdempotencyKey = command.IdempotencyKey,
             Scope = command.Scope,
             Cluster = services.Cluster,
+            IsTaskStep = command.IsTaskStep,
             Input = command.IsTaskStep ? TraceStep.ReferToTask(command.Params) : command.Params,
         };
     }

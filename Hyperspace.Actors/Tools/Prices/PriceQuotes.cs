@@ -125,7 +125,15 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
         {
             var perTokens = hasNoRefunds ? ~tokens : tokens;
             hasStrangers |= IsFromStranger(tool.Value);
-            file.Execute("INSERT OR REPLACE INTO shown VALUES (NULL, $0, $1, $2, $3)", tool.Value, (long)amount.MicroUnits, amount.Currency.Code, perTokens);
+            object[] row = [tool.Value, (long)amount.MicroUnits, amount.Currency.Code, perTokens];
+
+            // A quote limits later payments. Most searches only repeat the stored quotes, and need no sync.
+            if (file.Scalar("SELECT 1 FROM shown WHERE (tool, micro, currency, per_tokens) = ($0, $1, $2, $3)", row) is null)
+            {
+                _database.SyncAfterCommit();
+            }
+
+            file.Execute("INSERT OR REPLACE INTO shown VALUES (NULL, $0, $1, $2, $3)", row);
         }
 
         var tools = hasStrangers ? file.Query("SELECT tool FROM shown ORDER BY number DESC", row => row.GetString(0)) : [];

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Contracts;
@@ -23,7 +24,14 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// Sends requests to the peer's actors on behalf of the local API. If an actor replies with a <see cref="Refusal"/>, the API call fails with the matching
 /// JSON-RPC error. Every request is limited to the caller's scope here.
 /// </summary>
-internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory, OutsideText outside, RepositoryLists repositories, FileStore files)
+internal sealed class PeerActors(
+    IReadOnlyActorRegistry registry,
+    IPeerDirectory directory,
+    OutsideText outside,
+    RepositoryLists repositories,
+    FileStore files,
+    ActorSystem system
+)
 {
     /// <summary>The time for which a request that starts or reads a task waits for a slow component.</summary>
     public static readonly TimeSpan TaskTimeout = TimeSpan.FromMinutes(10);
@@ -47,8 +55,28 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         return outside.ForWriting(RequestScope.Caller, Scope, audience);
     }
 
-    /// <summary>Sends a message to the actor that is registered under a key, and returns its typed reply. The default scope is the request's.</summary>
+    /// <summary>
+    /// Sends a message to the actor that is registered under a key, and returns its typed reply. The default scope is the request's. A reply about a task
+    /// returns once the state that it shows is on disk.
+    /// </summary>
     public async Task<TReply> AskAsync<TKey, TReply>(
+        object message,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default,
+        ProjectScope? scope = null
+    )
+    {
+        var reply = await AskUnsyncedAsync<TKey, TReply>(message, timeout, cancellationToken, scope);
+        if (typeof(TKey) == typeof(ActorKeys.Tasks))
+        {
+            ThrowIfRefused(await JournalSync.RunAsync(system).WaitAsync(cancellationToken));
+        }
+
+        return reply;
+    }
+
+    /// <summary>Like <see cref="AskAsync"/>, for a reply that the client does not receive.</summary>
+    public async Task<TReply> AskUnsyncedAsync<TKey, TReply>(
         object message,
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default,
@@ -137,7 +165,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
         if (message is ITaskMessage task and not (TaskCommands.Run or TaskCommands.Get))
         {
             // The reply shows whether the task is in the scope, before the command changes it.
-            var current = await AskAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
+            var current = await AskUnsyncedAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
             if (message is TaskCommands.Answer or TaskCommands.Cancel)
             {
                 RequireOwnTask(current.Request);

@@ -244,7 +244,11 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Traceparent = TraceContext.Current,
         };
         var taskId = request.IdempotencyKey is { } key ? new TaskId(DeriveTaskId(key, actors.Scope)) : system.NewTaskId(taskRequest.SessionId);
-        var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Run(taskId, taskRequest), BeginTimeout, cancellationToken);
+        var run = new TaskCommands.Run(taskId, taskRequest);
+        var receivesOnlyResult = request.Wait && client is null;
+        var task = receivesOnlyResult
+            ? await actors.AskUnsyncedAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken)
+            : await actors.AskAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken);
         return ToApi(request.Wait ? await WaitInHandlerAsync(request, task, client, cancellationToken) : task);
     }
 

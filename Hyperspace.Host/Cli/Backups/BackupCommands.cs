@@ -47,6 +47,7 @@ internal static class BackupCommands
                 }
 
                 File.Move(temporaryPath, target, overwrite: false);
+                PrivateFiles.SyncEntry(target);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

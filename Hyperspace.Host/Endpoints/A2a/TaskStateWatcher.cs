@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
@@ -31,6 +32,11 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system, Br
         {
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))
             {
+                if (await JournalSync.RunAsync(system).WaitAsync(cancellationToken) is { } failure)
+                {
+                    throw A2aException.FromRefusal(failure);
+                }
+
                 await watch(view);
                 yield return await files.LoadContextAsync(await actors.AddPreviewAsync(view));
             }

@@ -44,6 +44,21 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     }
 
     [ThoroughFact]
+    public async Task Commits_are_synchronous_although_the_database_turns_that_off()
+    {
+        await using var peer = await PeerAsync();
+        var url = peer.Engine.Options.Database!.Url;
+        var settings = PostgresConnection.BuildConnectionString(url, isPooled: false);
+        await using var admin = await PostgresConnection.OpenAsync(settings);
+        await using var alter = admin.Command($"ALTER DATABASE {url.Name} SET synchronous_commit = off");
+        await alter.ExecuteNonQueryAsync();
+
+        await using var connection = await PostgresConnection.OpenAsync(settings);
+        await using var show = connection.Command("SHOW synchronous_commit");
+        Assert.Equal("on", await show.ExecuteScalarAsync());
+    }
+
+    [ThoroughFact]
     public async Task Reader_does_not_miss_an_event_that_commits_out_of_order()
     {
         await using var peer = await PeerAsync();

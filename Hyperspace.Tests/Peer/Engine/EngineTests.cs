@@ -97,7 +97,7 @@ public class EngineTests(ITestOutputHelper output)
     [Theory]
     [InlineData("a", "journal.db", Journals.Default, Synchronous.Normal)]
     [InlineData("money", "payments.db", Journals.Payments, Synchronous.Full)]
-    public async Task Each_journal_has_its_own_wal_file_and_only_payments_use_full_sync(string id, string file, string plugin, Synchronous synchronous)
+    public async Task Each_journal_has_its_own_wal_file_and_only_payments_sync_within_the_commit(string id, string file, string plugin, Synchronous synchronous)
     {
         await using var engine = await EngineFixture.StartAsync(WithCounters);
         Assert.Equal(1L, await engine.Get<Counters>().Ask<long>(new Add(id), EngineFixture.Timeout));

@@ -17,17 +17,20 @@ public enum FileDamage
 
 /// <summary>
 /// A data directory whose SQLite writes fail on demand. The failure is injected below SQLite, in its OS interface (sqlite.org/vfs.html), so every store gets
-/// the error of a real full disk. Syncs are skipped: they protect against a power failure, which is not simulated.
+/// the error of a real full disk. Syncs never reach the real disk. They only decide which writes survive <see cref="LosePower"/>.
 /// </summary>
 internal sealed unsafe class TestDisk : IDisposable
 {
     private const int SqliteOk = 0;
     private const int SqliteFull = 13;
+    private const int SqliteSyncError = 1034;
 
     // The positions in sqlite3_io_methods. A patched copy of that table has two more: the original table, and the disk's id.
+    private const int ReadSlot = 2;
     private const int WriteSlot = 3;
     private const int TruncateSlot = 4;
     private const int SyncSlot = 5;
+    private const int SizeSlot = 6;
     private const int OriginalSlot = 19;
     private const int DiskSlot = 20;
 
@@ -37,12 +40,15 @@ internal sealed unsafe class TestDisk : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-peer-");
     private readonly ConcurrentDictionary<nint, nint> _tables = new();
-    private readonly ConcurrentDictionary<nint, string> _fileNames = new();
+    private readonly ConcurrentDictionary<nint, string> _paths = new();
+    private readonly ConcurrentDictionary<string, int> _syncs = new();
     private readonly nint _id = Interlocked.Increment(ref _lastId);
     private long _writesLeft = long.MaxValue;
     private Action? _onFailure;
     private string _failingFile = "";
     private int _failures;
+    private UnsyncedWrites? _unsynced;
+    private volatile bool _failsSyncs;
 
     static TestDisk()
     {
@@ -68,7 +74,23 @@ internal sealed unsafe class TestDisk : IDisposable
         Volatile.Write(ref _writesLeft, afterWrites);
     }
 
-    public void Repair() => Volatile.Write(ref _writesLeft, long.MaxValue);
+    /// <summary>Makes syncs fail until <see cref="Repair"/> is called.</summary>
+    public void FailSyncs() => _failsSyncs = true;
+
+    public void Repair()
+    {
+        _failsSyncs = false;
+        Volatile.Write(ref _writesLeft, long.MaxValue);
+    }
+
+    /// <summary>Returns how often a file has been synced.</summary>
+    public int CountSyncs(string name) => _syncs.GetValueOrDefault(name);
+
+    /// <summary>Prepares for <see cref="LosePower"/>. Call this method before the peer starts. It costs a read for each write.</summary>
+    public void TrackUnsyncedWrites() => _unsynced ??= new();
+
+    /// <summary>Discards everything that a stopped peer wrote to each database file after that file's last sync.</summary>
+    public void LosePower() => (_unsynced ?? throw new InvalidOperationException($"Call {nameof(TrackUnsyncedWrites)} first.")).Discard();
 
     /// <summary>Damages a database of a stopped peer.</summary>
     public void Damage(string name, FileDamage damage)
@@ -110,8 +132,14 @@ internal sealed unsafe class TestDisk : IDisposable
         var (result, path) = (OriginalOpen(vfs, name, file, flags, usedFlags), Marshal.PtrToStringUTF8(name) ?? "");
         if (result == SqliteOk && Disks.Values.FirstOrDefault(disk => path.Contains(disk._directory.Name, StringComparison.Ordinal)) is { } owner)
         {
-            owner._fileNames[(nint)file] = System.IO.Path.GetFileName(path);
+            owner._paths[(nint)file] = path;
             *file = (nint*)owner._tables.GetOrAdd((nint)(*file), owner.Patch);
+
+            // The changes to a deleted file do not apply to its successor.
+            if (GetLength(file) == 0)
+            {
+                owner._unsynced?.Keep(path);
+            }
         }
 
         return result;
@@ -119,14 +147,57 @@ internal sealed unsafe class TestDisk : IDisposable
 
     [UnmanagedCallersOnly]
     private static int Write(nint** file, nint bytes, int count, long offset) =>
-        MustFail(file) ? SqliteFull : ((delegate* unmanaged<nint**, nint, int, long, int>)GetOriginal(file, WriteSlot))(file, bytes, count, offset);
+        !TryBeginChange(file, offset, count)
+            ? SqliteFull
+            : ((delegate* unmanaged<nint**, nint, int, long, int>)GetOriginal(file, WriteSlot))(file, bytes, count, offset);
 
     [UnmanagedCallersOnly]
     private static int Truncate(nint** file, long size) =>
-        MustFail(file) ? SqliteFull : ((delegate* unmanaged<nint**, long, int>)GetOriginal(file, TruncateSlot))(file, size);
+        !TryBeginChange(file, size, int.MaxValue) ? SqliteFull : ((delegate* unmanaged<nint**, long, int>)GetOriginal(file, TruncateSlot))(file, size);
 
     [UnmanagedCallersOnly]
-    private static int Sync(nint** file, int flags) => SqliteOk;
+    private static int Sync(nint** file, int flags)
+    {
+        var disk = Disks.GetValueOrDefault((*file)[DiskSlot]);
+        if (disk is { _failsSyncs: true })
+        {
+            return SqliteSyncError;
+        }
+
+        disk?._syncs.AddOrUpdate(System.IO.Path.GetFileName(disk._paths[(nint)file]), 1, (_, count) => count + 1);
+        disk?._unsynced?.Keep(disk._paths[(nint)file]);
+        return SqliteOk;
+    }
+
+    // The old bytes are read through SQLite, because closing another handle to the file would release its locks.
+    private static bool TryBeginChange(nint** file, long offset, int count)
+    {
+        if (MustFail(file))
+        {
+            return false;
+        }
+
+        if (Disks.GetValueOrDefault((*file)[DiskSlot]) is { _unsynced: { } unsynced } disk)
+        {
+            var length = GetLength(file);
+            var replaced = new byte[Math.Clamp(length - offset, 0, count)];
+            fixed (byte* bytes = replaced)
+            {
+                _ = ((delegate* unmanaged<nint**, byte*, int, long, int>)GetOriginal(file, ReadSlot))(file, bytes, replaced.Length, offset);
+            }
+
+            unsynced.Add(disk._paths[(nint)file], offset, replaced, length);
+        }
+
+        return true;
+    }
+
+    private static long GetLength(nint** file)
+    {
+        long length;
+        _ = ((delegate* unmanaged<nint**, long*, int>)GetOriginal(file, SizeSlot))(file, &length);
+        return length;
+    }
 
     private static nint GetOriginal(nint** file, int slot) => ((nint*)(*file)[OriginalSlot])[slot];
 
@@ -134,7 +205,7 @@ internal sealed unsafe class TestDisk : IDisposable
     {
         if (
             !Disks.TryGetValue((*file)[DiskSlot], out var disk)
-            || !disk._fileNames[(nint)file].StartsWith(disk._failingFile, StringComparison.Ordinal)
+            || !System.IO.Path.GetFileName(disk._paths[(nint)file]).StartsWith(disk._failingFile, StringComparison.Ordinal)
             || Interlocked.Decrement(ref disk._writesLeft) >= 0
         )
         {

@@ -225,6 +225,14 @@ internal sealed class TestPeer
         Disk.Repair();
     }
 
+    /// <summary>Kills the peer, and discards its unsynced writes. See <see cref="TestDisk.TrackUnsyncedWrites"/>.</summary>
+    public async Task CutPowerAsync()
+    {
+        await KillAsync();
+        Network.History.Add($"{Name} has lost its unsynced writes");
+        Disk.LosePower();
+    }
+
     /// <summary>Makes the peer crash in the middle of a later write. Call <see cref="KillAsync"/> before starting it again.</summary>
     public void KillAfterWrites(int writes)
     {
@@ -339,6 +347,7 @@ internal sealed class TestPeer
     {
         Transport?.Kill();
         _http.Kill();
+        Disk.FailSyncs();
     }
 
     private void ConfigureServices(IServiceCollection services)

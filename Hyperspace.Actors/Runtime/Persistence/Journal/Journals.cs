@@ -3,9 +3,8 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Runtime.Persistence.Journal;
 
 /// <summary>
-/// The plugin ids of the journals and snapshot stores. Payments have a separate journal, which flushes each commit to disk before acknowledging it (SQLite
-/// <c>synchronous=FULL</c>). The default journal uses <c>synchronous=NORMAL</c>. With that setting, commits survive a process crash, but the latest ones may be
-/// lost in a power failure.
+/// The plugin ids of the journals and snapshot stores. Payments have a separate journal. An event is on disk before it is acknowledged, unless it is
+/// <see cref="ISyncedOnDemand"/>.
 /// </summary>
 public static class Journals
 {

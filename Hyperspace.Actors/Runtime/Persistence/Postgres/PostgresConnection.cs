@@ -47,7 +47,9 @@ internal static class PostgresConnection
             Timeout = timeoutSeconds,
             CommandTimeout = 15,
             Pooling = isPooled,
-            Options = $"-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3 -c hyperspace.term={term}",
+
+            // A server or a role may be tuned to acknowledge commits before they are on disk.
+            Options = $"-c synchronous_commit=on -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3 -c hyperspace.term={term}",
 
             // TLS encrypts the connection. Trying Kerberos first prints an error wherever its library is missing, as in the Docker image.
             GssEncryptionMode = GssEncryptionMode.Disable,

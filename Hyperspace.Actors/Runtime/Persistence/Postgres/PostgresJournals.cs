@@ -107,6 +107,21 @@ internal static class PostgresJournals
         }
     }
 
+    /// <summary>Returns whether the server flushes commits to disk. Unlike <c>synchronous_commit</c>, a client cannot change this setting.</summary>
+    /// <exception cref="DatabaseException">The database is unavailable.</exception>
+    public static bool IsDurable(DatabaseUrl url)
+    {
+        try
+        {
+            using var open = PostgresConnection.Open(url);
+            return open.Query("SHOW fsync", row => row.GetString(0)) is ["on"];
+        }
+        catch (NpgsqlException e)
+        {
+            throw PostgresConnection.ToDatabaseException(url, e);
+        }
+    }
+
     /// <summary>Returns the reason why the database cannot be written right now, or null if it is writable.</summary>
     public static string? WhyNotWritable(DatabaseOptions database)
     {

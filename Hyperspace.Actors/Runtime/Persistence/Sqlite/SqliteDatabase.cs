@@ -48,13 +48,15 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
     private volatile bool _wasLastCommitFast;
     private Thread? _writer;
     private SqliteStatements? _file;
+    private SqliteLogSync? _logSync;
     private IDatabaseMirror? _mirror;
     private volatile bool _wasOpened;
     private bool _erasesAfterCommit;
+    private bool _syncsAfterCommit;
     private bool _isDisposed;
     private bool _isClosed;
 
-    /// <summary>Whether each commit is flushed to disk. If false, a power failure may lose the latest commits.</summary>
+    /// <summary>Whether each commit is flushed to disk. If false, a power failure may lose the commits since <see cref="SyncAsync"/>.</summary>
     public bool IsSynced { get; init; }
 
     /// <summary>The size above which the write-ahead log is emptied when no write is pending, in bytes, or 0 for no limit.</summary>
@@ -125,6 +127,12 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         }
     }
 
+    /// <inheritdoc cref="SqliteLogSync.SyncAsync"/>
+    public Task SyncAsync() => _logSync?.SyncAsync() ?? Task.CompletedTask;
+
+    /// <summary>Flushes the current write to disk before it completes. Call this method inside a write.</summary>
+    public void SyncAfterCommit() => _syncsAfterCommit = true;
+
     /// <inheritdoc cref="IDatabaseMirror.FlushAsync"/>
     public Task FlushAsync() => _mirror?.FlushAsync() ?? Task.CompletedTask;
 
@@ -173,6 +181,7 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         if (_writing.IsHeldByCurrentThread)
         {
             _erasesAfterCommit = true;
+            SyncAfterCommit();
             Writer.Connection.Execute(SqliteEraser.MarkPending);
         }
         else
@@ -210,9 +219,17 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
 
     private SqliteStatements Open() => new(SqliteFile.Open(path, $"PRAGMA secure_delete=ON; PRAGMA synchronous={(IsSynced ? "FULL" : "NORMAL")}; {schema}"));
 
+    private void WithReader(Action<SqliteConnection> action) =>
+        Read(file =>
+        {
+            action(file.Connection);
+            return true;
+        });
+
     private SqliteStatements OpenWriter()
     {
         _mirror ??= CreateMirror?.Invoke();
+        _logSync ??= new(WithReader, _time);
         var file = Open();
         _mirror?.CaptureChanges(file.Connection);
 
@@ -348,6 +365,13 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
             _file = null;
             file.Dispose();
             throw;
+        }
+
+        _logSync!.RecordCommit();
+        if (_syncsAfterCommit && !IsSynced)
+        {
+            _syncsAfterCommit = false;
+            SqliteLogSync.Flush(file.Connection);
         }
 
         if (_erasesAfterCommit)

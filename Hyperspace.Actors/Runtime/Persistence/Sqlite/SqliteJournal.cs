@@ -55,6 +55,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 
     private readonly TimeProvider _time = Context.System.GetClock();
     private readonly SqliteDatabase _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
+    private readonly SqliteDatabase _defaultFile = SqliteJournals.GetStore(Context.System, Journals.Default);
     private readonly Serialization _serialization = Context.System.Serialization;
     private readonly ActorCell _cell = (ActorCell)Context;
     private readonly ResultCipher _cipher = ResultCipher.For(Context.System);
@@ -115,6 +116,12 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
             }
         }
 
+        // A payment must not outlive the reservation, the key or the task that it was made for.
+        if (_file != _defaultFile)
+        {
+            await _defaultFile.SyncAsync().ConfigureAwait(false);
+        }
+
         var now = _time.GetUtcNow().UtcDateTime;
         await _file
             .WriteAsync(
@@ -133,6 +140,11 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
                 isOnlyWrite: _cell.NumberOfMessages == 0
             )
             .ConfigureAwait(false);
+        if (!_file.IsSynced && events.Exists(e => e.Event.Payload is not ISyncedOnDemand))
+        {
+            await _file.SyncAsync().ConfigureAwait(false);
+        }
+
         return rejections.DrainToImmutable();
     }
 

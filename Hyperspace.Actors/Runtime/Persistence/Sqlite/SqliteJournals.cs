@@ -43,6 +43,7 @@ internal static class SqliteJournals
         return builder
             .AddHocon(Journals.CreateConfig<SqliteJournal, SqliteSnapshots>(_ => $"circuit-breaker.max-failures = {int.MaxValue}"), HoconAddMode.Prepend)
             .AddSetup(stores)
+            .AddSetup(new JournalSync(stores.Get(Journals.Default).SyncAsync))
             .AddSetup(SqliteOutcomes.CreateReader(stores.Get(Journals.Payments)))
             .AddStartup((system, _) => system.CloseAfterTermination(stores.Close));
     }

@@ -63,7 +63,11 @@ public sealed class ProviderIdStore : IDisposable
     internal ProviderIdStore(PeerOptions options, TimeProvider time, Func<ILoggingAdapter> getLog)
     {
         _path = Path.Combine(options.DataDirectory, FileName);
-        _database = new(_path, Schema) { CreateMirror = options.Database is null ? null : () => Shared.GetWriterFactory(options, getLog())!() };
+        _database = new(_path, Schema)
+        {
+            IsSynced = true,
+            CreateMirror = options.Database is null ? null : () => Shared.GetWriterFactory(options, getLog())!(),
+        };
         _time = time;
         _getLog = getLog;
     }
