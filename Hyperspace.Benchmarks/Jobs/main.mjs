@@ -11,10 +11,10 @@ const usage = `Time jobs with more work than workers, at default settings. Requi
 Usage: bench jobs --build FOLDER [options]
 
   --build FOLDER     Run the peers from this packed build or bin folder.
-  --baseline FOLDER  Compare the cost scenarios and slow-start with this older build, and upgrade from it.
+  --baseline FOLDER  Compare the cost, sync and slow-start scenarios with this older build, and upgrade from it.
   --tasks COUNT      Run this many tasks in the cost scenarios (default: 5000, and 20000 before a restart).
   --sdk FOLDER       Use this TypeScript SDK for the baseline, or else for the build (default: sdk/typescript).
-  --only NAME...     Run these scenarios (default: all).
+  --only NAME...     Run these scenarios (default: all except the power failures, which need root).
   --cutoff SECONDS   Stop each scenario this long after its first job starts (default: 120).
   --keep             Keep the data folders and logs.
   --json             Print one line of JSON instead of a table.
@@ -38,7 +38,8 @@ function readOptions() {
 
 const { values, positionals } = readOptions()
 if (values.help || !values.build) exit(usage, values.help ? 0 : 2)
-const names = positionals.length > 0 ? positionals : Object.keys(scenarios).filter(name => values.baseline || !['upgrade', 'slow-start'].includes(name))
+const runsByDefault = name => !name.startsWith('power-') && (values.baseline || !/^(upgrade$|slow-start$|sync-)/.test(name))
+const names = positionals.length > 0 ? positionals : Object.keys(scenarios).filter(runsByDefault)
 for (const name of names) if (!Object.hasOwn(scenarios, name)) exit(`Unknown scenario '${name}'.\n\n${usage}`)
 const program = resolve(values.build, 'hyperspace')
 if (!existsSync(program)) exit(`${program} does not exist. Run 'dotnet fsi build.fsx -- pack', and pass --build artifacts/hyperspace.`)

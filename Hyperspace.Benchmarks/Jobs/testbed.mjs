@@ -110,7 +110,7 @@ export class Testbed {
 
   /** Starts a peer of two processes on a new PostgreSQL server. */
   async startCluster() {
-    const env = { HYPERSPACE_DATABASE: await this.#startPostgres(), HYPERSPACE_CLUSTER: 'jobs' }
+    const env = { HYPERSPACE_DATABASE: (await this.startPostgres()).url, HYPERSPACE_CLUSTER: 'jobs' }
     const leader = await this.startPeer('leader', env)
     await this.#run(this.#options.program, ['cluster', 'export', 'keys', '--data', leader.data], { env: { ...env, HYPERSPACE_APPROVE: '1' } })
     await this.#run(this.#options.program, ['cluster', 'import', 'keys', '--data', join(this.#folder, 'follower')], { env })
@@ -176,11 +176,12 @@ export class Testbed {
     return promisify(execFile)(command, args, { ...this.#context(env), ...options })
   }
 
-  async #startPostgres() {
+  /** Starts a new PostgreSQL server with additional arguments. */
+  async startPostgres(...args) {
     const debian = '/usr/lib/postgresql'
     const programs = existsSync(debian) ? join(debian, readdirSync(debian).at(-1), 'bin') : ''
     const [data, port] = [join(this.#folder, 'postgres'), `${await freePort()}`]
-    mkdirSync(data)
+    mkdirSync(data, { recursive: true })
     // PostgreSQL refuses to run as root.
     const user = process.getuid() === 0 ? { uid: nobody, gid: nobody } : {}
     if (user.uid) {
@@ -188,8 +189,13 @@ export class Testbed {
       chownSync(data, nobody, nobody)
     }
     await this.#run(join(programs, 'initdb'), ['-D', data, '-U', 'jobs', '-E', 'UTF8', '--auth', 'trust', '--no-sync'], user)
-    await this.spawn('postgres', join(programs, 'postgres'), ['-D', data, '-h', '127.0.0.1', '-p', port, '-k', data], { ...user, stopSignal: 'SIGQUIT' })
-    await until('PostgreSQL to start', () => this.#run(join(programs, 'pg_isready'), ['-h', '127.0.0.1', '-p', port]))
-    return `postgres://jobs@127.0.0.1:${port}/postgres`
+    const url = `postgres://jobs@127.0.0.1:${port}/postgres`
+    let server
+    const start = async () => {
+      server = await this.spawn('postgres', join(programs, 'postgres'), ['-D', data, '-h', '127.0.0.1', '-p', port, '-k', data, ...args], { ...user, stopSignal: 'SIGQUIT' })
+      await until('PostgreSQL to start', () => this.#run(join(programs, 'pg_isready'), ['-h', '127.0.0.1', '-p', port]))
+    }
+    await start()
+    return { url, start, kill: () => kill(server, 'SIGQUIT'), checkpoint: () => this.#run(join(programs, 'psql'), [url, '-c', 'CHECKPOINT']) }
   }
 }
