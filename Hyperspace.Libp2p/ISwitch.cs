@@ -34,6 +34,9 @@ public interface ISwitchObserver
     /// <summary>Called when an identified peer reports new protocols or addresses (Identify push).</summary>
     void PeerUpdated(PeerRecord peer) { }
 
+    /// <summary>Called when Identify completes on another connection to a connected peer, which may have restarted without closing the first.</summary>
+    void PeerReconnected(PeerRecord peer) { }
+
     /// <summary>
     /// Called when Identify completes with one of the <see cref="ISwitch.LimitedPeers"/>, and again after each renewal of its circuit. The other callbacks are
     /// not called for such a peer.

@@ -622,8 +622,8 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
 
         var accepted = message with { ListenAddresses = Accept(message.ListenAddresses, GetPeerDistance(connection)) };
         var (record, changed) = Store.ApplyIdentify(connection.RemotePeer, accepted);
-        _observers.OnIdentified(record, connection.Limited ? 0 : Table.GetEpoch(connection.RemotePeer), changed);
         var isFirst = !connection.IsIdentified;
+        _observers.OnIdentified(record, connection.Limited ? 0 : Table.GetEpoch(connection.RemotePeer), changed, isFirst);
         connection.IsIdentified = true;
         if (connection.Limited && (isFirst || changed))
         {

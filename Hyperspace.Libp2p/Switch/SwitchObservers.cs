@@ -45,7 +45,7 @@ internal sealed class SwitchObservers(
     /// Handles the result of Identify on a connection. The result is ignored if the peer has since disconnected or reconnected. This is detected with the
     /// epoch, a number that changes each time the peer reconnects.
     /// </summary>
-    public void OnIdentified(PeerRecord record, long epoch, bool changed)
+    public void OnIdentified(PeerRecord record, long epoch, bool changed, bool isNewConnection = false)
     {
         lock (_gate)
         {
@@ -61,6 +61,11 @@ internal sealed class SwitchObservers(
                 if (changed)
                 {
                     NotifyAll(o => o.PeerUpdated(record));
+                }
+
+                if (isNewConnection)
+                {
+                    NotifyAll(o => o.PeerReconnected(record));
                 }
 
                 return;

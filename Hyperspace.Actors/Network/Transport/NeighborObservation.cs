@@ -40,6 +40,14 @@ internal sealed class NeighborObservation : ISwitchObserver, IDisposable
         }
     }
 
+    public void PeerReconnected(PeerRecord peer)
+    {
+        if (_isNeighbor(peer))
+        {
+            _observer.PeerReconnected(peer);
+        }
+    }
+
     public void LimitedPeerIdentified(PeerRecord peer)
     {
         if (_isNeighbor(peer))
