@@ -42,7 +42,16 @@ public static class MicropaymentsExtensions
                 Component.Payments,
                 "channel-list",
                 (_, registry, resolver) =>
-                    _ => ActorProps.Create(() => new ChannelListActor(registry, resolver.GetService<PeerOptions>(), resolver.GetService<DailyQuotas>())),
+                    _ =>
+                        ActorProps.Create(() =>
+                            new ChannelListActor(
+                                registry,
+                                resolver.GetService<PeerOptions>(),
+                                resolver.GetService<DailyQuotas>(),
+                                resolver.GetService<ISwitch>(),
+                                resolver.GetService<TimeProvider>()
+                            )
+                        ),
                 _ => ChannelListActor.EntityId
             )
             .WithActors(
@@ -65,6 +74,11 @@ public static class MicropaymentsExtensions
                         payer => resolver.GetService<Libp2pSwitch>()?.LimitedPeers.Contains(PeerId.Parse(payer.Value)) == true,
                         resolver.GetService<TimeProvider>()
                     ).Register(resolver.GetService<IRpc>());
+                    if (resolver.GetService<ISwitch>()?.Observe(new ChannelListActor.ConnectionObserver(registry.Get<ActorKeys.Channels>())) is { } observation)
+                    {
+                        system.RegisterOnTermination(observation.Dispose);
+                    }
+
                     system.Scheduler.ScheduleTellOnce(
                         ChannelLimits.LostCallCheckDelay,
                         registry.Get<ActorKeys.Channels>(),

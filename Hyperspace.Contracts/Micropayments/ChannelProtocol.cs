@@ -261,6 +261,21 @@ public sealed record GetChannelTotals;
 /// </summary>
 public sealed record ChannelTotals(IReadOnlyList<PayerChannelView> Paying, IReadOnlyList<PayeeChannelView> Receiving);
 
+/// <summary>Reconciles the channels to the connected payees. Replies with <see cref="LedgerDifferences"/>.</summary>
+public sealed record CompareLedgers;
+
+/// <summary>The differences that remain after reconciliation.</summary>
+public sealed record LedgerDifferences(IReadOnlyList<LedgerDifference> Differences);
+
+/// <summary>A total of payments on which this peer and a counterparty disagree.</summary>
+/// <param name="Counterparty">The other peer's ID.</param>
+/// <param name="Currency">The currency of the totals.</param>
+/// <param name="IsPayer">Whether this peer is the payer.</param>
+/// <param name="ChannelId">The channel, or null for the payments outside channels.</param>
+/// <param name="PayerMicro">The payer's total, in micro-units.</param>
+/// <param name="PayeeMicro">The payee's total, in micro-units.</param>
+public sealed record LedgerDifference(string Counterparty, Currency Currency, bool IsPayer, ChannelId? ChannelId, long PayerMicro, long PayeeMicro);
+
 /// <summary>Commands that channel actors send to the actor that maintains the list of this peer's channels.</summary>
 public static class ChannelListCommands
 {

@@ -100,6 +100,16 @@ public static class PayeeChannelCommands
     }
 
     /// <summary>
+    /// Adds the payments and refunds that the payer has recorded and this peer has lost. The amount spent never decreases. This command is idempotent.
+    /// Replies with <see cref="PayeeChannelView"/>, which is unchanged if the statement is not accepted, or with a <see cref="Refusal"/>.
+    /// </summary>
+    /// <param name="ChannelId">The channel ID.</param>
+    /// <param name="PayerId">The payer's ID.</param>
+    /// <param name="Spent">The payer's voucher for the amount that it has spent.</param>
+    /// <param name="CallRefundsMicro">The total of the refunds that the payer has received, in micro-units.</param>
+    public sealed record Reconcile(ChannelId ChannelId, PayerId PayerId, Voucher Spent, ulong CallRefundsMicro) : IPayeeChannelMessage;
+
+    /// <summary>
     /// Refunds the price of a failed tool call to the channel's balance, and persists the refund before the reply. A payer's total refunds cannot exceed the
     /// total that it has paid for successful calls, plus a small daily allowance. This limit prevents a payer from getting free work by provoking failures.
     /// This command is idempotent. Replies with <see cref="CallRefunded"/>, or with a <see cref="Refusal"/> if the price is not refunded.

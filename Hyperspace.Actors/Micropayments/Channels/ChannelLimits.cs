@@ -114,6 +114,12 @@ internal static class ChannelLimits
     /// <summary>The maximum number of channels that a payee lists in one response, when a payer checks its payment records against the payee's.</summary>
     public const int MaxChannelsReported = 64;
 
+    /// <summary>The maximum number of a payer's latest channels whose lost payments a payee can recover.</summary>
+    public const int MaxStatements = 16;
+
+    /// <summary>The minimum time between two automatic reconciliations with a payee behind a public relay.</summary>
+    public static readonly TimeSpan RelayedReconciliationInterval = TimeSpan.FromHours(1);
+
     /// <summary>The maximum number of channels that one transaction claims. Public facilitators reject larger batches.</summary>
     public const int MaxClaimsPerTransaction = 25;
 

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -25,7 +26,7 @@ internal sealed partial class ChannelListActor : JournaledActor
 
     private ChannelListState _state = new();
 
-    public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, DailyQuotas quotas)
+    public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, DailyQuotas quotas, ISwitch? network, TimeProvider time)
         : base("channel-list", Journals.Payments)
     {
         _registry = registry;
@@ -57,6 +58,7 @@ internal sealed partial class ChannelListActor : JournaledActor
             }
         });
         RegisterCreditHandlers();
+        RegisterReconciliationHandlers(network, time);
         RegisterDepositHandlers(options.Deposits.TotalMicro ?? (2 * options.DailyLimitMicro), options.Deposits.TotalMicro ?? options.DailyLimitMicro);
         Command<StopEntity>(_ => Context.Stop(Self));
     }

@@ -36,6 +36,9 @@ internal sealed partial record ChannelListState
             (Int128)Credit.GetValueOrDefault((payer, currency)).CreditMicro - owedMicro - Settled.GetValueOrDefault((payer, currency))
         );
 
+    /// <summary>Returns the net amount that a counterparty has paid this peer outside channels, in micro-units.</summary>
+    public long GetReceivedMicro(string counterparty, Currency currency) => Settled.GetValueOrDefault((counterparty, currency));
+
     /// <summary>Returns the peers that this peer has paid over a channel, or that have paid it outside channels.</summary>
     public IEnumerable<string> GetPossibleCreditors() =>
         PayerKeys.Select(key => key.PayeePeerId).Union(Settled.Where(paid => paid.Value > 0).Select(paid => paid.Key.Peer)).Order(StringComparer.Ordinal);

@@ -90,16 +90,10 @@ internal sealed partial class ChannelRpc
             reply.Requests.Add(standing);
         }
 
-        if (
-            await AskAsync<ChannelsOfPayer>(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken).ConfigureAwait(false)
-            is not { Value: { } payerChannels }
-        )
-        {
-            throw ChannelListUnavailable();
-        }
-
+        await ReconcileAsync(reply, channelsQuery, caller, currency, cancellationToken).ConfigureAwait(false);
+        var listed = await ListChannelsAsync(caller, currency, cancellationToken).ConfigureAwait(false);
         var closed = channelsQuery.Closed.Where(id => id.Length == ChannelIds.Size).Select(id => ChannelIds.ToId(id.Span)).ToHashSet();
-        foreach (var id in payerChannels.ChannelIds.Where(id => !closed.Contains(id)).Take(ChannelLimits.MaxChannelsReported))
+        foreach (var id in listed.Where(id => !closed.Contains(id)).Take(ChannelLimits.MaxChannelsReported))
         {
             if (await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(id, null), cancellationToken).ConfigureAwait(false) is { Value: { } view })
             {
@@ -107,6 +101,87 @@ internal sealed partial class ChannelRpc
             }
         }
     }
+
+    /// <summary>Recovers what this peer lacks of a payer's statements, and reports the remaining differences to the channel list.</summary>
+    private async Task ReconcileAsync(ChannelTermsReply reply, ChannelsQuery query, PayerId caller, Currency currency, CancellationToken cancellationToken)
+    {
+        var listed = await ListChannelsAsync(caller, currency, cancellationToken).ConfigureAwait(false);
+        var differences = new List<LedgerDifference>();
+        foreach (var statement in query.Statements.Take(ChannelLimits.MaxStatements))
+        {
+            if (
+                statement is not { Opening.Terms: { } stated, Spent: { } spent }
+                || !ChannelIds.AreWellFormed(stated)
+                || !VoucherVerifier.IsSigned(stated, spent)
+            )
+            {
+                throw new RpcException(RpcStatus.InvalidArgument, "A statement requires the channel's terms and a signed voucher for that channel.");
+            }
+
+            var id = ParseChannelId(spent.ChannelId);
+            var standing = await GetStandingAsync(id, caller, cancellationToken).ConfigureAwait(false);
+
+            // The list keeps the debt of a closed channel whose journal has expired.
+            if (!standing.Known && statement.Closed && listed.Contains(id))
+            {
+                continue;
+            }
+
+            await RecoverAsync(statement, standing, caller, cancellationToken).ConfigureAwait(false);
+            standing = await GetStandingAsync(id, caller, cancellationToken).ConfigureAwait(false);
+            if (statement.IsAheadOf(standing))
+            {
+                differences.Add(statement.ToDifference(standing, caller.Value, currency, isPayer: false));
+            }
+            else if (statement.Closed && standing.Open)
+            {
+                await CloseAsync(new CloseChannel { Voucher = spent }, caller, cancellationToken).ConfigureAwait(false);
+            }
+
+            // An opening can cost a request to a chain's node, so a refusal ends the query's openings.
+            if (!standing.Known)
+            {
+                break;
+            }
+        }
+
+        var report = new ChannelListActor.PayerStated(caller.Value, currency, differences, query.HasPaidMicro ? query.PaidMicro : null);
+        if (await AskAsync<ChannelListActor.ExternalTotal>(channels, report, cancellationToken).ConfigureAwait(false) is { Value.ReceivedMicro: { } received })
+        {
+            reply.PaidMicro = received;
+        }
+    }
+
+    // A lost opening or top-up is decided like a new one, so a statement obtains no credit that its payer could not request.
+    private async Task RecoverAsync(ChannelStatement statement, ChannelStanding standing, PayerId caller, CancellationToken cancellationToken)
+    {
+        var id = ParseChannelId(statement.Spent.ChannelId);
+        if (!standing.Known || (statement.Opening.Funded && !standing.OnChain))
+        {
+            await OpenAsync(statement.Opening, caller, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (statement.DepositMicro > standing.DepositMicro && (standing.Open || !standing.Known))
+        {
+            var topUp = new TopUpChannel { ChannelId = statement.Spent.ChannelId, DepositMicro = statement.DepositMicro };
+            await TopUpAsync(topUp, caller, cancellationToken).ConfigureAwait(false);
+        }
+
+        await RecoverAsync(new(id, caller, statement.Spent, statement.CallRefundsMicro), cancellationToken).ConfigureAwait(false);
+    }
+
+    // The payer repeats a request that fails. Other refusals leave a difference, which both peers report.
+    private async Task RecoverAsync(PayeeChannelCommands.Reconcile statement, CancellationToken cancellationToken)
+    {
+        var reply = await AskAsync<PayeeChannelView>(statement, cancellationToken).ConfigureAwait(false);
+        if (reply.Refusal?.Code is ErrorCodes.JournalFailed or ErrorCodes.Timeout)
+        {
+            throw Unexpected(reply);
+        }
+    }
+
+    private Task<ChannelStanding> GetStandingAsync(ChannelId id, PayerId caller, CancellationToken cancellationToken) =>
+        StatusAsync(new ChannelQuery { ChannelId = ByteString.CopyFrom(ChannelIds.ToBytes(id)) }, caller, cancellationToken);
 
     /// <summary>Returns a channel's terms and status, including the payer's highest voucher as proof of the amount paid.</summary>
     private async Task<ProvenChannel> GetProvenChannelAsync(PayeeChannelView view, CancellationToken cancellationToken)
@@ -123,15 +198,21 @@ internal sealed partial class ChannelRpc
     {
         foreach (var currency in terms.Select(offered => Currency.Parse(offered.Currency)).Distinct())
         {
-            var known = await AskAsync<ChannelsOfPayer>(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken)
-                .ConfigureAwait(false);
-            if ((known.Value ?? throw ChannelListUnavailable()).ChannelIds.Any(channel => id is null || channel == id))
+            var listed = await ListChannelsAsync(caller, currency, cancellationToken).ConfigureAwait(false);
+            if (listed.Any(channel => id is null || channel == id))
             {
                 return true;
             }
         }
 
         return false;
+    }
+
+    private async Task<IReadOnlyList<ChannelId>> ListChannelsAsync(PayerId caller, Currency currency, CancellationToken cancellationToken)
+    {
+        var known = await AskAsync<ChannelsOfPayer>(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken)
+            .ConfigureAwait(false);
+        return known.Value?.ChannelIds ?? throw ChannelListUnavailable();
     }
 
     private static RpcException ChannelListUnavailable() =>

@@ -271,6 +271,13 @@ internal sealed partial class ChannelRpc(
             CallRefundsMicro = request.HasCallRefundsMicro ? request.CallRefundsMicro : null,
         };
         await streams.EndAsync(caller, close.ChannelId, requestId: null).ConfigureAwait(false);
+
+        // The final voucher is the payer's last statement.
+        if (close.CallRefundsMicro is { } refundsMicro)
+        {
+            await RecoverAsync(new(close.ChannelId, caller, final, refundsMicro), cancellationToken).ConfigureAwait(false);
+        }
+
         return Reply(await AskAsync<IPayeeChannelReply>(close, cancellationToken).ConfigureAwait(false));
     }
 

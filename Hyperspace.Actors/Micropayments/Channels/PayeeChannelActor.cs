@@ -83,6 +83,7 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         Serve<MeteringCommands.Meter>(meter => ChargeAsync(() => State.Decide(meter)));
         Serve<PayeeChannelCommands.Refund>(RefundAsync);
         Serve<PayeeChannelCommands.Resolve>(ResolveAsync);
+        Serve<PayeeChannelCommands.Reconcile>(ReconcileAsync);
         Serve<PayeeChannelCommands.Get>(get => ReplyAsync(State.Decide(get)));
         Serve<PayeeChannelCommands.GetHighestVoucher>(get => ReplyAsync(State.Decide(get)));
         Serve<PayeeChannelCommands.Open>(_deposit.OpenAsync);
@@ -202,6 +203,9 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
                     _payee.Quotas.RefundCreditAsync(refunded.AmountMicro, EstimateBytes(RowsPerRefund, refunded.RequestId)).LogFailure(Log, "count a refund");
                 }
 
+                break;
+            case PayeeChannelEvents.Recovered:
+                Log.Info("Incoming channel {0} was missing payments, which were recovered from the payer's statement", State.ChannelId);
                 break;
             case PayeeChannelEvents.Opened opened:
                 Log.Info("Incoming channel opened by {0}: {1}", opened.PayerPeerId, State.ChannelId);
@@ -331,6 +335,14 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
         }
 
         return await ReplyAsync(State.Decide(resolve));
+    }
+
+    private async Flow<object> ReconcileAsync(PayeeChannelCommands.Reconcile statement)
+    {
+        // A statement buys nothing, so it uses no credit allowance. It can cost its signer nothing, even on a funded channel.
+        var needsQuota = _payee.Quotas.IsStranger(statement.PayerId.Value) && State.Decide(statement).Event is not null;
+        var refusal = needsQuota ? await AwaitAsync(_payee.Quotas.StrangerJournal.TakeAsync(RowBytes).AsTask()) : null;
+        return refusal ?? await ReplyAsync(State.Decide(statement));
     }
 
     // Safe to defer: if a crash loses this event, the call counts as lost and can be refunded (ADR-0057).

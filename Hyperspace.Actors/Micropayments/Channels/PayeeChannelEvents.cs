@@ -69,6 +69,9 @@ internal static class PayeeChannelEvents
         public bool IsPartial { get; init; }
     }
 
+    /// <summary>The channel's totals were raised to those of the payer's statement, whose voucher covers the amount spent.</summary>
+    public sealed record Recovered(ulong SpentMicro, ulong CallRefundsMicro, ulong CumulativeMicro, ByteString Signature);
+
     /// <summary>A request that is paid after its run is about to run. It can still be paid, but cannot start again.</summary>
     public sealed record UnpaidStarted(string RequestId);
 

@@ -28,6 +28,7 @@ internal static class PayeeChannelJournal
             .Map<PayeeChannelEvents.ClosingFailed, Journal.ClosingFailed>("closing-failed:1")
             .Map<PayeeChannelEvents.Closed, Journal.ChannelClosed>("channel-closed:1")
             .Map<PayeeChannelEvents.Refunded, Journal.RequestRefunded>("request-refunded:1")
+            .Map<PayeeChannelEvents.Recovered, Journal.PaymentsRecovered>("payments-recovered:1")
             .Map<PayeeChannelEvents.Delivered, Journal.RequestDelivered>("request-delivered:1")
             .Map<PayeeChannelEvents.UnpaidStarted, Journal.UnpaidStarted>("unpaid-started:1")
             .Map<PayeeChannelEvents.Voided, Journal.RequestVoided>("request-voided:1")

@@ -110,7 +110,8 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
     /// <summary>The time that the payer must wait to withdraw the deposit, in seconds.</summary>
     public ulong WithdrawDelaySeconds => IsBatch ? Terms!.WithdrawDelaySeconds : EscrowCalls.CloseGraceSeconds;
 
-    private ulong ChargedMicro => SpentMicro + CallRefundsMicro;
+    /// <summary>The total of all charges, including those that were refunded. It never decreases.</summary>
+    public ulong ChargedMicro => SpentMicro + CallRefundsMicro;
 
     public ulong LastReadAt => Math.Max(Escrow.ReadAt, Escrow.ObservedAt);
 
@@ -177,6 +178,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
                 }
                 : this,
             PayeeChannelEvents.Refunded e => ApplyRefund(e),
+            PayeeChannelEvents.Recovered e => ApplyRecovery(e),
             PayeeChannelEvents.Voided e => this with
             {
                 VoidedSinceVoucher = VoidedSinceVoucher + 1,
@@ -697,6 +699,15 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             Requests = e.RequestId.Length == 0 ? Requests : Requests.With(e.RequestId, request),
         };
     }
+
+    private PayeeChannelState ApplyRecovery(PayeeChannelEvents.Recovered e) =>
+        this with
+        {
+            SpentMicro = e.SpentMicro,
+            CallRefundsMicro = e.CallRefundsMicro,
+            AcceptedMicro = Math.Max(AcceptedMicro, e.CumulativeMicro),
+            HighestSignature = e.CumulativeMicro > AcceptedMicro ? e.Signature : HighestSignature,
+        };
 
     private PayeeChannelState ApplyRefund(PayeeChannelEvents.Refunded e)
     {

@@ -34,6 +34,7 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
     {
         _services = services;
         _registry = registry;
+        Serve<Compare>(compare => Unanswered.Count < ChannelLimits.MaxWaiting ? Payer.Statements.CompareAsync(compare.PaidMicro) : Machine.ReplyAsync(Busy));
         Serve<IPayerChannelMessage>(command =>
         {
             if (command is Wake)
@@ -217,6 +218,9 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
             return Pending;
         }
     }
+
+    /// <summary>Reconciles with the payee, and compares the total paid outside channels. Replies with <see cref="LedgerDifferences"/>.</summary>
+    internal sealed record Compare(ChannelKey ChannelKey, long? PaidMicro) : IPayerChannelMessage, IInternalMessage;
 
     /// <summary>Loads a channel and its recent sessions. The payee is contacted only if something is unresolved. The message has no reply.</summary>
     internal sealed record Wake(ChannelKey ChannelKey) : IPayerChannelMessage, IInternalMessage;

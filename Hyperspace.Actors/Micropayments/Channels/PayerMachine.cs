@@ -26,6 +26,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
         Deposits = new(this);
         Closing = new(this);
         Handles = new(this);
+        Statements = new(this);
     }
 
     public PayerContext Context { get; }
@@ -39,6 +40,8 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
     public PayerClosing Closing { get; }
 
     public PayerHandles Handles { get; }
+
+    public PayerStatements Statements { get; }
 
     /// <summary>The effects that the driver has not started yet.</summary>
     public Queue<PayerEffect> Effects { get; } = new();

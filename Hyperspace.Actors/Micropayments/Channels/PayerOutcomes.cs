@@ -316,13 +316,13 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         return failure is null ? null : PayerMachine.Explain(failure, "compare this peer's channel records with the payee's records");
     }
 
-    /// <summary>Fetches the payee's records, and adds what the journal lacks. The same request resolves vouchers and reports credit.</summary>
+    /// <summary>Exchanges records with the payee, and adds what the journal lacks. The same request resolves vouchers and reports credit.</summary>
     private async Flow<Refusal?> CompareAsync()
     {
         var query = new ChannelsQuery(State.CreateReconciliationQuery()) { Opening = Opening };
 
-        // The payee must not open a channel that a crash could still erase from this journal.
-        await machine.CommitAsync();
+        // The payee must not open a channel that a crash could still erase from this journal, so this waits for the write.
+        query.Statements.Add(await machine.Statements.CreateAsync());
         var response = await machine.CallAsync<ChannelTermsReply>(new ChannelTermsQuery { Currency = State.ChannelKey.Currency.Code, Channels = query });
         if (response.Value is not { } reply)
         {

@@ -27,7 +27,7 @@ internal sealed class PayerVouchers(PayerMachine machine)
 
     private PayerContext Context => machine.Context;
 
-    private bool IsBlocked => !_preparing.IsCompleted || machine.Deposits.IsOpening;
+    private bool IsBlocked => !_preparing.IsCompleted || machine.Deposits.IsOpening || machine.Statements.IsSending;
 
     public async Flow<object> PayAsync(PayerChannelCommands.Pay pay)
     {

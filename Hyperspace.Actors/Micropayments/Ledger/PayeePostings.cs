@@ -70,6 +70,15 @@ internal static class PayeePostings
                 Tool = e.Tool,
                 Calls = e.IsPartial ? 0 : -1,
             },
+            PayeeChannelEvents.Recovered e => PostChange(
+                book,
+                book with
+                {
+                    AcceptedMicro = Math.Max(book.AcceptedMicro, e.CumulativeMicro),
+                    SpentMicro = e.SpentMicro,
+                },
+                "recovered from the payer: missing from this peer's journal"
+            ),
             PayeeChannelEvents.EscrowObserved e => PostChange(
                     book,
                     book with

@@ -65,6 +65,7 @@ internal sealed class PeerDiagnosis(
         var hasCopy = copies.HasCopyAsync();
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var channels = CheckChannelsAsync(cancellationToken);
+        var ledgers = CheckLedgersAsync(cancellationToken);
         var clocks = network.GetClockSkews();
         var state = monitor.GetSnapshot();
         var failing = (await faults).Where(found => !SeparatelyChecked.Contains(found.Fault.Source)).ToList();
@@ -120,6 +121,7 @@ internal sealed class PeerDiagnosis(
                 .. await models,
                 .. await chains,
                 .. await channels,
+                .. await ledgers,
                 .. retention,
             ]
         );
@@ -221,6 +223,20 @@ internal sealed class PeerDiagnosis(
             return chainSettings.All.Count == 0
                 ? []
                 : [Findings.Warning(EarningsFindings.Name, $"Deposits and earnings could not be checked. {e.Message}", "Try again.")];
+        }
+    }
+
+    private async Task<IEnumerable<Finding>> CheckLedgersAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var found = await actors.AskAsync<ActorKeys.Channels, LedgerDifferences>(new CompareLedgers(), CheckTimeout, cancellationToken);
+            return found.Differences.Select(LedgerFindings.Describe);
+        }
+        catch (JsonRpcException)
+        {
+            // The check of the components reports that payments are not responding.
+            return [];
         }
     }
 

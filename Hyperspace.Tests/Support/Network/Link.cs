@@ -32,6 +32,9 @@ internal sealed class Link(TimeProvider time, int seed = 0)
     /// <summary>Closes the dialer's end of every connection. The listener does not notice, as after a NAT has dropped its mapping.</summary>
     public void ResetDialers() => _ends.Where(end => end.Value).ToList().ForEach(end => end.Key.CloseSilently());
 
+    /// <summary>Closes the listener's end of every connection. The dialer does not notice, as after a power failure.</summary>
+    public void ResetListeners() => _ends.Where(end => !end.Value).ToList().ForEach(end => end.Key.CloseSilently());
+
     /// <summary>Waits for one round trip.</summary>
     public Task HandshakeAsync(CancellationToken cancellationToken) => TravelAsync(Delay * 2, cancellationToken);
 

@@ -54,6 +54,7 @@ public class ChannelJournalTests
             new ChannelBatch([new PayeeChannelEvents.Delivered("r"), new PayeeChannelEvents.Voided("q")]),
             "0a1a0a13726571756573742d64656c6976657265643a3112030a01720a170a10726571756573742d766f696465643a3112030a0171"
         ),
+        ["payments-recovered:1"] = (new PayeeChannelEvents.Recovered(3, 1, 4, ChannelPair.Bytes(7, 1)), "080310011804220107"),
         ["balance-spent:1"] = (new PayeeChannelEvents.Spent("r", 3, "m"), "0a017210031a016d"),
         ["voucher-raised:1"] = (new PayerChannelEvents.VoucherRaised("r", 3, 300), "0a0172100318ac02"),
         ["stream-metered:1"] = (new PayeeChannelEvents.Metered("s", 3, 300), "0a0173100318ac02"),

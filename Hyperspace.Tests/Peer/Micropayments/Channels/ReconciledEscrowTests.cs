@@ -18,7 +18,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Hyperspace.Tests.Micropayments.Channels;
 
 /// <summary>
-/// Tests a payer that has lost its journal but has funds in an escrow. The payee reports the channel, and the payer reads the deposit from the chain.
+/// Tests a peer that has lost the journal of a funded channel. The other peer reports the channel, and the deposit is read from the chain.
 /// </summary>
 public class ReconciledEscrowTests
 {
@@ -61,6 +61,27 @@ public class ReconciledEscrowTests
         var found = await AskAsync<PayerChannelView>(after, new PayerChannelCommands.Get(ChannelPair.Key));
         Assert.Equal((true, DepositMicro, 100UL), (found.OnChain, found.Deposit.MicroUnits, found.Accepted.MicroUnits));
         Assert.Single(_chain.Submitted);
+    }
+
+    [Fact]
+    public async Task Payee_that_lost_a_funded_channel_can_claim_its_payments_again()
+    {
+        await using var payer = await StartAsync(ChannelPair.Payer);
+        PayerChannelView channel;
+        await using (await StartAsync(ChannelPair.Payee))
+        {
+            channel = await AskAsync<PayerChannelView>(payer, new PayerChannelCommands.Open(ChannelPair.Key, Amount.MicroUsdc(DepositMicro), Chain.ChainId));
+            await AskAsync<PaymentStatus>(payer, new PayerChannelCommands.Send(ChannelPair.Key, "a", Amount.MicroUsdc(100)));
+        }
+
+        await using var payee = await StartAsync(ChannelPair.Payee);
+        Assert.Empty((await AskAsync<LedgerDifferences>(payer, new PayerChannelActor.Compare(ChannelPair.Key, PaidMicro: 0))).Differences);
+
+        var claim = await payee
+            .Get<ActorKeys.PayeeChannels>()
+            .Ask<ChannelClaim>(new EarningsCommands.BeginClaim(channel.ChannelId!.Value), EngineFixture.Timeout);
+        Assert.Equal(100UL, claim.TotalMicro);
+        Assert.True(VoucherVerifier.IsSigned(claim.Terms, claim.Voucher));
     }
 
     private static PayerChannelCommands.Pay Pay(string requestId, ulong priceMicro) =>
