@@ -5,6 +5,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
@@ -101,7 +102,7 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
                 {
                     if (ToolRefused.Parser.ParsePayload(frame.Span) is { Code.Length: > 0 } refused)
                     {
-                        return new(ToKnownCode(refused.Code), Truncation.ToLength(refused.Message, MaxErrorLength));
+                        return new(ToKnownCode(TurnOutcomes.ToCallerCode(refused.Code)), Truncation.ToLength(refused.Message, MaxErrorLength));
                     }
 
                     advancedAt = peer.Time.GetTimestamp();

@@ -237,12 +237,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     /// <summary>Records a provider's refusal, which may mean that its cached record is outdated.</summary>
     protected Refusal Decline(ToolRefused refused)
     {
-        if (TurnOutcomes.OfDeferral(refused.Code) is null)
+        var code = refused.Code.Length is > 0 and <= MaxRefusalCodeLength ? TurnOutcomes.ToCallerCode(refused.Code) : ErrorCodes.ToolFailed;
+        if (TurnOutcomes.OfDeferral(code) is null)
         {
             Services.Store.Remove(provider);
         }
 
-        var code = refused.Code.Length is > 0 and <= MaxRefusalCodeLength ? refused.Code : ErrorCodes.ToolFailed;
         Declined = new Refusal(code, Truncation.ToLength(refused.Message, MaxRefusalLength)) { IsFromProvider = true };
         return Declined;
     }

@@ -43,6 +43,12 @@ public static class TurnOutcomes
     /// <summary>Returns whether an HTTP status of a model's provider describes the provider instead of the request.</summary>
     public static bool IsProviderFault(int status) => status is >= 500 or 402 or 429;
 
+    /// <summary>
+    /// Translates the code with which a provider refused a file or a payment. A provider that cannot write is absent for now. <c>JOURNAL_FAILED</c> would
+    /// instead blame the caller's storage, and leave the outcome unknown.
+    /// </summary>
+    internal static string ToCallerCode(string code) => code == ErrorCodes.JournalFailed ? ErrorCodes.PeerUnreachable : code;
+
     /// <summary>Returns the meaning of the code with which work was refused before it ran.</summary>
     internal static TurnOutcome OfRefusal(string? code) =>
         code switch

@@ -53,6 +53,48 @@ public sealed class FileTests : VirtualTimeTest
         Assert.Equal((1, 0), (CountFetches(_seller), CountFetches(_buyer)));
     }
 
+    [Theory]
+    [InlineData("echo", true)]
+    [InlineData("echo", false)]
+    [InlineData("make", true)]
+    [InlineData("make", false)]
+    public async Task Task_waits_while_the_receiver_of_its_file_has_a_full_disk(string type, bool isPaid)
+    {
+        _price = isPaid ? Price : 0;
+        await StartAsync();
+        await _buyer.DiscoverAsync(Worker(type));
+        var (receiver, input) = type == "echo" ? (_seller, ToJson(await UploadAsync(_buyer.Api, new byte[300_000]))) : (_buyer, ToJson(300_000));
+        await UploadAsync(receiver.Api, [1]);
+        receiver.Disk.Fail(file: "files.db");
+
+        var running = _buyer.CallAsync(new RecursiveRun(input, Worker: Worker(type), Budget: 1m));
+        await Network.PassAsync(TimeSpan.FromSeconds(45));
+        Assert.NotEqual(0, receiver.Disk.Failures);
+        receiver.Disk.Repair();
+
+        var task = await running;
+        Assert.Equal((null, 1, 1), (task.Error, Assert.Single(task.Steps).Attempts, _agents.Sum(agent => agent.Tasks.Count)));
+        Assert.Equal(new byte[300_000], await DownloadAsync(_buyer.Api, task.Output!.Value));
+        Assert.Equal(_price, (await _seller.SumChannelsAsync()).Spent);
+    }
+
+    [Fact]
+    public async Task Call_waits_while_its_provider_cannot_store_the_payment()
+    {
+        var (buyer, seller, tool) = await Network.StartTradeAsync();
+        var session = await buyer.BeginAsync(seller);
+        await session.BuyAsync();
+        var full = new ToolInvocationFrame { Refused = new() { Code = ErrorCodes.JournalFailed } };
+        seller.Rpc.Replace(RpcMethods.ToolInvoke, (_, _) => AsyncEnumerable.Repeat<ReadOnlyMemory<byte>>(full.ToByteArray(), 1));
+
+        var buying = session.BuyAsync();
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+        seller.Rpc.Restore(RpcMethods.ToolInvoke);
+
+        await buying;
+        Assert.Equal((2, 2 * Price), (tool.Served, (await seller.SumChannelsAsync()).Spent));
+    }
+
     [Fact]
     public async Task File_that_a_tool_embeds_reaches_the_next_step_and_an_http_tool_receives_its_bytes()
     {

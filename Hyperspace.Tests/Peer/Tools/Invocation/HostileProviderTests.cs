@@ -31,7 +31,7 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
             ["accepts the voucher and returns RATE_LIMITED"] = (_ => [HostilePeer.Refuse(ErrorCodes.RateLimited)], true, null, false, Price),
             ["accepts the voucher and returns PAYMENT_STALE_VOUCHER"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentStaleVoucher)], true, null, false, Price),
             ["accepts the voucher and returns an unknown code"] = (_ => [HostilePeer.Refuse("SURPRISE")], true, null, false, Price),
-            ["returns JOURNAL_FAILED, not accepted"] = (_ => [HostilePeer.Refuse(ErrorCodes.JournalFailed)], false, ErrorCodes.JournalFailed, false, 0),
+            ["returns INTERNAL, not accepted"] = (_ => [HostilePeer.Refuse(ErrorCodes.Internal)], false, ErrorCodes.Internal, false, 0),
             ["returns PAYMENT_INSUFFICIENT"] = (_ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient)], false, ErrorCodes.PaymentInsufficient, false, 0),
             ["returns PAYMENT_INSUFFICIENT, then an outcome"] = (
                 _ => [HostilePeer.Refuse(ErrorCodes.PaymentInsufficient), HostilePeer.Outcome()],
