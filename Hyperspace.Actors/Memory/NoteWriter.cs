@@ -174,7 +174,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         }
 
         // The version in between is for a deletion that accompanies the note.
-        content.Version = key is null ? 0 : GetNextVersion(key, audience, now) + 1;
+        content.Version = key is null ? 0 : GetNextVersion(key, audience, command.At ?? now) + 1;
 
         // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
         var seq = notes.ReserveSeq(GetScope(_self, encryption, content, audience), (ulong)now.ToUnixTimeMilliseconds());
@@ -183,11 +183,16 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         return SignNote(keys, encryption, content, audience, seq, expiresMs, time);
     }
 
-    // A write follows every version that its writer has seen, whatever the clocks show.
-    private ulong GetNextVersion(NoteKey key, Audience audience, DateTimeOffset now)
+    // A write follows every version that its writer has seen, whatever the clocks show. Against unseen versions, an import has its own date.
+    private ulong GetNextVersion(NoteKey key, Audience audience, DateTimeOffset at)
     {
-        var highest = notes.GetVersions(key).Where(note => note.Audience == audience).Select(note => note.Version).DefaultIfEmpty().Max();
-        return Math.Max(Math.Min(highest, ulong.MaxValue - 2) + 1, (ulong)now.ToUnixTimeMilliseconds());
+        var highest = notes
+            .GetVersions(key)
+            .Where(note => note.Audience == audience)
+            .Select(note => Math.Max(note.Version, note.WallMs))
+            .DefaultIfEmpty()
+            .Max();
+        return Math.Max(Math.Min(highest, ulong.MaxValue - 2) + 1, (ulong)at.ToUnixTimeMilliseconds());
     }
 
     private MemoryDecision Upsert(ItemRecord item, MemoryCommands.Store command, NoteInfo? target, DateTimeOffset now)
@@ -234,10 +239,17 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         ];
     }
 
-    // An import of an older export does not undo an update.
     private static bool MakesRedundant(NoteInfo old, NoteInfo note) =>
-        (note is { Key: not null, IsDated: true } && old.HeldFor == note.HeldFor && old.WallMs > note.WallMs)
-        || ((old.TextHash, old.Session, old.ExpiresMs) == (note.TextHash, note.Session, note.ExpiresMs) && old.Tags.ToHashSet().SetEquals(note.Tags));
+        note switch
+        {
+            // An import of an older export does not undo an update, even one that a slow clock has dated.
+            { Key: not null, IsDated: true }
+                when old.HeldFor == note.HeldFor && (old.IsDated ? old.WallMs : Math.Max(old.WallMs, old.Version - 1)) > note.WallMs => true,
+
+            // Another peer may hold a version that this write must overwrite. A held note gets its version when it is approved.
+            { Key: not null, IsDated: false, HeldFor: null } => false,
+            _ => (old.TextHash, old.Session, old.ExpiresMs) == (note.TextHash, note.Session, note.ExpiresMs) && old.Tags.ToHashSet().SetEquals(note.Tags),
+        };
 
     // Only an author can erase its record. Until an absent author does, the deletion hides its version.
     private ItemRecord SignDeletion(NoteInfo note, ulong version)

@@ -348,9 +348,7 @@ internal sealed record NoteInfo
             Version = content?.Version ?? 0,
             IsDeletion = content?.Deleted == true,
             HeldFor = record.Route == RecordRoute.Encrypted && content is { HasHeldFor: true } ? new(content.HeldFor) : null,
-
-            // Older notes lack the flag, but a sequence number is about the time of writing.
-            IsDated = content?.Dated == true || record.Envelope.Time.WallMs + TimeSpan.MillisecondsPerMinute < record.Item.Seq,
+            IsDated = content?.Dated == true,
             IsUnapproved = content?.HasHeldFor == true || record.Item.Open?.Origin >= TextOrigin.Web,
             WallMs = record.Envelope.Time.WallMs,
             ExpiresMs = record.Item.ExpiresMs,
