@@ -15,29 +15,27 @@ internal static class NetworkFindings
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Compares the local clock with the clocks of the connected peers. Uses the median, so that one peer with a wrong clock does not affect the result.
-    /// Returns null if the skew is tolerable or there are no samples.
+    /// Compares the local clock with the clocks of the connected peers. Returns null unless a majority of them differ in the same direction.
     /// </summary>
     /// <param name="offsets">The amount by which each peer's clock is ahead of the local clock.</param>
     public static Finding? CheckClockSkew(IReadOnlyCollection<TimeSpan> offsets)
     {
-        if (offsets.Count == 0)
+        var majority = offsets
+            .Where(offset => offset.Duration() >= MaxClockSkew)
+            .GroupBy(offset => offset > TimeSpan.Zero)
+            .FirstOrDefault(side => 2 * side.Count() > offsets.Count);
+        if (majority is null)
         {
             return null;
         }
 
-        var skew = offsets.Order().ElementAt(offsets.Count / 2);
-        if (skew.Duration() < MaxClockSkew)
-        {
-            return null;
-        }
-
+        var skew = majority.MinBy(offset => offset.Duration());
         var direction = skew > TimeSpan.Zero ? "behind" : "ahead of";
         var offset = $"This machine's clock is {FormatDuration(skew.Duration())} {direction}";
         var problem =
             offsets.Count == 1
                 ? $"{offset} the clock of the only connected peer. As a result, the two peers reject each other's signed messages or treat them as stale."
-                : $"{offset} the clocks of {offsets.Count} connected peers. "
+                : $"{offset} the clocks of {majority.Count()} connected peers. "
                     + "As a result, those peers reject this peer's signed messages or treat the messages as stale.";
         return Findings.Broken("clock", problem, "Enable network time synchronization (on Linux: 'timedatectl set-ntp true'), then restart the peer.");
     }

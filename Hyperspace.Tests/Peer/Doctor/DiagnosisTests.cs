@@ -86,6 +86,18 @@ public sealed class DiagnosisTests : IAsyncLifetime
         Assert.Contains("timedatectl", finding.Remedy, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, 0, 60)]
+    [InlineData(null, -60, 60)]
+    [InlineData(null, 0, 0, 60, 60)]
+    [InlineData("behind the clocks of 2 connected peers", 0, 60, 60)]
+    [InlineData("ahead of the clocks of 2 connected peers", -60, -60)]
+    public void Clock_is_blamed_only_if_most_peers_differ_in_one_direction(string? expected, params int[] minutes)
+    {
+        var finding = NetworkFindings.CheckClockSkew([.. minutes.Select(offset => TimeSpan.FromMinutes(offset))]);
+        Assert.Equal(expected, finding?.Problem.Split(" min ")[1].Split('.')[0]);
+    }
+
     [Fact]
     public async Task Bootstrap_finding_distinguishes_a_closed_port_a_wrong_peer_id_and_another_service()
     {
