@@ -19,8 +19,7 @@ namespace Hyperspace.Actors.Network.Transport;
 internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan SaveInterval = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan EarlySaveDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SettleDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LimitedPeerCheckInterval = TimeSpan.FromMinutes(1);
 
@@ -162,7 +161,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         // Saves early, so that a peer that is killed soon after it joined can rejoin.
         if (!Timers.IsTimerActive(nameof(SavePeers)))
         {
-            Timers.StartSingleTimer(nameof(SavePeers), SavePeers.Instance, _options.JoinsNetwork ? EarlySaveDelay : SaveInterval);
+            Timers.StartSingleTimer(nameof(SavePeers), SavePeers.Instance, SaveDelay);
         }
     }
 
