@@ -65,7 +65,7 @@ public sealed class RepeatedImportTests : VirtualTimeTest
         await alice.RestartAsync();
         await Network.PassAsync(TimeSpan.FromMinutes(1));
 
-        Assert.Equal(id, await StoreAsync(alice, update));
+        Assert.Equal(id, await StoreAsync(alice, update with { At = Network.Time.GetUtcNow() }));
         Assert.Equal(id, Assert.Single(await alice.CallAsync(new MemoryRecall("staging", SessionId: "manual", Tags: ["ops"]))).Id);
         Assert.Equal(visibleToBob, (await bob.CallAsync(new MemoryRecall("staging", "network"))).Count);
         Assert.Equal(1, (await alice.CallAsync(new MemoryForget(Key: "k"))).Forgotten);
