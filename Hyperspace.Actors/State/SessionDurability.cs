@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.State;
 
-/// <summary>Decides which of a session's commands are on disk before their reply: all, except those that a later sync covers or that concern no money.</summary>
+/// <summary>Selects the commands that are on disk before their reply: all, except those that a later sync covers or that concern no money.</summary>
 internal static class SessionDurability
 {
     /// <summary>Returns whether the events of an accepted command need a sync, given its session or account before the command.</summary>
