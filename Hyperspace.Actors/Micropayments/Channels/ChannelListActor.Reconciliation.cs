@@ -6,6 +6,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -27,11 +28,24 @@ internal sealed partial class ChannelListActor
         Command<TotalLoaded>(loaded => OnStated(loaded.Stated, loaded.Total));
         Command<CompareLedgers>(_ =>
         {
-            var connected = network?.ConnectedPeers.Concat(network.LimitedPeers).Select(peer => peer.ToString()).ToHashSet() ?? [];
             var asPayee = _differences.Values.SelectMany(found => found).ToList();
-            Task.WhenAll(_state.PayerKeys.Where(key => connected.Contains(key.PayeePeerId)).Select(CompareAsync))
+            Task.WhenAll(GetConnectedKeys(network).Select(key => CompareAsync(key, findsLostChannels: true)))
                 .PipeTo(Sender, Self, asPayer => new LedgerDifferences([.. asPayer.SelectMany(found => found), .. asPayee]), ToTimeoutRefusal);
         });
+    }
+
+    // A backup can be older than the first purchase from a seller, so any connected Hyperspace peer may be a payee.
+    private IEnumerable<ChannelKey> GetConnectedKeys(ISwitch? network)
+    {
+        var peers = network?.ConnectedPeers.Concat(network.LimitedPeers).ToList() ?? [];
+        var connected = peers.Select(peer => peer.ToString()).ToHashSet();
+        var possible = peers
+            .Where(peer => network!.Find(peer)?.Protocols.Contains(RpcService.ProtocolId) == true)
+            .Select(peer => new ChannelKey(peer.ToString(), Currency.Usdc))
+            .Except(_state.PayerKeys)
+            .OrderBy(key => _quotas.IsStranger(key.PayeePeerId))
+            .Take(MaxConcurrentQueries);
+        return _state.PayerKeys.Where(key => connected.Contains(key.PayeePeerId)).Concat(possible);
     }
 
     private void OnConnected(PeerConnected connected, TimeProvider time)
@@ -49,7 +63,7 @@ internal sealed partial class ChannelListActor
                 _comparedOverRelayAt[key] = time.GetTimestamp();
             }
 
-            CompareAsync(key).LogFailure(Log, "reconcile a channel");
+            CompareAsync(key, findsLostChannels: false).LogFailure(Log, "reconcile a channel");
         }
     }
 
@@ -71,10 +85,10 @@ internal sealed partial class ChannelListActor
     }
 
     // A payee that does not respond in time shows no difference. The channel continues in the background.
-    private async Task<IReadOnlyList<LedgerDifference>> CompareAsync(ChannelKey key)
+    private async Task<IReadOnlyList<LedgerDifference>> CompareAsync(ChannelKey key, bool findsLostChannels)
     {
         var total = await GetExternalTotalAsync(_state, key.PayeePeerId, key.Currency);
-        var compare = new PayerChannelActor.Compare(key, -total.ReceivedMicro);
+        var compare = new PayerChannelActor.Compare(key, -total.ReceivedMicro, findsLostChannels);
         return (await _registry.Get<ActorKeys.PayerChannels>().AskEntityAsync<LedgerDifferences>(compare, CompareTimeout)).Value?.Differences ?? [];
     }
 

@@ -34,7 +34,7 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
     {
         _services = services;
         _registry = registry;
-        Serve<Compare>(compare => Unanswered.Count < ChannelLimits.MaxWaiting ? Payer.Statements.CompareAsync(compare.PaidMicro) : Machine.ReplyAsync(Busy));
+        Serve<Compare>(compare => Unanswered.Count < ChannelLimits.MaxWaiting ? Payer.Statements.CompareAsync(compare) : Machine.ReplyAsync(Busy));
         Serve<IPayerChannelMessage>(command =>
         {
             if (command is Wake)
@@ -220,7 +220,10 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
     }
 
     /// <summary>Reconciles with the payee, and compares the total paid outside channels. Replies with <see cref="LedgerDifferences"/>.</summary>
-    internal sealed record Compare(ChannelKey ChannelKey, long? PaidMicro) : IPayerChannelMessage, IInternalMessage;
+    /// <param name="ChannelKey">The payee and the currency.</param>
+    /// <param name="PaidMicro">The net amount paid outside channels, or null if it is unknown.</param>
+    /// <param name="FindsLostChannels">Whether to query a peer to which the journal has no channel.</param>
+    internal sealed record Compare(ChannelKey ChannelKey, long? PaidMicro, bool FindsLostChannels) : IPayerChannelMessage, IInternalMessage;
 
     /// <summary>Loads a channel and its recent sessions. The payee is contacted only if something is unresolved. The message has no reply.</summary>
     internal sealed record Wake(ChannelKey ChannelKey) : IPayerChannelMessage, IInternalMessage;

@@ -18,6 +18,8 @@ internal sealed class PayerStatements(PayerMachine machine)
 
     private PayerChannelState State => machine.State;
 
+    private bool HasChannels => State.IsOpen || !State.EarlierChannels.IsEmpty;
+
     private bool IsQuiet => State is { InFlight.IsEmpty: true, AwaitedRefunds.IsEmpty: true, IsFunding: false };
 
     /// <summary>Returns the current statements once the events so far are written. No statement exceeds a voucher that was already issued.</summary>
@@ -36,9 +38,15 @@ internal sealed class PayerStatements(PayerMachine machine)
     }
 
     /// <summary>Reconciles both journals, and returns the remaining differences. Pending calls are stated later, once they have ended.</summary>
-    public async Flow<object> CompareAsync(long? paidMicro)
+    public async Flow<object> CompareAsync(PayerChannelActor.Compare compare)
     {
-        var differences = State.IsOpen || !State.EarlierChannels.IsEmpty ? await CompareOnceAsync(paidMicro) : [];
+        // Most peers refuse, because they sell nothing, so this is not repeated.
+        if (compare.FindsLostChannels && !HasChannels)
+        {
+            await machine.Outcomes.ReconcileAsync();
+        }
+
+        var differences = HasChannels ? await CompareOnceAsync(compare.PaidMicro) : [];
         if (_retrying.IsCompleted)
         {
             _retrying = RetryAsync();

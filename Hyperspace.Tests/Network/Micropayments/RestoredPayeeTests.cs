@@ -93,6 +93,24 @@ public sealed class RestoredPayeeTests : VirtualTimeTest
         await AssertAgreementAsync(calls: 4);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Doctor_recovers_the_debt_of_a_buyer_whose_backup_predates_its_first_purchase(bool areStrangers)
+    {
+        await StartAsync(areStrangers);
+        var backup = await _buyer.BackUpAsync();
+        await _session.BuyAsync(2);
+        await _buyer.KillAsync();
+        await _buyer.RestoreAsync(backup);
+        await _buyer.StartAsync();
+        await _buyer.ReconnectAsync(_seller);
+
+        Assert.Empty(await DiagnoseAsync());
+
+        await AssertAgreementAsync(calls: 2);
+    }
+
     [Fact]
     public async Task Doctor_reports_a_lost_debt_payment_and_the_credit_that_it_blocks_until_it_is_recorded()
     {

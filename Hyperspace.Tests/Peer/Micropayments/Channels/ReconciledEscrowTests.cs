@@ -75,7 +75,8 @@ public class ReconciledEscrowTests
         }
 
         await using var payee = await StartAsync(ChannelPair.Payee);
-        Assert.Empty((await AskAsync<LedgerDifferences>(payer, new PayerChannelActor.Compare(ChannelPair.Key, PaidMicro: 0))).Differences);
+        var compare = new PayerChannelActor.Compare(ChannelPair.Key, PaidMicro: 0, FindsLostChannels: false);
+        Assert.Empty((await AskAsync<LedgerDifferences>(payer, compare)).Differences);
 
         var claim = await payee
             .Get<ActorKeys.PayeeChannels>()
