@@ -20,7 +20,7 @@ internal sealed class FaultInjector(Workload workload)
 
         // The fault strikes while the peer's next operation is in flight.
         var onset = random.NextDuration(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(1));
-        switch (random.Next(12))
+        switch (random.Next(15))
         {
             case < 2:
                 link.Delay = random.NextDuration(TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(400));
@@ -43,7 +43,15 @@ internal sealed class FaultInjector(Workload workload)
                 break;
             case var kind when _faulty.Add(peer):
                 var writes = random.Next(3) == 0 ? 0 : random.Next(MaxWritesBeforeFault);
-                await (kind < 10 ? FillDiskAsync(peer, writes, duration) : RestartAsync(peer, random.Next(3) == 0 ? null : writes, onset, duration));
+                int? writesBeforeCrash = random.Next(3) == 0 ? null : writes;
+                await (
+                    kind switch
+                    {
+                        < 10 => FillDiskAsync(peer, writes, duration),
+                        < 12 => RestartAsync(peer, writesBeforeCrash, onset, duration, writesBeforeCrash is null ? peer.StopAsync : peer.KillAsync),
+                        _ => RestartAsync(peer, random.Next(2) == 0 ? null : writesBeforeCrash, onset, duration, peer.CutPowerAsync),
+                    }
+                );
                 _faulty.Remove(peer);
                 break;
         }
@@ -58,7 +66,7 @@ internal sealed class FaultInjector(Workload workload)
         peer.Disk.Repair();
     }
 
-    private async Task RestartAsync(TestPeer peer, int? writesBeforeCrash, TimeSpan onset, TimeSpan downtime)
+    private async Task RestartAsync(TestPeer peer, int? writesBeforeCrash, TimeSpan onset, TimeSpan downtime, Func<Task> stop)
     {
         if (writesBeforeCrash is { } writes)
         {
@@ -66,7 +74,7 @@ internal sealed class FaultInjector(Workload workload)
         }
 
         await _network.PassAsync(onset);
-        await (writesBeforeCrash is null ? peer.StopAsync() : peer.KillAsync());
+        await stop();
         await _network.PassAsync(downtime);
         await workload.StartAsync(peer);
     }

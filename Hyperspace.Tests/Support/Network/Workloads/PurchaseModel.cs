@@ -3,13 +3,14 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Network.Workloads;
 
 /// <summary>
-/// Buys the work of the admins' agents, as tool calls and as tasks. The model counts what the agents executed and what the buyers received. Both ledgers must
-/// show the same debt, which must match those counts and stay within the buyers' budgets.
+/// Buys the work of the admins' agents, as tool calls, tasks, tasks with a file, and plans. The model counts what the agents executed and what the buyers
+/// received. Both ledgers must show the same debt, which must match those counts and stay within the buyers' budgets, also after a restore.
 /// </summary>
 internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
 {
@@ -18,13 +19,15 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
     // Small enough that some sessions run out.
     private const decimal Budget = 0.035m;
     private const int TaskTimeoutMs = 60_000;
+    private const int FileBytes = 300_000;
     private static readonly TimeSpan WorkDuration = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan DeliveryWriteDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly List<Order> _orders = [];
     private readonly List<Account> _accounts = [];
+    private readonly Dictionary<Account, Budget> _budgets = [];
 
-    public int Weight => 9;
+    public int Weight => 12;
 
     public async Task OnStartedAsync(TestPeer peer)
     {
@@ -40,7 +43,8 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         // Money flows one way between two peers, so that no error can cancel another.
         foreach (var (seller, buyer) in workload.Admins.SelectMany(seller => workload.Network.Peers.Where(p => p.Number > seller.Number), ValueTuple.Create))
         {
-            _accounts.Add(new Account(buyer, seller, (await buyer.CallAsync(new StateBegin(Budget))).Id));
+            var isNewerThanBackup = workload.Disasters is { HasRestored: false } && workload.Disasters.BackedUp == buyer;
+            _accounts.Add(new Account(buyer, seller, (await buyer.CallAsync(new StateBegin(Budget))).Id) { IsNewerThanBackup = isNewerThanBackup });
         }
     }
 
@@ -49,18 +53,26 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         var current = _accounts.AsEnumerable().Reverse().DistinctBy(account => (account.Buyer, account.Seller));
         var account = random.Pick([.. current.Where(account => account.Buyer == peer || account.Seller == peer)]);
         var (buyer, seller) = (account.Buyer, account.Seller);
-        var isTask = random.Next(3) == 0 && workload.Members.Expected.Contains(buyer);
+        var isTask = random.Next(2) == 0 && workload.Members.Expected.Contains(buyer);
         var order = new Order(account, isTask ? workload.Audiences.MarkForCircle(buyer) : workload.Audiences.MarkFor(buyer, seller), isTask);
         _orders.Add(order);
-        await (isTask ? StartTaskAsync(order) : InvokeAsync(order));
+        order.Steps = isTask && random.Next(3) == 0 ? 2 : 1;
+        if (isTask && random.Next(2) == 0)
+        {
+            var bytes = new byte[FileBytes];
+            random.NextBytes(bytes);
+            order.File = (await workload.TryAsync(buyer, new FilesWrite(bytes, Name: "scan.bin"), order.Marker))?.File;
+        }
+
+        await SendAsync(order);
     }
 
-    // A client repeats a call with its idempotency key to get a result that was lost on the way.
-    public Task RecoverAsync() => Task.WhenAll(_orders.Where(order => order is { IsTask: false, IsDelivered: false }).Select(InvokeAsync));
+    // A client may repeat any request with its idempotency key, whether or not it has received the result.
+    public Task RecoverAsync() => Task.WhenAll(_orders.Where(order => !IsLost(order.Account)).Select(SendAsync));
 
     public async IAsyncEnumerable<string> CheckAsync()
     {
-        foreach (var order in _orders.Where(order => order.TaskId is not null))
+        foreach (var order in _orders.Where(order => order.TaskId is not null && !IsLost(order.Account)))
         {
             var task = await order.Account.Buyer.CallInAllCirclesAsync(new RecursiveGet(order.TaskId!));
             if (task.EndedAt is null || (order.IsDelivered && task.Error is not null))
@@ -71,9 +83,13 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
             {
                 Deliver(order, task.Output?.ToString());
             }
+            else if (!(order.MayFail |= order.Executions > 0 || !workload.Members.IsSettled(order.Account.Buyer) || HasReachedLimit(task)))
+            {
+                yield return $"Waiting: {order.Marker} never ran, and failed with {task.Error}";
+            }
         }
 
-        foreach (var order in _orders.Where(order => order is { IsTask: false, Executions: > 1 }))
+        foreach (var order in _orders.Where(order => order.Executions > (order.IsTask ? order.ExecutionsAtDelivery : 1)))
         {
             yield return $"Idempotency: {order.Marker} was executed {order.Executions} times.";
         }
@@ -92,11 +108,23 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
     private static async Task<decimal> GetPositionAsync(TestPeer peer, TestPeer other) =>
         (await peer.CallInAllCirclesAsync(new LedgerCredit(other.Id))).Sum(credit => decimal.Parse(credit.Position.Text, CultureInfo.InvariantCulture));
 
-    private static void Deliver(Order order, string? result) =>
-        order.IsDelivered =
-            order.Executions > 0 && result?.Contains($"done {order.Marker}", StringComparison.Ordinal) == true
-                ? true
-                : throw new ViolationException($"Result: {order.Marker} returned '{result}' after {order.Executions} executions.");
+    private static bool HasReachedLimit(TaskResult task) =>
+        task.Error!.Contains(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) || task.Error.StartsWith(ErrorCodes.Timeout, StringComparison.Ordinal);
+
+    private static void Deliver(Order order, string? result)
+    {
+        if (order.Executions < order.Steps || result?.Contains($"done {order.Marker}", StringComparison.Ordinal) != true)
+        {
+            throw new ViolationException($"Result: {order.Marker} returned '{result}' after {order.Executions} executions.");
+        }
+
+        order.ExecutionsAtDelivery ??= order.Executions;
+    }
+
+    // A restored buyer forgets its later sessions and tasks, but not its debt.
+    private bool IsLost(Account account) => account.IsNewerThanBackup && workload.Disasters.HasRestored;
+
+    private Task SendAsync(Order order) => order.IsTask ? StartTaskAsync(order) : InvokeAsync(order);
 
     private async IAsyncEnumerable<string> CheckDebtAsync(TestPeer buyer, TestPeer seller, List<Account> accounts)
     {
@@ -107,7 +135,7 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         }
 
         var orders = _orders.FindAll(order => accounts.Contains(order.Account));
-        var (delivered, executed) = (orders.Count(order => order.MustBePaid) * Price, orders.Sum(order => order.Executions) * Price);
+        var (delivered, executed) = (orders.Sum(order => order.MinCost), orders.Sum(order => order.Executions) * Price);
         if (claimed < delivered || claimed > executed)
         {
             yield return $"Charge: {seller} charged {buyer} {claimed} for work of which {executed} was executed and {delivered} was delivered.";
@@ -116,8 +144,13 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         var spent = 0m;
         foreach (var account in accounts)
         {
-            var budget = (await buyer.CallInAllCirclesAsync(new StateGet(account.SessionId))).Budget;
-            var received = orders.Count(order => order.Account == account && order.MustBePaid) * Price;
+            if (!IsLost(account))
+            {
+                _budgets[account] = (await buyer.CallInAllCirclesAsync(new StateGet(account.SessionId))).Budget;
+            }
+
+            var budget = _budgets[account];
+            var received = orders.Where(order => order.Account == account).Sum(order => order.MinCost);
             spent += budget.Spent;
             if (received > budget.Spent || budget.Spent > Budget || budget.Reserved != 0)
             {
@@ -125,7 +158,7 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
             }
         }
 
-        if (spent < owed || spent > owed + (orders.Count(order => order is { IsDelivered: true, MayBeFree: true }) * Price))
+        if (spent < owed || spent > owed + orders.Where(order => order.MayBeFree).Sum(order => order.MaxReceivedCost))
         {
             yield return $"Sessions: {buyer} owes {seller} {owed}, but its sessions spent {spent}.";
         }
@@ -135,8 +168,26 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
     {
         var (buyer, seller, session) = order.Account;
         var task = JsonSerializer.SerializeToElement(order.Marker);
-        var run = new RecursiveRun(task, GetTaskType(seller), SessionId: session, TimeoutMs: TaskTimeoutMs, Wait: false, Audience: TestNetwork.CircleName);
-        order.TaskId = (await workload.TryAsync(buyer, run, $"{order.Marker} at {seller}"))?.TaskId;
+        var type = GetTaskType(seller);
+        var run = new RecursiveRun(task, type, SessionId: session, TimeoutMs: TaskTimeoutMs, Wait: false, Audience: TestNetwork.CircleName)
+        {
+            IdempotencyKey = order.Marker,
+            Files = order.File is { } file ? [file] : null,
+        };
+        if (order.Steps == 2)
+        {
+            run = run with { TaskType = null, Plan = new([new("first", type, Input: From("input")), new("second", type, Input: From("first"))]) };
+        }
+
+        var started = await workload.TryAsync(buyer, run, $"{order.Marker} at {seller}, steps: {order.Steps}, file: {order.File is not null}");
+        order.StartedAt ??= started?.StartedAt;
+        order.TaskId ??= started?.TaskId;
+        if (started is not null && started.StartedAt != order.StartedAt)
+        {
+            throw new ViolationException($"Acknowledged task: the key of {order.Marker} started another task.");
+        }
+
+        static JsonElement From(string step) => JsonSerializer.SerializeToElement(new JsonObject { ["$from"] = step });
     }
 
     private async Task InvokeAsync(Order order)
@@ -180,18 +231,33 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         order.MayBeFree |= order.Account.Seller.Disk.Failures > failures;
     }
 
-    private sealed record Account(TestPeer Buyer, TestPeer Seller, string SessionId);
+    private sealed record Account(TestPeer Buyer, TestPeer Seller, string SessionId)
+    {
+        public bool IsNewerThanBackup { get; init; }
+    }
 
     private sealed record Order(Account Account, string Marker, bool IsTask)
     {
         public string? TaskId { get; set; }
 
+        public DateTimeOffset? StartedAt { get; set; }
+
+        public JsonElement? File { get; set; }
+
+        public int Steps { get; set; }
+
         public int Executions { get; set; }
 
-        public bool IsDelivered { get; set; }
+        public int? ExecutionsAtDelivery { get; set; }
+
+        public bool IsDelivered => ExecutionsAtDelivery is not null;
+
+        public bool MayFail { get; set; }
 
         public bool MayBeFree { get; set; }
 
-        public bool MustBePaid => IsDelivered && !MayBeFree;
+        public decimal MinCost => IsDelivered && !MayBeFree ? Steps * Price : 0;
+
+        public decimal MaxReceivedCost => (IsDelivered ? Steps : Steps - 1) * Price;
     }
 }

@@ -28,11 +28,12 @@ internal interface IWorkloadModel
 /// <summary>Runs random operations on four peers under random faults. After each round, the faults end and the models judge the peers.</summary>
 internal sealed class Workload
 {
-    private const int StepsPerRound = 30;
+    private const int StepsPerRound = 36;
     private const double FaultProbability = 0.25;
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(10);
 
     private readonly TextModel[] _texts;
+    private readonly KeyedNoteModel _keyedNotes;
     private IWorkloadModel[] _models;
     private int _acknowledged;
     private int _failed;
@@ -45,7 +46,8 @@ internal sealed class Workload
         Audiences = new AudienceModel(this);
         Disasters = new Disasters(this);
         _texts = [new LessonModel(this), new NoteModel(this)];
-        _models = [Members, .. _texts, new PurchaseModel(this), Audiences];
+        _keyedNotes = new KeyedNoteModel(this);
+        _models = [Members, .. _texts, _keyedNotes, new TokenModel(this), new PurchaseModel(this), Audiences, new DoctorModel(this)];
     }
 
     public TestNetwork Network { get; }
@@ -106,6 +108,7 @@ internal sealed class Workload
     public async Task StartAsync(TestPeer peer)
     {
         peer.IsPerson = true;
+        peer.Disk.TrackUnsyncedWrites();
         await peer.StartAsync();
         await ForEachModelAsync(model => model.OnStartedAsync(peer));
     }
@@ -155,20 +158,20 @@ internal sealed class Workload
         }
 
         await Members.CreateAsync();
+        await _keyedNotes.UpdateApartAsync(random);
         await RunRoundAsync(random, _models, StepsPerRound);
         await Disasters.BackUpAsync(random.Pick(Admins));
         await RunRoundAsync(random, _models, StepsPerRound);
 
-        // Text and money that a peer holds only in memory must not pass.
-        await Task.WhenAll(Network.Peers.Select(peer => peer.KillAsync()));
+        // Text and money that a peer has not synced must not pass.
+        await Task.WhenAll(Network.Peers.Select(peer => peer.CutPowerAsync()));
         Audiences.CheckDisks();
         await Task.WhenAll(Network.Peers.Select(StartAsync));
-        await ExpectAllAsync();
+        await RecoverAsync();
 
-        // A restore loses the later payments, so the ledgers are no longer compared.
-        _models = [Members, .. _texts, Audiences];
+        _models = [.. _models.Except([repositories])];
         await Disasters.RestoreAsync();
-        await ExpectAllAsync();
+        await RecoverAsync();
         await Disasters.DamageAsync(random.Pick([.. Members.Expected]), random.Pick(Enum.GetValues<FileDamage>()));
         await ExpectAllAsync();
         await Members.RemoveHostileAdminAsync(random, _texts);
@@ -201,6 +204,11 @@ internal sealed class Workload
 
         await Network.RunAsync(Task.WhenAll(steps));
         Network.History.Add("all faults have ended");
+        await RecoverAsync();
+    }
+
+    private async Task RecoverAsync()
+    {
         await ForEachModelAsync(model => model.RecoverAsync());
         await ExpectAllAsync();
     }
