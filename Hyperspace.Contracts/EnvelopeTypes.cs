@@ -84,6 +84,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>MemoryReplace</c> payload.</summary>
     public const string MemoryReplace = "hyperspace.memory-replace";
 
+    /// <summary>The envelope type for a <c>MemoryVectors</c> payload.</summary>
+    public const string MemoryVectors = "hyperspace.memory-vectors";
+
     /// <summary>The positions of removed notes in their author's list. Always private.</summary>
     public const string MemoryCursors = "hyperspace.memory-cursors";
 

@@ -59,7 +59,9 @@ internal sealed partial class MatrixActor
         if (_services.Vectors is { } vectors && (vectors.Model.IsLocal || request is not MatrixCommands.Search { Among: not null }))
         {
             var scope = (request as ScopedCommand)?.Scope ?? ProjectScope.Unrestricted;
-            vectors.PrepareAsync(query, scope, VectorKind.Capability).PipeTo(Self, Sender, () => new QueryEmbedded(request));
+            vectors
+                .PrepareAsync(query, scope, isExplicit: request is MatrixCommands.Search, VectorKind.Capability)
+                .PipeTo(Self, Sender, () => new QueryEmbedded(request));
         }
         else
         {

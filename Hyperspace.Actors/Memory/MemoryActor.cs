@@ -85,6 +85,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
                 throw new IOException($"Failed to read the notes from {RecordStore.FileName}.");
             }
 
+            services.Vectors?.Sweep(VectorKind.Note);
             Become(Ready);
             Stash.UnstashAll();
             StartMaintenance();
@@ -105,7 +106,8 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     protected override void PreStart()
     {
-        _feed = _services.Records.Subscribe(NoteView.Types, (changes, token) => _self.AskAsync<Akka.Done>(changes, MemoryServices.Timeout, token));
+        // A timeout would only repeat the batch on a slow machine. The feed stops with this actor.
+        _feed = _services.Records.Subscribe(NoteView.Types, (changes, token) => _self.AskAsync<Akka.Done>(changes, Timeout.InfiniteTimeSpan, token));
         _feed.WaitAsync().PipeTo(Self, success: isComplete => new Loaded(isComplete));
     }
 
@@ -174,6 +176,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
         var id = decision.Existing?.ApiId ?? item.NoteId;
         _storing[key] = [];
+        PrepareVectors(note, decision.Forgotten);
         PersistAndReply(decision, ToReply, replyTo, new StoreEnded(key));
 
         MemoryStored ToReply(RecordReplicator.ReplicationResult result) =>
@@ -182,6 +185,20 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
                 Redacted = decision.Redacted,
                 DuplicateAudience = decision.Records.Count == 0 ? note.Audience : null,
             };
+    }
+
+    private void PrepareVectors(NoteInfo note, IReadOnlyList<NoteInfo> replaced)
+    {
+        // The members rely on the author's vectors, even if the author never searches.
+        if (note.Route == RecordRoute.Circle)
+        {
+            _services.Vectors?.ExpectSearches();
+        }
+
+        if (replaced.FirstOrDefault(old => old.TextHash == note.TextHash) is { } same)
+        {
+            _services.Vectors?.Retain(same.ApiId);
+        }
     }
 
     private void OnStoreEnded(StoreEnded ended)
@@ -437,7 +454,9 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
         }
 
         var text = NoteSimilarity.RemoveCommonNames(query.Query, query.Terms, result.Items);
-        vectors.PrepareAsync(text, query.Filter.Scope, VectorKind.Note).PipeTo(_self, Sender, () => new QueryEmbedded(query with { Query = text }, notes));
+        vectors
+            .PrepareAsync(text, query.Filter.Scope, isExplicit: query.Filter.ForTaskType is null, VectorKind.Note)
+            .PipeTo(_self, Sender, () => new QueryEmbedded(query with { Query = text }, notes));
     }
 
     private void OnQueryEmbedded(QueryEmbedded embedded)

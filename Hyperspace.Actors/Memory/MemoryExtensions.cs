@@ -4,6 +4,7 @@ using Akka.Hosting;
 using Google.Protobuf;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
@@ -75,8 +76,10 @@ public static class MemoryExtensions
                 {
                     SharedList = resolver.GetService<ISharedListEraser>(),
                 };
+                var supplies = services.Vectors is { } vectors ? new NoteVectorExchange(services.Records, identity.Keys, services.Log).Attach(vectors) : null;
                 system.CloseAfterTermination(() =>
                 {
+                    supplies?.Dispose();
                     store.Dispose();
                     secret.Dispose();
                 });

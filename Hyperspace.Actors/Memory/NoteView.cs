@@ -168,9 +168,10 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     /// <summary>Returns a note's content, or null if it was encrypted with another key.</summary>
     public MemoryContent? Read(ItemRecord item) => item.Item.Open ?? encryption.Decrypt(item.Scope, item.Item.Sealed.Span);
 
-    /// <summary>Applies changes of the store. Invalid records are skipped.</summary>
+    /// <summary>Applies changes of the store. Invalid records are skipped, and a repeated record changes nothing.</summary>
     public void Apply(RecordChanges changes)
     {
+        var removed = changes.Removed.Select(_notes.GetValueOrDefault).OfType<NoteInfo>().ToList();
         foreach (var id in changes.Removed.Concat(changes.Added.Select(record => record.Id)))
         {
             Remove(id);
@@ -184,6 +185,11 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         foreach (var record in changes.Added.Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>())
         {
             Add(record);
+        }
+
+        foreach (var note in removed.Where(note => !_notes.ContainsKey(note.Id)))
+        {
+            vectors?.Remove(VectorKind.Note, note.ApiId);
         }
     }
 
@@ -327,8 +333,15 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         copies ??= new(1);
         copies.Insert(copies.FindLastIndex(copy => GetOrder(copy).CompareTo(GetOrder(note)) < 0) + 1, note);
         GetIndex(note).Add(note, SearchTokenizer.CountWords(content.Text));
-        var audience = note.Route == RecordRoute.Ring ? Audience.Public : Audience.Private;
-        vectors?.Put(VectorKind.Note, item.NoteId, NoteSimilarity.SplitIntoChunks(content.Text), audience);
+        if (note.Route == RecordRoute.Circle)
+        {
+            vectors?.PutShared(item.NoteId, NoteSimilarity.SplitIntoChunks(content.Text), supplier: note.Scope.Author == self ? null : note.Scope.Author);
+        }
+        else
+        {
+            var audience = note.Route == RecordRoute.Ring ? Audience.Public : Audience.Private;
+            vectors?.Put(VectorKind.Note, item.NoteId, NoteSimilarity.SplitIntoChunks(content.Text), audience);
+        }
     }
 
     private void Remove(string id)
@@ -350,7 +363,6 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
             }
 
             GetIndex(note).Remove(id);
-            vectors?.Remove(VectorKind.Note, NoteId.Format(note.Route, note.Scope, id));
         }
 
         if (!_amendments.Remove(id, out var amendment))

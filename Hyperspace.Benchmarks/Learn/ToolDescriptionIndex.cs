@@ -33,7 +33,7 @@ internal sealed class ToolDescriptionIndex : IDisposable
     {
         if (!_queries.TryGetValue(query, out var found))
         {
-            _store.Vectors?.PrepareAsync(query, ProjectScope.Unrestricted, VectorKind.Capability).GetAwaiter().GetResult();
+            _store.Vectors?.PrepareAsync(query, ProjectScope.Unrestricted, isExplicit: true, VectorKind.Capability).GetAwaiter().GetResult();
             _queries.Add(query, found = new DescriptionMatches(_index.SearchLexical(query), _index.SearchEmbedded(query), SearchTokenizer.GetTermSet(query)));
         }
 

@@ -61,7 +61,7 @@ internal static class NoteSearchPart
         var found = 0;
         foreach (var query in queries)
         {
-            await store.PrepareAsync(query, ProjectScope.Unrestricted, VectorKind.Lesson);
+            await store.PrepareAsync(query, ProjectScope.Unrestricted, isExplicit: true, VectorKind.Lesson);
             var exact = sentences.OrderByDescending(text => TensorPrimitives.Dot(vectors[text], vectors[query])).Take(Nearest);
             found += store.Compare(VectorKind.Lesson, query).OrderByDescending(hit => hit.Value).Take(Nearest).IntersectBy(exact, hit => hit.Key).Count();
         }
@@ -110,7 +110,7 @@ internal static class NoteSearchPart
         var baseline = new Latencies();
         foreach (var query in queries)
         {
-            await store.PrepareAsync(query, ProjectScope.Unrestricted, VectorKind.Note);
+            await store.PrepareAsync(query, ProjectScope.Unrestricted, isExplicit: true, VectorKind.Note);
             ours.Add(Time(words, query, () => store.Compare(VectorKind.Note, query, [], NoteSimilarity.MinCosine)));
             baseline.Add(Time(baselineWords, query, () => Scan(floats, vectors[query])));
         }

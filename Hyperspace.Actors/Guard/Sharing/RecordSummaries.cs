@@ -41,6 +41,7 @@ internal static class RecordSummaries
             EnvelopeTypes.Memory => [new(SharedKinds.Note, "Encrypted note, which the recipient cannot read")],
             EnvelopeTypes.Skill => [Summary.FromNames(SharedKinds.Record, $"Skill {SkillManifest.Parser.ParseFrom(payload).Name}", GetId())],
             EnvelopeTypes.SkillFile => [new(SharedKinds.Record, "Files of skills")],
+            EnvelopeTypes.MemoryVectors => [new(SharedKinds.Sync, "Embeddings of shared notes, for the same readers")],
             EnvelopeTypes.MemoryRing => [new(SharedKinds.Sync, "The peers that store this peer's public notes")],
             EnvelopeTypes.MemoryTerms => [new(SharedKinds.Note, "Hashes of words in this peer's public notes")],
             EnvelopeTypes.MemoryForget or EnvelopeTypes.MemoryReplace => [new(SharedKinds.Retraction, "Deletion or replacement of notes")],

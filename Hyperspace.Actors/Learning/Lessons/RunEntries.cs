@@ -6,6 +6,7 @@ using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Learning.Sharing;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Microsoft.Extensions.Logging;
@@ -58,6 +59,11 @@ internal sealed class RunEntries(
                 var reply = await registry.Get<LearningKeys.Examples>().AskAsync<object>(request, LoadTimeout).ConfigureAwait(false);
                 var runs = reply as TrajectoryMessages.WorkingSet ?? throw new IOException(((Refusal)reply).Message);
                 SetEntries(taskType, services.Access.SelectTrusted(runs.BestFirst));
+            }
+
+            if (_trustVersion is null)
+            {
+                services.Vectors?.Sweep(VectorKind.Run);
             }
 
             _trustVersion = version;

@@ -64,6 +64,8 @@ internal sealed class CapabilityIndex
         {
             Add(Read(reader), reader.GetInt64(7));
         }
+
+        _vectors?.Sweep(VectorKind.Capability);
     }
 
     /// <summary>The ids of all capabilities, in no particular order.</summary>

@@ -42,7 +42,8 @@ public sealed class CircleModeration
     public IEnumerable<(string Slot, string? Id)> ListReviewable(string circleId) =>
         _store
             .ListCircle(circleId)
-            .Where(row => row.IsServed && row.Type is not (EnvelopeTypes.Tombstone or EnvelopeTypes.SkillFile) && !CirclePolicy.ControlTypes.Contains(row.Type))
+            .Where(row => row.IsServed && row.Type is not (EnvelopeTypes.Tombstone or EnvelopeTypes.SkillFile or EnvelopeTypes.MemoryVectors))
+            .Where(row => !CirclePolicy.ControlTypes.Contains(row.Type))
             .SelectMany(row =>
                 row.Type switch
                 {
@@ -94,7 +95,11 @@ public sealed class CircleModeration
     /// <param name="author">The peer that is about to lose the right to write.</param>
     public async Task<Reply<string>> ListAcceptedAsync(string circleId, string author)
     {
-        var rows = _store.ListCircle(circleId).Where(row => row.Author == author && row.Status != RecordStatus.Withheld);
+        // A peer that has left can deliver only its latest lists, so the dispensable records come first.
+        var rows = _store
+            .ListCircle(circleId)
+            .Where(row => row.Author == author && row.Status != RecordStatus.Withheld)
+            .OrderBy(row => row.Type != EnvelopeTypes.MemoryVectors);
         var level = SignLists(circleId, rows.Select(row => row.Id), chunk => new RecordList { Records = { chunk } });
         List<SignedEnvelope> lists = [.. level];
         while (level.Count > 1)

@@ -81,6 +81,7 @@ internal sealed class CirclePolicy
     [
         .. TextTypes,
         EnvelopeTypes.SkillFile,
+        EnvelopeTypes.MemoryVectors,
         EnvelopeTypes.RunBody,
         EnvelopeTypes.RunVerdict,
         EnvelopeTypes.Tombstone,
@@ -207,6 +208,11 @@ internal sealed class CirclePolicy
 
     private bool IsAdmissible(RecordHeader record)
     {
+        if (record.Type == EnvelopeTypes.MemoryVectors && !IsAdmissible(record with { Id = VectorSlot.GetNoteId(record.Slot), Type = EnvelopeTypes.Memory }))
+        {
+            return false;
+        }
+
         if (IsAccepted(record.Author, record.Id))
         {
             return true;

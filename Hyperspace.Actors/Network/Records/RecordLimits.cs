@@ -4,7 +4,8 @@ namespace Hyperspace.Actors.Network.Records;
 internal static class RecordLimits
 {
     /// <summary>
-    /// The maximum size of one author's records for one audience, in bytes, history excluded. Further writes are refused, and nothing is evicted.
+    /// The maximum size of one author's records for one audience, in bytes, history excluded. Further writes are refused, and nothing is evicted. The vectors
+    /// of its notes have a second quota of this size.
     /// </summary>
     public const long MaxAuthorBytes = 256L * 1024 * 1024;
 

@@ -100,11 +100,11 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     public CirclePolicy GetPolicy(string circleId) => WithFile(_ => GetOrLoadPolicy(circleId));
 
     /// <summary>
-    /// Stores the records that this peer has just signed: all of them, or none if one is rejected. Records other than history are flushed to disk.
+    /// Stores the records that this peer has just signed: all of them, or none if one is rejected. All but history and vectors are flushed to disk.
     /// </summary>
     public RecordCommit Write(IReadOnlyList<SignedEnvelope> records)
     {
-        var isSynced = records.Any(record => !RecordTable.IsHistory(record.Type));
+        var isSynced = records.Any(record => RecordTable.GetQuota(record.Type) == RecordQuota.Author);
         return WithFile(_ => Commit(commit => Put(records, commit, isOwnWrite: true), isAtomic: true, isSynced));
     }
 
@@ -443,13 +443,13 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             return true;
         }
 
-        const string Used = "SELECT bytes FROM usage WHERE (audience, is_history, author) = ($0, 0, $1)";
+        const string Used = "SELECT bytes FROM usage WHERE (audience, is_history, author) = ($0, $1, $2)";
         var usesReserve =
             !isOwnWrite
             || record.Type is EnvelopeTypes.Tombstone or EnvelopeTypes.MemoryForget or EnvelopeTypes.Erasure
             || CirclePolicy.ControlTypes.Contains(record.Type);
         var quota = usesReserve ? 2 * MaxAuthorBytes : MaxAuthorBytes;
-        var usedBytes = File.Scalar(Used, record.Audience.Value, header.Author) as long? ?? 0;
+        var usedBytes = File.Scalar(Used, record.Audience.Value, (int)RecordTable.GetQuota(record.Type), header.Author) as long? ?? 0;
         return usedBytes + record.Bytes.Length <= quota;
     }
 
@@ -457,8 +457,13 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     {
         header = header with { Audience = header.Status == RecordStatus.Private ? Audience.PrivateTo(header.CircleId) : record.Audience };
         var isWithheld = header.Status == RecordStatus.Withheld;
-        const string Slot = $"WHERE slot = $0 AND author = $1 AND iif(circle = '', audience, circle) = $2 AND ({IsWithheld}) = $3";
-        foreach (var old in File.Headers(Slot, header.Slot, header.Author, record.Audience.Value, isWithheld ? 1 : 0))
+        if (header.Type == EnvelopeTypes.MemoryVectors && GetVersions(VectorSlot.GetNoteId(header.Slot), record, isWithheld: false).Exists(IsTombstone))
+        {
+            commit.Outdated.Add(header);
+            return;
+        }
+
+        foreach (var old in GetVersions(header.Slot, record, isWithheld))
         {
             // A reader cannot delete what it wrote as a member, because the circle would keep it.
             if (isOwnWrite && old.IsServed && !header.IsServed)
@@ -483,6 +488,13 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             return;
         }
 
+        // Vectors reveal their text, so a note's tombstone deletes them too.
+        if (IsTombstone(header) && !isWithheld)
+        {
+            const string Vectors = $"WHERE slot = $0 AND author = $1 AND circle = $2 AND type = '{EnvelopeTypes.MemoryVectors}'";
+            File.Headers(Vectors, VectorSlot.For(header.Slot), header.Author, header.CircleId).ForEach(vectors => Delete(vectors, commit));
+        }
+
         long? expiresMs = record.ExpiresMs is 0 or > long.MaxValue ? null : (long)record.ExpiresMs;
         if (isWithheld)
         {
@@ -492,6 +504,15 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         File.Insert(header, record, expiresMs);
         commit.Added.Add(header);
     }
+
+    // Returns the rows in a slot that have a record's author and audience.
+    private List<RecordHeader> GetVersions(string slot, SignedEnvelope record, bool isWithheld)
+    {
+        const string Slot = $"WHERE slot = $0 AND author = $1 AND iif(circle = '', audience, circle) = $2 AND ({IsWithheld}) = $3";
+        return File.Headers(Slot, slot, record.Author.ToString(), record.Audience.Value, isWithheld ? 1 : 0);
+    }
+
+    private static bool IsTombstone(RecordHeader header) => header.Type == EnvelopeTypes.Tombstone;
 
     // No other peer can return a private record, so its deletion needs no lasting proof.
     private static bool IsPrivateTombstone(SignedEnvelope record) => record is { Type: EnvelopeTypes.Tombstone, Audience.IsPrivate: true };
@@ -533,7 +554,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         if (erasesText)
         {
             var isOutsideCircles = _circles is not null && !_circles.ContainsKey(header.CircleId);
-            commit.DeletesText |= CirclePolicy.TextTypes.Contains(header.Type) || (isOutsideCircles && header.Author != self);
+            var revealsText = CirclePolicy.TextTypes.Contains(header.Type) || header.Type == EnvelopeTypes.MemoryVectors;
+            commit.DeletesText |= revealsText || (isOutsideCircles && header.Author != self);
         }
     }
 }

@@ -29,6 +29,19 @@ internal sealed record RecordHeader(string Id, string Type, string Author, strin
     public bool IsServed => Status is RecordStatus.Accepted or RecordStatus.Pending;
 }
 
+/// <summary>The quota that a record counts against. The numbers are stored, in the column <c>is_history</c>.</summary>
+internal enum RecordQuota
+{
+    /// <summary>Text and decisions, which are limited per author and synced to disk.</summary>
+    Author = 0,
+
+    /// <summary>History, of which the oldest is evicted.</summary>
+    History = 1,
+
+    /// <summary>The vectors of notes. They are limited per author too, but never take the place of text.</summary>
+    Vectors = 2,
+}
+
 /// <summary>
 /// The schema of <c>records.db</c>, and the statements that read and write its rows. A condition's parameters are named <c>$0</c>, <c>$1</c>, …
 /// </summary>
@@ -75,6 +88,15 @@ internal static class RecordTable
                 or EnvelopeTypes.Settlement
                 or EnvelopeTypes.MatrixDelta;
 
+    /// <summary>Returns the quota that records of a type count against.</summary>
+    public static RecordQuota GetQuota(string type) =>
+        type switch
+        {
+            EnvelopeTypes.MemoryVectors => RecordQuota.Vectors,
+            _ when IsHistory(type) => RecordQuota.History,
+            _ => RecordQuota.Author,
+        };
+
     /// <summary>Returns the slot of the empty record with which a run's peer confirms sealed feedback.</summary>
     public static string GetReceiptSlot(string recordId) => $"receipt/{recordId}";
 
@@ -102,7 +124,7 @@ internal static class RecordTable
             (long)header.Time.WallMs,
             (long)header.Time.Counter,
             expiresMs,
-            IsHistory(header.Type) ? 1 : 0,
+            (int)GetQuota(header.Type),
             record.Bytes.ToArray()
         );
 

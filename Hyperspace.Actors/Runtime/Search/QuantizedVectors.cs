@@ -7,6 +7,8 @@ namespace Hyperspace.Actors.Runtime.Search;
 /// <summary>The vectors of one item, with one byte per dimension. A cosine is accurate to about 0.002 at 384 dimensions.</summary>
 internal readonly struct QuantizedVectors
 {
+    private const int MaxNibble = 7;
+
     private readonly sbyte[] _values;
     private readonly float[] _inverseNorms;
 
@@ -26,11 +28,53 @@ internal readonly struct QuantizedVectors
     /// <summary>The number of dimensions, or 0 if there is no vector.</summary>
     public int Width { get; }
 
+    /// <summary>The number of vectors.</summary>
+    public int Count => _inverseNorms?.Length ?? 0;
+
     /// <summary>Quantizes vectors. Those with another width than the first are omitted.</summary>
     public static QuantizedVectors From(float[][] vectors) =>
         vectors is [{ Length: var width }, ..] ? new([.. vectors.Where(vector => vector.Length == width).SelectMany(Quantize)], width) : default;
 
+    /// <summary>Reads the result of <see cref="ToNibbles"/>. Returns null unless the bytes hold a whole number of vectors, and at least one.</summary>
+    public static QuantizedVectors? FromNibbles(ReadOnlySpan<byte> bytes, uint width)
+    {
+        var count = width is 0 or > TextEmbedder.MaxDimensions ? 0 : 2 * bytes.Length / (int)width;
+        var values = new sbyte[count * width];
+        if (count == 0 || (values.Length + 1) / 2 != bytes.Length)
+        {
+            return null;
+        }
+
+        for (var i = 0; i < values.Length; i++)
+        {
+            values[i] = (sbyte)((sbyte)(bytes[i / 2] << (i % 2 * 4)) >> 4);
+        }
+
+        return new(values, (int)width);
+    }
+
     public byte[] ToBytes() => MemoryMarshal.AsBytes(_values.AsSpan()).ToArray();
+
+    /// <summary>Returns the values with four bits each, the high bits first. A cosine is then accurate to about 0.01 at 384 dimensions.</summary>
+    public byte[] ToNibbles()
+    {
+        var bytes = new byte[(_values.Length + 1) / 2];
+        var i = 0;
+        foreach (var vector in _values.Chunk(Width))
+        {
+            var scale = (float)MaxNibble / Math.Max(1, vector.Max(value => Math.Abs((int)value)));
+            foreach (var value in vector)
+            {
+                bytes[i / 2] |= (byte)(((int)MathF.Round(value * scale) & 0xF) << (i % 2 == 0 ? 4 : 0));
+                i++;
+            }
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Returns the first dimensions of the first vector.</summary>
+    public QuantizedVectors Truncate(int width) => new(_values[..Math.Min(width, Width)], Math.Min(width, Width));
 
     /// <summary>Returns the highest cosine between these vectors and a single vector, from 0 to 1.</summary>
     public double GetBestCosine(QuantizedVectors query)

@@ -28,6 +28,9 @@ internal sealed partial class TextEmbedder(
     /// <summary>The maximum number of dimensions of a vector.</summary>
     public const int MaxDimensions = 8192;
 
+    // Part of the protocol: members compare their models by this text's vector.
+    private const string FingerprintText = "Each member of a circle can search its notes by their meaning.";
+
     private const int MaxResponseBytes = 4 << 20;
     private const double MaxForeignWordShare = 0.2;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
@@ -40,6 +43,8 @@ internal sealed partial class TextEmbedder(
         MeshModel mesh when getInference is not null => new MeshModelClient(mesh.Name, getInference),
         _ => throw new ArgumentException($"Unsupported embedding model type: {model.GetType().Name}.", nameof(model)),
     };
+
+    private float[][]? _fingerprint;
 
     /// <inheritdoc cref="IEmbeddingModel.GetVectorSpaceName"/>
     public string VectorSpaceName { get; } = model.GetVectorSpaceName();
@@ -70,7 +75,7 @@ internal sealed partial class TextEmbedder(
     /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.DescribeFailure"/> returns the reason.</exception>
     public async Task<float[][]> EmbedAsync(IReadOnlyList<string> texts, Audience audience, ProjectScope scope)
     {
-        if (texts.Count == 0 || !Understands(texts[0]) || (model is MeshModel && audience.IsPrivate))
+        if (!Understands(texts) || (model is MeshModel && audience.IsPrivate))
         {
             return [];
         }
@@ -80,6 +85,16 @@ internal sealed partial class TextEmbedder(
         var embeddings = await _generator.GenerateAsync(inputs, new AudienceEmbeddingOptions(audience) { Scope = scope }, timeout.Token).ConfigureAwait(false);
         return [.. embeddings.Take(texts.Count).Select(embedding => Normalize(embedding.Vector.Span)).OfType<float[]>()];
     }
+
+    /// <summary>Returns the vector of a fixed text. It identifies the model, whereas two machines can give one name to different models.</summary>
+    /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.DescribeFailure"/> returns the reason.</exception>
+    public async Task<float[][]> GetFingerprintAsync() =>
+        _fingerprint ??= await EmbedAsync([FingerprintText], Audience.Public, ProjectScope.Unrestricted).ConfigureAwait(false) is [var vector]
+            ? [vector]
+            : throw new ModelResponseException("it returned no vector");
+
+    /// <summary>Returns whether the model can embed the texts of one item.</summary>
+    public bool Understands(IReadOnlyList<string> texts) => texts.Count > 0 && Understands(texts[0]);
 
     /// <inheritdoc/>
     public void Dispose() => _generator.Dispose();

@@ -1,12 +1,9 @@
-using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Models;
 using Hyperspace.Actors.Runtime.Persistence;
-using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Contracts.Circles;
-using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Runtime.Search;
@@ -21,20 +18,21 @@ internal enum VectorKind
 }
 
 /// <summary>
-/// The embeddings of all searchable items. They are computed in the background, newest first, and cached in <c>vectors.db</c>. An item without one is found
-/// by its words, so a failure of the model or the file is only logged. Nothing is embedded until the peer first expects a search, which the file's
-/// existence records. This type is thread-safe.
+/// The embeddings of all searchable items. In the background, they are read from <c>vectors.db</c>, taken from a circle note's author, or computed. An item
+/// without one is found by its words, so a failure of the model or the file is only logged. Nothing is embedded until the peer first expects a search, which
+/// the file's existence records. This type is thread-safe.
 /// </summary>
 public sealed class VectorStore : IDisposable
 {
     /// <summary>The maximum number of notes that have embeddings.</summary>
     public const int MaxNotes = 200_000;
 
-    private const int MaxOtherItems = 20_000;
+    /// <summary>The maximum time for which an explicit search waits for a local model and the stored vectors. It is below the API's timeouts.</summary>
+    internal static readonly TimeSpan MaxExplicitWait = TimeSpan.FromSeconds(15);
 
-    private const string FileName = "vectors.db";
-    private const string Schema = "CREATE TABLE IF NOT EXISTS vectors (key TEXT PRIMARY KEY, digest BLOB, width INTEGER, data BLOB);";
+    private const int MaxOtherItems = 20_000;
     private const int MaxCachedQueries = 256;
+    private const int MaxRetainedItems = 1024;
     private const double MaxUnrelatedCosine = 0.8;
 
     // A search waits for up to this many pending items. An idle peer loads the model only if more are pending.
@@ -43,39 +41,42 @@ public sealed class VectorStore : IDisposable
     // Half of a hook's timeout, so that a slowly loading model costs only the ranking by meaning.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    // By then the views have added their items, so any other row is left over from a crash.
-    private static readonly TimeSpan SweepDelay = TimeSpan.FromMinutes(1);
-
     private readonly Lock _gate = new();
-    private readonly Dictionary<VectorKind, Dictionary<string, Item>> _items = Enum.GetValues<VectorKind>()
-        .ToDictionary(k => k, _ => new Dictionary<string, Item>());
-    private readonly LinkedList<Item> _pending = [];
+    private readonly Dictionary<VectorKind, Dictionary<string, VectorItem>> _items = Enum.GetValues<VectorKind>()
+        .ToDictionary(k => k, _ => new Dictionary<string, VectorItem>());
+    private readonly EmbeddingQueue _queue = new();
     private readonly OrderedDictionary<string, Task<float[][]?>> _queries = [];
-    private readonly SqliteDatabase _database;
+    private readonly OrderedDictionary<string, QuantizedVectors> _retainedByDigest = [];
+
+    // Writes are queued under the lock, so that an erasure cannot overtake its row.
+    private readonly VectorFile _file;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly ITimer? _sweep;
+    private readonly ITimer _supplyTimer;
+    private TaskCompletionSource _progress = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _worker;
+    private VectorItem? _current;
     private DateTimeOffset _activeUntil;
-    private bool _expectsSearches;
+    private bool _isLookingUp;
     private bool _isFailing;
     private bool _isDisposed;
 
     internal VectorStore(TextEmbedder model, string dataDirectory, TimeProvider time, ILogger log)
     {
-        var path = Path.Combine(dataDirectory, FileName);
         Model = model;
         _time = time;
         _log = log;
-        _database = new SqliteDatabase(path, Schema);
-        _expectsSearches = File.Exists(path);
-        _sweep = _expectsSearches ? time.CreateTimer(_ => Write(Sweep), null, SweepDelay, Timeout.InfiniteTimeSpan) : null;
+        _file = new VectorFile(dataDirectory, log);
+        _supplyTimer = time.CreateTimer(_ => EmbedBacklog(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <inheritdoc cref="StoreManifest"/>
-    public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.None, DataFileKind.Database) { Owner = Component.Matrix });
+    public static StoreManifest Manifest => new(new DataFile(VectorFile.Name, DataFileUses.None, DataFileKind.Database) { Owner = Component.Matrix });
 
     internal TextEmbedder Model { get; }
+
+    /// <summary>Whether the peer has ever expected a search, and so may have stored embeddings.</summary>
+    internal bool ExpectsSearches => _file.Exists;
 
     /// <summary>Removes secrets from a query before the model reads it.</summary>
     internal Func<string, string> Redact { get; init; } = query => query;
@@ -86,37 +87,59 @@ public sealed class VectorStore : IDisposable
     /// <summary>Reports the progress of a backlog.</summary>
     internal BeginWork? BeginWork { get; set; }
 
+    /// <summary>Shares the vectors of circle notes. Set it before adding such a note.</summary>
+    internal IVectorExchange? Exchange { get; set; }
+
     /// <summary>Deletes the file of a peer that now runs without a model, because nothing would erase its rows.</summary>
-    internal static void Delete(string dataDirectory) => Array.ForEach(Directory.GetFiles(dataDirectory, FileName + "*"), File.Delete);
+    internal static void Delete(string dataDirectory) => Array.ForEach(Directory.GetFiles(dataDirectory, VectorFile.Name + "*"), File.Delete);
 
     /// <summary>Adds or replaces an item. Each text is embedded separately. A stranger's item comes last and is never written to disk.</summary>
-    internal void Put(VectorKind kind, string id, IReadOnlyList<string> texts, Audience audience, bool isFromStranger = false)
+    internal void Put(VectorKind kind, string id, IReadOnlyList<string> texts, Audience audience, bool isFromStranger = false) =>
+        Put(kind, new VectorItem(id, isFromStranger ? null : GetKey(kind, id), GetDigest(texts), audience) { Texts = texts });
+
+    /// <summary>Adds a circle's note, whose vectors are computed by its author and shared through the <see cref="Exchange"/>.</summary>
+    /// <param name="id">The note's ID.</param>
+    /// <param name="texts">The note's chunks.</param>
+    /// <param name="supplier">The author's peer ID, or null if this peer wrote the note.</param>
+    internal void PutShared(string id, IReadOnlyList<string> texts, string? supplier) =>
+        Put(
+            VectorKind.Note,
+            new VectorItem(id, GetKey(VectorKind.Note, id), GetDigest(texts), Audience.Private)
+            {
+                Texts = texts,
+                IsShared = true,
+                Supplier = supplier,
+            }
+        );
+
+    /// <summary>Reports that the <see cref="Exchange"/> has received a member's vectors for a note.</summary>
+    internal void OnSupplied(string id, string member)
     {
-        var digest = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', texts.Prepend(Model.VectorSpaceName))));
         lock (_gate)
         {
-            if (_items[kind].TryGetValue(id, out var known) && known.Digest.SequenceEqual(digest) && known.Audience == audience)
+            _queue.RecordSupply(member, _time.GetUtcNow());
+            if (_items[VectorKind.Note].GetValueOrDefault(id) is { Texts: not null } item && item.Supplier == member)
             {
-                return;
+                _queue.AddLookup(item);
+                EmbedBacklog();
+            }
+        }
+    }
+
+    /// <summary>Keeps the vectors of one of this peer's notes in memory, for a new version with the same text.</summary>
+    internal void Retain(string id)
+    {
+        lock (_gate)
+        {
+            if (_items[VectorKind.Note].GetValueOrDefault(id) is { Supplier: null, Vectors.Width: > 0 } item)
+            {
+                _retainedByDigest[Convert.ToBase64String(item.Digest)] = item.Vectors;
             }
 
-            Remove(kind, id);
-
-            if (_items[kind].Count >= (kind == VectorKind.Note ? MaxNotes : MaxOtherItems) || !MayEmbed(kind, audience, isFromStranger))
+            if (_retainedByDigest.Count > MaxRetainedItems)
             {
-                return;
+                _retainedByDigest.RemoveAt(0);
             }
-
-            var item = new Item(isFromStranger ? null : $"{kind}/{id}", digest, audience) { Texts = texts };
-            _items[kind][id] = item;
-            if (isFromStranger)
-            {
-                item.Node = _pending.AddLast(item);
-                return;
-            }
-
-            item.Node = _pending.AddFirst(item);
-            EmbedBacklog();
         }
     }
 
@@ -139,47 +162,59 @@ public sealed class VectorStore : IDisposable
         {
             if (_items[kind].Remove(id, out var item))
             {
-                item.Node!.List?.Remove(item.Node);
-                if (_expectsSearches && item.Key is { } key)
+                EmbeddingQueue.Remove(item);
+                item.Texts = null;
+                if (item.Key is { } key)
                 {
-                    Write(file => Erase(file, key));
+                    _file.Erase(key);
                 }
             }
         }
     }
 
-    /// <summary>Embeds a query for comparisons, unless no item of the kinds exists. Waits only briefly, and never fails.</summary>
-    internal async Task PrepareAsync(string query, ProjectScope scope, params VectorKind[] kinds)
+    /// <summary>Erases the stored embeddings that have no item, such as those left by a crash. Call this once a view has added all items of its kind.</summary>
+    internal void Sweep(VectorKind kind)
     {
-        Task ready;
         lock (_gate)
         {
-            // The first search waits for any backlog, because nothing is embedded yet.
-            var isFirst = TryCreateFile();
+            _file.Erase(GetKey(kind, ""), id =>
+            {
+                lock (_gate)
+                {
+                    return _items[kind].GetValueOrDefault(id)?.Key is null;
+                }
+            });
+        }
+    }
+
+    /// <summary>Embeds a query for comparisons, unless no item of the kinds exists. Never fails: after a timeout, the search uses words alone.</summary>
+    /// <param name="query">The query.</param>
+    /// <param name="scope">The caller's scope.</param>
+    /// <param name="isExplicit">Whether a user or an agent asked for the search, which then waits for a local model to load. Others wait for a second.</param>
+    /// <param name="kinds">The kinds that will be compared.</param>
+    internal async Task PrepareAsync(string query, ProjectScope scope, bool isExplicit, params VectorKind[] kinds)
+    {
+        Task embedded;
+        bool isFirst;
+        lock (_gate)
+        {
+            isFirst = TryCreateFile();
             if (!Model.Serves(scope) || kinds.All(kind => _items[kind].Count == 0))
             {
                 return;
             }
 
-            // Removing and adding the query makes it the newest entry.
-            _queries.Remove(query, out var vectors);
-            if (vectors is null or { IsCompletedSuccessfully: true, Result: null })
-            {
-                vectors = Task.Run(() => EmbedAsync([Redact(query)], Audience.Public, scope));
-            }
-
-            _queries[query] = vectors;
-            _activeUntil = _time.GetUtcNow() + Models.Embedding.OnnxEmbedder.IdleTimeout;
-            if (_queries.Count > MaxCachedQueries)
-            {
-                _queries.RemoveAt(0);
-            }
-
-            var worker = EmbedPendingAsync(scope.TokenId);
-            ready = Task.WhenAll(vectors, isFirst || _pending.Count <= MaxAwaitedItems ? worker : Task.CompletedTask);
+            embedded = EmbedQueryAsync(query, scope);
         }
 
-        await ready.WaitAsync(MaxWait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var waitsForModel = isExplicit && Model.IsLocal && !_isFailing;
+        using var timeout = new CancellationTokenSource(waitsForModel ? MaxExplicitWait : MaxWait, _time);
+        var ready = Task.WhenAll(embedded, WaitForItemsAsync(scope, isFirst, timeout.Token));
+        await ready.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (waitsForModel && !embedded.IsCompleted)
+        {
+            _log.LogWarning("The embedding model did not respond within {Seconds} s, so a search used words alone.", MaxExplicitWait.TotalSeconds);
+        }
     }
 
     /// <summary>Returns the highest cosine between a prepared query and the texts of each embedded item, from 0 to 1. Empty for any other query.</summary>
@@ -223,30 +258,30 @@ public sealed class VectorStore : IDisposable
         return baseline == 0 ? cosines : cosines.ToDictionary(item => item.Key, item => Math.Max(0, item.Value - baseline) / (1 - baseline));
     }
 
-    /// <summary>Counts the given items that have embeddings, and those that wait for the model. The others will get none.</summary>
+    /// <summary>Counts the given items that have embeddings, and those that wait for them. The others will get none.</summary>
     internal (int Embedded, int Pending) Count(VectorKind kind, IEnumerable<string> ids)
     {
         lock (_gate)
         {
-            var items = ids.Select(_items[kind].GetValueOrDefault).OfType<Item>().ToList();
-            return (items.Count(item => item.Vectors.Width > 0), items.Count(item => item.Node!.List is not null));
+            var items = ids.Select(_items[kind].GetValueOrDefault).OfType<VectorItem>().ToList();
+            return (items.Count(item => item.Vectors.Width > 0), items.Count(item => item.Texts is not null));
         }
     }
 
-    /// <summary>Embeds the waiting items. Stops at the first failure, and the next search starts again.</summary>
+    /// <summary>Embeds the items that are due. Stops at the first failure, and the next search starts again.</summary>
     /// <param name="tokenId">The ID of the scoped token that pays for a mesh model, or null.</param>
     internal Task EmbedPendingAsync(string? tokenId = null)
     {
         lock (_gate)
         {
-            if (_pending.Count == 0)
+            if (_worker is null && _queue.Count > 0)
             {
-                return Task.CompletedTask;
+                TryCreateFile();
+                _worker = Task.Run(() => WorkAsync(ProjectScope.Unrestricted with { TokenId = tokenId }));
+                _worker.LogFailure(_log, "compute embeddings");
             }
 
-            TryCreateFile();
-            _worker ??= Task.Run(() => WorkAsync(ProjectScope.Unrestricted with { TokenId = tokenId }));
-            return _worker;
+            return _worker ?? Task.CompletedTask;
         }
     }
 
@@ -258,29 +293,126 @@ public sealed class VectorStore : IDisposable
             _isDisposed = true;
         }
 
-        _sweep?.Dispose();
+        _supplyTimer.Dispose();
         Model.Dispose();
-        _database.Dispose();
+        _file.Dispose();
     }
+
+    private static string GetKey(VectorKind kind, string id) => $"{kind}/{id}";
+
+    private byte[] GetDigest(IReadOnlyList<string> texts) => SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', texts.Prepend(Model.VectorSpaceName))));
+
+    private void Put(VectorKind kind, VectorItem item)
+    {
+        lock (_gate)
+        {
+            if (_items[kind].TryGetValue(item.Id, out var known) && known.Digest.SequenceEqual(item.Digest) && known.Audience == item.Audience)
+            {
+                return;
+            }
+
+            Remove(kind, item.Id);
+            var isFromStranger = item.Key is null;
+            if (_items[kind].Count >= (kind == VectorKind.Note ? MaxNotes : MaxOtherItems) || !MayEmbed(kind, item.Audience, isFromStranger))
+            {
+                return;
+            }
+
+            _items[kind][item.Id] = item;
+            if (isFromStranger)
+            {
+                _queue.AddForModel(item, isLast: true);
+                return;
+            }
+
+            _queue.AddLookup(item);
+            EmbedBacklog();
+        }
+    }
+
+    private Task<float[][]?> EmbedQueryAsync(string query, ProjectScope scope)
+    {
+        // Removing and adding the query makes it the newest entry.
+        _queries.Remove(query, out var vectors);
+        if (vectors is null or { IsCompletedSuccessfully: true, Result: null })
+        {
+            vectors = Task.Run(() => TryUseModelAsync(() => Model.EmbedAsync([Redact(query)], Audience.Public, scope)));
+        }
+
+        _queries[query] = vectors;
+        StayActive();
+        if (_queries.Count > MaxCachedQueries)
+        {
+            _queries.RemoveAt(0);
+        }
+
+        return vectors;
+    }
+
+    // A search waits for the vectors that exist, and for a few new items, but not for a backlog.
+    private async Task WaitForItemsAsync(ProjectScope scope, bool isFirst, CancellationToken cancellationToken)
+    {
+        var worker = EmbedPendingAsync(scope.TokenId);
+        await WaitUntilAsync(() => !_queue.HasLookups && !_isLookingUp, cancellationToken).ConfigureAwait(false);
+        List<VectorItem> awaited = [];
+        lock (_gate)
+        {
+            if (_queue.Count <= MaxAwaitedItems)
+            {
+                awaited = [.. _queue.Expedite().Append(_current).OfType<VectorItem>()];
+                worker = _isFailing ? worker : EmbedPendingAsync(scope.TokenId);
+            }
+        }
+
+        await WaitUntilAsync(() => awaited.TrueForAll(item => item.Texts is null), cancellationToken).ConfigureAwait(false);
+        if (isFirst)
+        {
+            // Nothing was embedded before, so even a part of the backlog helps.
+            await worker.WaitAsync(MaxWait, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            Task progress;
+            lock (_gate)
+            {
+                if (_worker is null || condition())
+                {
+                    return;
+                }
+
+                progress = _progress.Task;
+            }
+
+            await progress.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private void StayActive() => _activeUntil = _time.GetUtcNow() + Models.Embedding.OnnxEmbedder.IdleTimeout;
 
     private bool TryCreateFile()
     {
-        if (_expectsSearches)
+        if (_file.Exists || _isDisposed)
         {
             return false;
         }
 
-        _expectsSearches = true;
-        Write(_ => { });
+        _file.Create();
         return true;
     }
 
     private void EmbedBacklog()
     {
-        var isDue = _pending.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil;
-        if (_expectsSearches && isDue && !Model.MayCost && !_isFailing)
+        lock (_gate)
         {
-            EmbedPendingAsync().LogFailure(_log, "compute embeddings");
+            var isDue = _queue.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil;
+            if (_file.Exists && isDue && !Model.MayCost && !_isFailing)
+            {
+                _ = EmbedPendingAsync();
+            }
         }
     }
 
@@ -300,62 +432,165 @@ public sealed class VectorStore : IDisposable
     {
         await Pause.ConfigureAwait(false);
         using var work = BeginWork?.Invoke("Embedding texts for search");
+        var done = 0;
         var hasFailed = false;
-        for (var done = 0; ; done++)
+        while (TakeNext(hasFailed) is var (item, texts, mayUseModel))
         {
-            Item item;
+            hasFailed = !await ResolveAsync(item, texts, mayUseModel, scope).ConfigureAwait(false);
             lock (_gate)
             {
-                if (hasFailed || _isDisposed || _pending.First is null)
-                {
-                    _worker = null;
-                    return;
-                }
-
-                item = _pending.First.Value;
-                work?.Report(done, done + _pending.Count);
+                done += item.Texts is null ? 1 : 0;
+                work?.Report(done, done + _queue.Count);
             }
-
-            var stored = Read(item);
-            var vectors = stored
-                ?? (await EmbedAsync(item.Texts, item.Audience, scope).ConfigureAwait(false) is { } exact ? QuantizedVectors.From(exact) : null);
-            hasFailed = vectors is null;
-            Complete(item, vectors, isNew: stored is null);
         }
     }
 
-    private void Complete(Item item, QuantizedVectors? result, bool isNew)
+    // Returns null when the worker must stop.
+    private (VectorItem Item, IReadOnlyList<string> Texts, bool MayUseModel)? TakeNext(bool hasFailed)
     {
         lock (_gate)
         {
-            if (item.Node!.List is null)
+            if (hasFailed && _current is { Texts: not null })
+            {
+                _queue.AddForModel(_current, isLast: true);
+            }
+
+            var now = _time.GetUtcNow();
+            var next = hasFailed || _isDisposed ? null : _queue.Take(now);
+            _current = next?.Item;
+            _isLookingUp = next is { MayUseModel: false };
+            _progress.SetResult();
+            _progress = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            if (next is var (item, mayUseModel))
+            {
+                return (item, item.Texts!, mayUseModel);
+            }
+
+            _worker = null;
+            if (!_isDisposed && _queue.NextDueTime - now is { Ticks: > 0 } delay)
+            {
+                _supplyTimer.Change(delay + TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
+            }
+
+            return null;
+        }
+    }
+
+    // Takes an item's vectors from the cheapest source that has them. Returns false if the model failed.
+    private async Task<bool> ResolveAsync(VectorItem item, IReadOnlyList<string> texts, bool mayUseModel, ProjectScope scope)
+    {
+        if (_file.Read(item.Key, item.Digest) is { } stored)
+        {
+            Complete(item, stored, isNew: false);
+            return item is not { IsShared: true, Supplier: null } || !Exchange!.IsMissing(item.Id) || await PublishAsync(item, stored).ConfigureAwait(false);
+        }
+
+        var isSuppliable = item.IsShared && Model.Understands(texts);
+        var supplied = isSuppliable ? Exchange!.Find(item.Id) : null;
+        if (supplied is not null)
+        {
+            if (await TryUseModelAsync(Model.GetFingerprintAsync).ConfigureAwait(false) is not { } fingerprint)
+            {
+                return false;
+            }
+
+            if (supplied.Fit(QuantizedVectors.From(fingerprint), texts.Count))
+            {
+                Complete(item, supplied.Vectors, isNew: true);
+                return true;
+            }
+        }
+
+        var vectors = TakeRetained(item);
+        if (vectors is null && !mayUseModel)
+        {
+            Defer(item, awaitsSupplier: isSuppliable && supplied is null && item.Supplier is not null);
+            return true;
+        }
+
+        vectors ??= await TryUseModelAsync(() => Model.EmbedAsync(texts, item.Audience, scope)).ConfigureAwait(false) is { } exact
+            ? QuantizedVectors.From(exact)
+            : null;
+        if (vectors is not { } result)
+        {
+            return false;
+        }
+
+        Complete(item, result, isNew: true);
+        return item is not { IsShared: true, Supplier: null, Vectors.Width: > 0 } || await PublishAsync(item, result).ConfigureAwait(false);
+    }
+
+    private async Task<bool> PublishAsync(VectorItem item, QuantizedVectors vectors)
+    {
+        if (await TryUseModelAsync(Model.GetFingerprintAsync).ConfigureAwait(false) is not { } fingerprint)
+        {
+            return false;
+        }
+
+        await Exchange!.PublishAsync(item.Id, new SharedVectors(QuantizedVectors.From(fingerprint), vectors)).ConfigureAwait(false);
+        return true;
+    }
+
+    private QuantizedVectors? TakeRetained(VectorItem item)
+    {
+        lock (_gate)
+        {
+            return _retainedByDigest.Count > 0 && _retainedByDigest.Remove(Convert.ToBase64String(item.Digest), out var vectors) ? vectors : null;
+        }
+    }
+
+    private void Defer(VectorItem item, bool awaitsSupplier)
+    {
+        lock (_gate)
+        {
+            // During the lookup, the item may have been removed, or queued again because its vectors arrived.
+            if (item is not { Texts: not null, Node: null })
+            {
+                return;
+            }
+
+            if (awaitsSupplier)
+            {
+                _queue.AddForSupplier(item, _time.GetUtcNow());
+            }
+            else
+            {
+                _queue.AddForModel(item);
+            }
+        }
+    }
+
+    private void Complete(VectorItem item, QuantizedVectors vectors, bool isNew)
+    {
+        lock (_gate)
+        {
+            if (item.Texts is null)
             {
                 // The item was removed while the model was running.
                 return;
             }
 
-            _pending.Remove(item.Node);
-            if (result is not { } vectors)
-            {
-                _pending.AddLast(item.Node);
-                return;
-            }
-
+            EmbeddingQueue.Remove(item);
             item.Vectors = vectors;
-            item.Texts = [];
+            item.Texts = null;
             if (isNew && item.Key is not null && vectors.Width > 0)
             {
-                var data = vectors.ToBytes();
-                Write(file => file.Execute("INSERT OR REPLACE INTO vectors VALUES ($0, $1, $2, $3)", item.Key, item.Digest, -vectors.Width, data));
+                _file.Save(item.Key, item.Digest, vectors);
+            }
+
+            // Otherwise the last few notes of an import would wait for a search.
+            if (isNew && item.IsShared)
+            {
+                StayActive();
             }
         }
     }
 
-    private async Task<float[][]?> EmbedAsync(IReadOnlyList<string> texts, Audience audience, ProjectScope scope)
+    private async Task<float[][]?> TryUseModelAsync(Func<Task<float[][]>> embed)
     {
         try
         {
-            var vectors = await Model.EmbedAsync(texts, audience, scope).ConfigureAwait(false);
+            var vectors = await embed().ConfigureAwait(false);
             _isFailing &= vectors.Length == 0;
             return vectors;
         }
@@ -370,75 +605,5 @@ public sealed class VectorStore : IDisposable
 
             return null;
         }
-    }
-
-    private QuantizedVectors? Read(Item item)
-    {
-        try
-        {
-            const string Sql = "SELECT width, data FROM vectors WHERE key = $0 AND digest = $1 AND width <> 0";
-            return _database.Read(file => file.Query(Sql, Parse, item.Key, item.Digest)).FirstOrDefault();
-        }
-        catch (Exception e) when (e is SqliteException or IOException or ObjectDisposedException)
-        {
-            _log.LogDebug("Failed to read an embedding, so it is computed again: {Reason}", e.Message);
-            return null;
-        }
-
-        // A negative width marks bytes. Earlier releases stored floats.
-        static QuantizedVectors? Parse(SqliteDataReader row) =>
-            row.GetInt32(0) < 0
-                ? new(MemoryMarshal.Cast<byte, sbyte>((byte[])row[1]).ToArray(), -row.GetInt32(0))
-                : QuantizedVectors.From([.. MemoryMarshal.Cast<byte, float>((byte[])row[1]).ToArray().Chunk(row.GetInt32(0))]);
-    }
-
-    // Writes are queued under the lock, so that an erasure cannot overtake its row.
-    private void Write(Action<SqliteStatements> statements)
-    {
-        lock (_gate)
-        {
-            if (!_isDisposed)
-            {
-                WriteAsync().LogFailure(_log, "save embeddings");
-            }
-        }
-
-        async Task WriteAsync()
-        {
-            try
-            {
-                await _database.WriteAsync(statements).ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is SqliteException or IOException)
-            {
-                _log.LogWarning("Failed to update {File}. The next start repairs it. Check the disk: {Reason}", FileName, e.Message);
-            }
-        }
-    }
-
-    private void Sweep(SqliteStatements file)
-    {
-        var keys = file.Query("SELECT key FROM vectors", row => row.GetString(0));
-        lock (_gate)
-        {
-            keys = [.. keys.Except(_items.Values.SelectMany(items => items.Values).Select(item => item.Key ?? ""))];
-        }
-
-        keys.ForEach(key => Erase(file, key));
-    }
-
-    private void Erase(SqliteStatements file, string key)
-    {
-        if (file.Execute("DELETE FROM vectors WHERE key = $0", key) > 0)
-        {
-            _database.Erase();
-        }
-    }
-
-    private sealed record Item(string? Key, byte[] Digest, Audience Audience)
-    {
-        public required IReadOnlyList<string> Texts { get; set; }
-        public QuantizedVectors Vectors { get; set; }
-        public LinkedListNode<Item>? Node { get; set; }
     }
 }

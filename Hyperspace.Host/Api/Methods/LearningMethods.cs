@@ -41,7 +41,7 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
             IncludesPublic = request.IncludePublic,
             IsTaskTypePublic = request.IncludePublic && !request.PrivateTaskType,
         };
-        await search.PrepareAsync(command.Input, actors.Scope);
+        await search.PrepareAsync(command.Input, actors.Scope, isExplicit: false);
         var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(command, cancellationToken: cancellationToken);
         return new Dto.RunContext(
             ApiResults.MapAll(context.Bullets, ToApi),

@@ -39,10 +39,12 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             throw JsonRpcException.BadParams($"Unknown kind '{unknown}'. Use one of: {string.Join(", ", AllKinds)}.");
         }
 
+        var mode = Enum.Parse<RecallMode>(request.Mode, ignoreCase: true);
         var options = new RecallOptions(request.TaskType is { } tag ? TaskTypes.Normalize(tag) : null, actors.Scope.Project)
         {
             Scope = actors.Scope,
-            Mode = Enum.Parse<RecallMode>(request.Mode, ignoreCase: true),
+            Mode = mode,
+            IsExplicit = mode == RecallMode.Recall,
             Command = request.Command,
             Tools = request.Tools ?? [],
             IncludesLessons = kinds.Contains(LessonKind),

@@ -159,7 +159,7 @@ internal sealed class RunMethods(
             throw JsonRpcException.BadParams("A search by 'input' takes no 'id', 'lesson', 'verdict' or 'offset'. Omit them, or omit 'input'.");
         }
 
-        await search.PrepareAsync(input, actors.Scope);
+        await search.PrepareAsync(input, actors.Scope, isExplicit: true);
         var query = new TrajectoryCommands.Query(request.TaskType ?? TaskTypes.Default, input, MaxSearchedRuns);
         var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: cancellationToken);
         var found = matches.Trajectories.Select(run => ToApi(new ListedRun(run)));

@@ -44,7 +44,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
         {
             using var store = Open();
             store.Put(VectorKind.Lesson, "a", ["secret"], Audience.Private);
-            await store.PrepareAsync("query", ProjectScope.Unrestricted, VectorKind.Lesson);
+            await store.PrepareAsync("query", ProjectScope.Unrestricted, isExplicit: false, VectorKind.Lesson);
             Assert.Equal(0.6, store.Compare(VectorKind.Lesson, "query")["a"], 2);
         }
 
@@ -55,7 +55,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
         {
             if (fate == "lost in a crash")
             {
-                _time.Advance(TimeSpan.FromMinutes(1));
+                store.Sweep(VectorKind.Lesson);
             }
             else
             {
@@ -67,6 +67,43 @@ public sealed class VectorStoreTests : IAsyncLifetime
 
         Assert.False(IsSecretOnDisk());
     }
+
+    [Fact]
+    public async Task Vector_outlasts_a_slow_start_and_the_sweep_of_another_kind()
+    {
+        for (var start = 0; start < 2; start++)
+        {
+            using var store = Open();
+            _time.Advance(TimeSpan.FromHours(1));
+            store.Sweep(VectorKind.Lesson);
+            store.Put(VectorKind.Note, "a", ["secret"], Audience.Private);
+            store.Sweep(VectorKind.Note);
+            await store.EmbedPendingAsync();
+        }
+
+        Assert.Single(_embedded, "secret");
+        Assert.True(IsSecretOnDisk());
+    }
+
+    [Theory]
+    [InlineData(384)]
+    [InlineData(389)]
+    public void Cosine_at_four_bits_is_close_to_the_exact_one(int width)
+    {
+        var random = new Random(1);
+        float[] a = [.. Enumerable.Range(0, width).Select(_ => random.NextSingle() - 0.5f)];
+        var b = Array.ConvertAll(a, value => value + random.NextSingle() - 0.5f);
+        var opposite = Array.ConvertAll(b, value => -value);
+
+        var item = QuantizedVectors.FromNibbles(QuantizedVectors.From([opposite, b, opposite]).ToNibbles(), (uint)width)!.Value;
+
+        Assert.Equal(3, item.Count);
+        Assert.Equal(TensorPrimitives.CosineSimilarity(a, b), item.GetBestCosine(QuantizedVectors.From([a])), tolerance: 0.01);
+    }
+
+    [FsCheck.Xunit.Property]
+    public bool Any_bytes_are_rejected_or_give_a_valid_cosine(byte[] bytes, uint width) =>
+        QuantizedVectors.FromNibbles(bytes, width % 6) is not { } vectors || vectors.GetBestCosine(vectors.Truncate(vectors.Width)) is >= 0 and <= 1;
 
     [Fact]
     public void Quantized_cosine_is_close_to_the_exact_one()
@@ -85,8 +122,8 @@ public sealed class VectorStoreTests : IAsyncLifetime
         store.ExpectSearches();
         Enumerable.Range(0, 50).ToList().ForEach(i => store.Put(VectorKind.Note, $"{i}", ["slow"], Audience.Private));
 
-        await store.PrepareAsync("query", ProjectScope.Unrestricted, VectorKind.Note).WaitAsync(TimeSpan.FromMinutes(1));
-        var slow = store.PrepareAsync("slow", ProjectScope.Unrestricted, VectorKind.Note);
+        await store.PrepareAsync("query", ProjectScope.Unrestricted, isExplicit: false, VectorKind.Note).WaitAsync(TimeSpan.FromMinutes(1));
+        var slow = store.PrepareAsync("slow", ProjectScope.Unrestricted, isExplicit: false, VectorKind.Note);
         _time.Advance(TimeSpan.FromSeconds(2));
         await slow.WaitAsync(TimeSpan.FromMinutes(1));
 
@@ -123,7 +160,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
         using var store = Open();
         Enumerable.Range(0, 20).ToList().ForEach(i => store.Put(VectorKind.Lesson, $"{i}", ["text"], Audience.Private));
 
-        await store.PrepareAsync("query", ProjectScope.Unrestricted, VectorKind.Lesson);
+        await store.PrepareAsync("query", ProjectScope.Unrestricted, isExplicit: false, VectorKind.Lesson);
 
         Assert.Equal(20, store.Compare(VectorKind.Lesson, "query").Count);
     }
@@ -163,7 +200,7 @@ public sealed class VectorStoreTests : IAsyncLifetime
         store.Put(VectorKind.Capability, "tool", ["weather"], Audience.Public);
         VectorKind[] kinds = [VectorKind.Note, VectorKind.Capability];
 
-        await store.PrepareAsync("query", ProjectScope.Unrestricted with { TokenId = tokenId }, kinds);
+        await store.PrepareAsync("query", ProjectScope.Unrestricted with { TokenId = tokenId }, isExplicit: false, kinds);
 
         Assert.Equal(embedded, string.Join(' ', kinds.SelectMany(kind => store.Compare(kind, "query").Keys)));
     }

@@ -24,6 +24,9 @@ public sealed record RecallOptions(string? TaskType = null, string? Project = nu
     /// <summary>The occasion of the search.</summary>
     public RecallMode Mode { get; init; }
 
+    /// <summary>Whether a user or an agent asked for the search, which then waits for a model that is loading. Hooks and middleware do not wait.</summary>
+    public bool IsExplicit { get; init; }
+
     /// <summary>The failed command or tool, or null if it is unknown.</summary>
     public string? Command { get; init; }
 

@@ -66,7 +66,7 @@ public sealed class RecallSearch
             notes = await findNotes(request.Summary).ConfigureAwait(false);
         }
 
-        await PrepareAsync(request.Summary, options.Scope).ConfigureAwait(false);
+        await PrepareAsync(request.Summary, options.Scope, options.IsExplicit).ConfigureAwait(false);
         lock (_gate)
         {
             ApplyChanges();
@@ -76,9 +76,12 @@ public sealed class RecallSearch
     }
 
     /// <summary>Embeds a query, so that the actors of a task type can rank by its meaning without waiting. Queries never leave the machine.</summary>
-    public Task PrepareAsync(string? query, ProjectScope scope) =>
+    /// <param name="query">The query, or null for none.</param>
+    /// <param name="scope">The caller's scope.</param>
+    /// <param name="isExplicit">See <see cref="RecallOptions.IsExplicit"/>.</param>
+    public Task PrepareAsync(string? query, ProjectScope scope, bool isExplicit) =>
         query is not null && _vectors is { Model.IsLocal: true }
-            ? _vectors.PrepareAsync(query, scope, VectorKind.Lesson, VectorKind.Run, VectorKind.Note)
+            ? _vectors.PrepareAsync(query, scope, isExplicit, VectorKind.Lesson, VectorKind.Run, VectorKind.Note)
             : Task.CompletedTask;
 
     /// <inheritdoc cref="VectorStore.ExpectSearches"/>
