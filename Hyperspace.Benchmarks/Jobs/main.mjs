@@ -11,7 +11,8 @@ const usage = `Time jobs with more work than workers, at default settings. Requi
 Usage: bench jobs --build FOLDER [options]
 
   --build FOLDER     Run the peers from this packed build or bin folder.
-  --baseline FOLDER  Compare the cost, sync and slow-start scenarios with this older build, and upgrade from it.
+  --baseline FOLDER  Compare the cost, notes, sync and slow-start scenarios with this older build, and upgrade from it.
+  --data FOLDER      Import the lessons of this retrieval data set in the notes scenario (see docs/benchmarks.md).
   --tasks COUNT      Run this many tasks in the cost scenarios (default: 5000, and 20000 before a restart).
   --sdk FOLDER       Use this TypeScript SDK for the baseline, or else for the build (default: sdk/typescript).
   --only NAME...     Run these scenarios (default: all except the power failures, which need root).
@@ -38,7 +39,7 @@ function readOptions() {
 
 const { values, positionals } = readOptions()
 if (values.help || !values.build) exit(usage, values.help ? 0 : 2)
-const runsByDefault = name => !name.startsWith('power-') && (values.baseline || !/^(upgrade$|slow-start$|sync-)/.test(name))
+const runsByDefault = name => !name.startsWith('power-') && (values.data || name !== 'notes-import') && (values.baseline || !/^(upgrade$|slow-start$|sync-)/.test(name))
 const names = positionals.length > 0 ? positionals : Object.keys(scenarios).filter(runsByDefault)
 for (const name of names) if (!Object.hasOwn(scenarios, name)) exit(`Unknown scenario '${name}'.\n\n${usage}`)
 const program = resolve(values.build, 'hyperspace')
@@ -63,7 +64,7 @@ let testbed
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => testbed.stop().finally(() => process.exit(130)))
 
 async function measure(name) {
-  testbed = new Testbed({ program, baseline, baselineSdk, tasks, sdk, cutoff, keep: values.keep })
+  testbed = new Testbed({ program, baseline, baselineSdk, tasks, sdk, cutoff, data: values.data, keep: values.keep })
   try {
     const result = await scenarios[name](testbed)
     const { seconds, ideal, down = 0, done, count } = result

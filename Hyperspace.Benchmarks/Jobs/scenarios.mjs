@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { costScenarios } from './cost.mjs'
 import { fileScenarios } from './files.mjs'
 import { funded } from './funded.mjs'
+import { noteScenarios } from './notes.mjs'
 import { powerScenarios } from './power.mjs'
 import { strangerScenarios } from './strangers.mjs'
 import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
@@ -276,6 +277,7 @@ export const scenarios = {
     return { ...result, ideal: 200 / 12, note: `ping ${Math.round(latencyMs)} ms` }
   },
 
+  ...noteScenarios({ createCircle }),
   ...powerScenarios({ connect, createCircle, runTask, setUp }),
   'caller-failover': failOver('caller'),
   'worker-failover': failOver('seller'),
