@@ -189,10 +189,9 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void PrepareVectors(NoteInfo note, IReadOnlyList<NoteInfo> replaced)
     {
-        // The members rely on the author's vectors, even if the author never searches.
         if (note.Route == RecordRoute.Circle)
         {
-            _services.Vectors?.ExpectSearches();
+            _services.Vectors?.ExpectSharedNote();
         }
 
         if (replaced.FirstOrDefault(old => old.TextHash == note.TextHash) is { } same)

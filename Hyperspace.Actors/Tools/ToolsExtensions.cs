@@ -227,7 +227,7 @@ public static class ToolsExtensions
                     "publisher"
                 );
         var providers = new ProviderSearch(peer, store, fetcher, follower.IsCurrent, traffic, BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(4)));
-        var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix) { Vectors = resolver.GetService<Runtime.Search.VectorStore>() };
+        var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix);
         var discovery = system.StartChild(Component.Tools, ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices)), "discovery");
         var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
         var tools = Supervision.RestartAfterStop(

@@ -143,6 +143,18 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         }
     }
 
+    /// <summary>Erases the vectors of deleted notes. An earlier version stored them like any unknown record, and kept them.</summary>
+    public void DeleteOrphanedVectors()
+    {
+        const string IsOrphan = $"""
+            EXISTS (SELECT 1 FROM records AS note WHERE note.slot = substr(records.slot, 1, instr(records.slot, '#') - 1)
+                AND (note.author, note.circle, note.type) = (records.author, records.circle, '{EnvelopeTypes.Tombstone}') AND NOT note.{IsWithheld})
+            """;
+        WithFile(file =>
+            Commit(commit => file.Headers($"{RecordTable.OfTypes([EnvelopeTypes.MemoryVectors])} AND {IsOrphan}").ForEach(row => Delete(row, commit)))
+        );
+    }
+
     /// <summary>Deletes the records that have expired, and reports the feedback among them that never reached its run.</summary>
     public void Prune()
     {

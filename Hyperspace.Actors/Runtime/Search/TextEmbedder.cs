@@ -35,6 +35,9 @@ internal sealed partial class TextEmbedder(
     private const double MaxForeignWordShare = 0.2;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
+    // A server can load another model under the same name.
+    private static readonly TimeSpan FingerprintLifetime = TimeSpan.FromSeconds(5);
+
     private readonly IEmbeddingGenerator<string, Embedding<float>> _generator = model switch
     {
         _ when generator is not null => generator,
@@ -45,6 +48,7 @@ internal sealed partial class TextEmbedder(
     };
 
     private float[][]? _fingerprint;
+    private long _fingerprintedAt;
 
     /// <inheritdoc cref="IEmbeddingModel.GetVectorSpaceName"/>
     public string VectorSpaceName { get; } = model.GetVectorSpaceName();
@@ -88,10 +92,17 @@ internal sealed partial class TextEmbedder(
 
     /// <summary>Returns the vector of a fixed text. It identifies the model, whereas two machines can give one name to different models.</summary>
     /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.DescribeFailure"/> returns the reason.</exception>
-    public async Task<float[][]> GetFingerprintAsync() =>
-        _fingerprint ??= await EmbedAsync([FingerprintText], Audience.Public, ProjectScope.Unrestricted).ConfigureAwait(false) is [var vector]
-            ? [vector]
-            : throw new ModelResponseException("it returned no vector");
+    public async Task<float[][]> GetFingerprintAsync()
+    {
+        if (_fingerprint is null || (!IsDefault && time.GetElapsedTime(_fingerprintedAt) > FingerprintLifetime))
+        {
+            var vectors = await EmbedAsync([FingerprintText], Audience.Public, ProjectScope.Unrestricted).ConfigureAwait(false);
+            _fingerprint = vectors.Length == 1 ? vectors : throw new ModelResponseException("it returned no vector");
+            _fingerprintedAt = time.GetTimestamp();
+        }
+
+        return _fingerprint;
+    }
 
     /// <summary>Returns whether the model can embed the texts of one item.</summary>
     public bool Understands(IReadOnlyList<string> texts) => texts.Count > 0 && Understands(texts[0]);

@@ -27,8 +27,8 @@ public sealed class VectorStore : IDisposable
     /// <summary>The maximum number of notes that have embeddings.</summary>
     public const int MaxNotes = 200_000;
 
-    /// <summary>The maximum time for which an explicit search waits for a local model and the stored vectors. It is below the API's timeouts.</summary>
-    internal static readonly TimeSpan MaxExplicitWait = TimeSpan.FromSeconds(15);
+    /// <summary>The maximum time for which an explicit search waits for a local model and the stored vectors.</summary>
+    public static readonly TimeSpan MaxExplicitWait = TimeSpan.FromSeconds(30);
 
     private const int MaxOtherItems = 20_000;
     private const int MaxCachedQueries = 256;
@@ -40,6 +40,8 @@ public sealed class VectorStore : IDisposable
 
     // Half of a hook's timeout, so that a slowly loading model costs only the ranking by meaning.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<VectorKind, Dictionary<string, VectorItem>> _items = Enum.GetValues<VectorKind>()
@@ -52,12 +54,15 @@ public sealed class VectorStore : IDisposable
     private readonly VectorFile _file;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly ITimer _supplyTimer;
+    private readonly ITimer _timer;
     private TaskCompletionSource _progress = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _worker;
     private VectorItem? _current;
     private DateTimeOffset _activeUntil;
+    private DateTimeOffset _retryAt;
+    private TimeSpan _backoff = InitialBackoff;
     private bool _isLookingUp;
+    private bool _hasTimedOut;
     private bool _isFailing;
     private bool _isDisposed;
 
@@ -67,7 +72,7 @@ public sealed class VectorStore : IDisposable
         _time = time;
         _log = log;
         _file = new VectorFile(dataDirectory, log);
-        _supplyTimer = time.CreateTimer(_ => EmbedBacklog(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = time.CreateTimer(_ => EmbedBacklog(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <inheritdoc cref="StoreManifest"/>
@@ -89,6 +94,10 @@ public sealed class VectorStore : IDisposable
 
     /// <summary>Shares the vectors of circle notes. Set it before adding such a note.</summary>
     internal IVectorExchange? Exchange { get; set; }
+
+    /// <summary>Waits for a local model that is loading, before a user's search for tools. That search itself waits only briefly.</summary>
+    public Task PrepareDiscoveryAsync(string? query, ProjectScope scope) =>
+        string.IsNullOrWhiteSpace(query) || !Model.IsLocal ? Task.CompletedTask : PrepareAsync(query, scope, isExplicit: true, VectorKind.Capability);
 
     /// <summary>Deletes the file of a peer that now runs without a model, because nothing would erase its rows.</summary>
     internal static void Delete(string dataDirectory) => Array.ForEach(Directory.GetFiles(dataDirectory, VectorFile.Name + "*"), File.Delete);
@@ -155,6 +164,16 @@ public sealed class VectorStore : IDisposable
         }
     }
 
+    /// <summary>Embeds the next notes without waiting for a search or a backlog, because the members of a circle rely on their author.</summary>
+    internal void ExpectSharedNote()
+    {
+        lock (_gate)
+        {
+            TryCreateFile();
+            StayActive();
+        }
+    }
+
     /// <summary>Erases an item's embeddings, if it has any.</summary>
     internal void Remove(VectorKind kind, string id)
     {
@@ -207,7 +226,7 @@ public sealed class VectorStore : IDisposable
             embedded = EmbedQueryAsync(query, scope);
         }
 
-        var waitsForModel = isExplicit && Model.IsLocal && !_isFailing;
+        var waitsForModel = isExplicit && Model.IsLocal && !_hasTimedOut;
         using var timeout = new CancellationTokenSource(waitsForModel ? MaxExplicitWait : MaxWait, _time);
         var ready = Task.WhenAll(embedded, WaitForItemsAsync(scope, isFirst, timeout.Token));
         await ready.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -268,7 +287,7 @@ public sealed class VectorStore : IDisposable
         }
     }
 
-    /// <summary>Embeds the items that are due. Stops at the first failure, and the next search starts again.</summary>
+    /// <summary>Embeds the items that are due. Stops at the first failure, until the next search or a backoff's end.</summary>
     /// <param name="tokenId">The ID of the scoped token that pays for a mesh model, or null.</param>
     internal Task EmbedPendingAsync(string? tokenId = null)
     {
@@ -293,7 +312,7 @@ public sealed class VectorStore : IDisposable
             _isDisposed = true;
         }
 
-        _supplyTimer.Dispose();
+        _timer.Dispose();
         Model.Dispose();
         _file.Dispose();
     }
@@ -409,7 +428,7 @@ public sealed class VectorStore : IDisposable
         lock (_gate)
         {
             var isDue = _queue.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil;
-            if (_file.Exists && isDue && !Model.MayCost && !_isFailing)
+            if (_file.Exists && isDue && !Model.MayCost && _time.GetUtcNow() >= _retryAt)
             {
                 _ = EmbedPendingAsync();
             }
@@ -467,9 +486,15 @@ public sealed class VectorStore : IDisposable
             }
 
             _worker = null;
-            if (!_isDisposed && _queue.NextDueTime - now is { Ticks: > 0 } delay)
+            if (hasFailed)
             {
-                _supplyTimer.Change(delay + TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
+                _retryAt = now + _backoff;
+                _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
+            }
+
+            if (!_isDisposed && (hasFailed ? _retryAt : _queue.NextDueTime) - now is { Ticks: > 0 } delay)
+            {
+                _timer.Change(delay + TimeSpan.FromSeconds(1), Timeout.InfiniteTimeSpan);
             }
 
             return null;
@@ -586,17 +611,33 @@ public sealed class VectorStore : IDisposable
         }
     }
 
+    private void OnRecovered()
+    {
+        lock (_gate)
+        {
+            _isFailing = false;
+            _hasTimedOut = false;
+            _retryAt = default;
+            _backoff = InitialBackoff;
+        }
+    }
+
     private async Task<float[][]?> TryUseModelAsync(Func<Task<float[][]>> embed)
     {
         try
         {
             var vectors = await embed().ConfigureAwait(false);
-            _isFailing &= vectors.Length == 0;
+            if (_isFailing && vectors.Length > 0)
+            {
+                OnRecovered();
+            }
+
             return vectors;
         }
         catch (Exception e)
         {
             // Each model client has its own exception types.
+            _hasTimedOut = e is OperationCanceledException;
             var wasFailing = Interlocked.Exchange(ref _isFailing, true);
             if (!wasFailing && !_isDisposed)
             {

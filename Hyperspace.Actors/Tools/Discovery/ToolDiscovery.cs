@@ -4,7 +4,6 @@ using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Runtime.Common;
-using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts.Circles;
@@ -38,9 +37,6 @@ internal sealed class ToolDiscovery(
 
     private readonly long _createdAt = peer.Time.GetTimestamp();
     private readonly AbridgedTools _abridged = new(peer, catalog);
-
-    /// <summary>The embeddings that the matrix ranks with, or null if the peer has no model.</summary>
-    public VectorStore? Vectors { get; init; }
 
     /// <summary>Returns a key that is equal for commands that can share a search. A search that began before this peer's tools changed is not shared.</summary>
     public object GetKey(ToolCommands.Discover command) =>
@@ -79,7 +75,6 @@ internal sealed class ToolDiscovery(
 
         var nextChange = store.NextChange;
         AddRecords(DiscoveryTiers.Gossip, store.LiveRecords);
-        await WaitForModelAsync(plan.Query, command, cancellationToken).ConfigureAwait(false);
         var matches = await GetMatrixScoresAsync(plan.Query, command.Scope, cancellationToken).ConfigureAwait(false);
         var best = plan.GetBestMatches(matches);
         var terms = plan.GetTerms();
@@ -287,16 +282,6 @@ internal sealed class ToolDiscovery(
     {
         var timeout = peer.Switch.GetHedgeDelay(neighbor) * NeighborHedgeDelays;
         await response.WaitAsync(timeout, peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
-
-    // A model that is loading may use half of the caller's time.
-    private async Task WaitForModelAsync(string? query, ToolCommands.Discover command, CancellationToken cancellationToken)
-    {
-        if (query is not null && Vectors is { Model.IsLocal: true })
-        {
-            var ready = Vectors.PrepareAsync(query, command.Scope, isExplicit: true, VectorKind.Capability);
-            await ready.WaitAsync(command.Timeout / 2, peer.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
     }
 
     // A busy matrix must not delay discovery. On timeout, rank by words only.

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Contracts;
@@ -37,6 +38,10 @@ internal sealed class PeerActors(
     public static readonly TimeSpan TaskTimeout = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>The time for which a search waits for its result, which may need the embedding model to load.</summary>
+    public static readonly TimeSpan SearchTimeout = VectorStore.MaxExplicitWait + DefaultTimeout;
+
     private static readonly Refusal NoResponse = new(
         ErrorCodes.Timeout,
         "A component of the peer did not respond to the request in time. Try again, or check the peer's log."

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Identity;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Inference.Providers;
 using Hyperspace.Host.Api.JsonRpc;
@@ -52,6 +53,7 @@ internal static class ApiMethods
                 actors,
                 services.GetRequiredService<ActorSystem>(),
                 services.GetRequiredService<IPeerDirectory>(),
+                services.GetService<VectorStore>(),
                 services.GetRequiredService<InterruptedCalls>(),
                 services.GetRequiredService<CachedTools>()
             ),

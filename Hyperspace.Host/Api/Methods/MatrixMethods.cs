@@ -81,7 +81,7 @@ internal static class MatrixMethods
     {
         var isVisible = await skills.PrepareSearchAsync();
         var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit) { Scope = actors.Scope };
-        var found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
+        var found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, PeerActors.SearchTimeout, ct);
         if (request.SuitableOnly)
         {
             return ApiResults.MapAll(found.Hits.Where(hit => hit.Fits && isVisible(hit)), hit => ToApi(hit, request.Query));

@@ -56,7 +56,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         async Task<IReadOnlyList<MemoryNote>> FindNotesAsync(string query)
         {
             var recall = new MemoryCommands.Recall(query, MemoryScopes.Circles) { Limit = RecallLimits.MaxCandidates };
-            return (await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken)).Notes;
+            return (await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, PeerActors.SearchTimeout, cancellationToken)).Notes;
         }
     }
 

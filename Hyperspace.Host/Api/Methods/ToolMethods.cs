@@ -4,6 +4,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
@@ -32,7 +33,14 @@ internal static class ToolMethods
     // Store a provider's settings as they were passed, without nulls for omitted fields.
     private static readonly JsonSerializerOptions ProviderJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system, IPeerDirectory directory, InterruptedCalls calls, CachedTools cached) =>
+    public static IEnumerable<ApiMethod> All(
+        PeerActors actors,
+        ActorSystem system,
+        IPeerDirectory directory,
+        VectorStore? vectors,
+        InterruptedCalls calls,
+        CachedTools cached
+    ) =>
         [
             ApiMethod.Create((Dto.ToolRegister request, CancellationToken ct) => RegisterAsync(request, actors, directory, ct)),
             ApiMethod.Create(
@@ -73,7 +81,7 @@ internal static class ToolMethods
                     return ApiResults.MapAll(history.Calls, call => ToApi(call, directory));
                 }
             ),
-            ApiMethod.Create((Dto.ToolDiscover request, CancellationToken ct) => DiscoverAsync(request, actors, directory, ct)),
+            ApiMethod.Create((Dto.ToolDiscover request, CancellationToken ct) => DiscoverAsync(request, actors, directory, vectors, ct)),
             ApiMethod.Create(
                 (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) =>
                     InvokeAsync(request, client, actors, system, directory, calls, cached, ct)
@@ -123,9 +131,11 @@ internal static class ToolMethods
         Dto.ToolDiscover request,
         PeerActors actors,
         IPeerDirectory directory,
+        VectorStore? vectors,
         CancellationToken ct
     )
     {
+        await (vectors?.PrepareDiscoveryAsync(request.Query, actors.Scope) ?? Task.CompletedTask).WaitAsync(ct);
         var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
         var discover = new ToolCommands.Discover(
             request.Query,

@@ -3,8 +3,8 @@ using System.Text.Json;
 using Google.Protobuf;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
-using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Models.Embedding;
+using Hyperspace.Actors.Runtime.Persistence.Sqlite;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -70,10 +70,43 @@ public sealed class SharedVectorTests : VirtualTimeTest
         Assert.NotEqual(0, CountEmbedded(_member));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task Idle_author_supplies_a_single_note_also_after_its_model_failed(int failures)
+    {
+        await StartAsync();
+        _models[_author].Failures = failures;
+
+        await StoreAsync(Fact);
+
+        await Network.UntilAsync(() => ListVectors(_member).Count == 1);
+        Assert.Equal(Fact, await SearchAsync(_member));
+        Assert.Equal(0, CountEmbedded(_member));
+    }
+
+    [Fact]
+    public async Task Vectors_that_an_earlier_version_kept_after_a_deletion_are_erased()
+    {
+        await StartAsync();
+        var id = await StoreAsync(Fact);
+        await StoreAsync("Invoices are due on Friday.");
+        await Network.UntilAsync(() => ListVectors(_member).Count == 2);
+        var orphan = ListVectors(_member).Single(row => row.Slot == VectorSlot.For(id));
+        var record = _member.Get<RecordStore>().Find(orphan.Id)!;
+        await _author.CallAsync(new MemoryForget(id));
+        await _member.StopAsync();
+        ChangeRecords(_member, file => file.Insert(orphan, record, expiresMs: null));
+
+        await _member.StartAsync();
+
+        await Network.UntilAsync(() => ListVectors(_member) is [var kept] && kept.Id != orphan.Id, TimeSpan.FromHours(2));
+    }
+
     [Fact]
     public async Task Search_does_not_wait_for_the_author_of_a_new_note()
     {
-        await StartAsync();
+        await StartAsync(hasModel: false);
         await StoreAsync(Fact);
 
         Assert.Equal(Fact, await SearchAsync(_member));
@@ -198,10 +231,7 @@ public sealed class SharedVectorTests : VirtualTimeTest
         await ImportAsync();
         await UntilIndexedAsync(_author);
         await _author.StopAsync();
-        using (var file = new Actors.Runtime.Persistence.Sqlite.SqliteDatabase(Path.Combine(_author.DataDirectory, RecordStore.FileName), RecordTable.Schema))
-        {
-            file.Write(rows => rows.Execute("DELETE FROM records WHERE type = $0", EnvelopeTypes.MemoryVectors));
-        }
+        ChangeRecords(_author, file => file.Execute("DELETE FROM records WHERE type = $0", EnvelopeTypes.MemoryVectors));
 
         await _author.StartAsync();
 
@@ -214,9 +244,11 @@ public sealed class SharedVectorTests : VirtualTimeTest
     {
         await StartAsync();
         await StoreAsync(Fact);
+        var schema = JsonSerializer.SerializeToElement(new { type = "object" });
+        await _author.CallAsync(new ToolRegister("forecast", "Predicts rain and weather.", schema, new ToolProvider("http", "http://127.0.0.1:9")));
         await SearchAsync(_author);
         await _author.RestartAsync();
-        _models[_author].Delay = TimeSpan.FromSeconds(6);
+        _models[_author].Delay = TimeSpan.FromSeconds(25);
 
         var start = Network.Time.GetTimestamp();
         await _author.CallAsync("learning.context", new { taskType = "pets", input = "feline resting" });
@@ -225,9 +257,16 @@ public sealed class SharedVectorTests : VirtualTimeTest
 
         Assert.Equal(Fact, await SearchAsync(_author));
         Assert.Single(await _author.CallAsync(new LearningRecall("young cat asleep, couch")));
+        Assert.Equal("forecast", (await _author.CallAsync(new ToolDiscover("umbrella needed tomorrow"))).List![0].Name);
     }
 
     private static List<RecordHeader> ListVectors(TestPeer peer) => peer.Get<RecordStore>().List([EnvelopeTypes.MemoryVectors]);
+
+    private static void ChangeRecords(TestPeer stopped, Action<SqliteStatements> change)
+    {
+        using var database = new SqliteDatabase(Path.Combine(stopped.DataDirectory, RecordStore.FileName), RecordTable.Schema);
+        database.Write(change);
+    }
 
     private static bool IsOnDisk(TestPeer peer, byte[] bytes) =>
         Directory.GetFiles(peer.DataDirectory, "*.db*").Any(file => File.ReadAllBytes(file).AsSpan().IndexOf(bytes) >= 0);
@@ -286,6 +325,9 @@ public sealed class SharedVectorTests : VirtualTimeTest
 
         public TimeSpan Delay { get; set; }
 
+        /// <summary>The number of requests that fail next.</summary>
+        public int Failures { get; set; }
+
         /// <summary>Whether the dimensions are reversed, which gives another vector space under the same name.</summary>
         public bool IsOtherModel { get; set; }
 
@@ -297,6 +339,11 @@ public sealed class SharedVectorTests : VirtualTimeTest
         {
             List<string> texts = [.. values];
             await Task.Delay(Delay, time, cancellationToken);
+            if (Failures-- > 0)
+            {
+                throw new HttpRequestException("The model is unavailable.");
+            }
+
             texts.ForEach(Texts.Enqueue);
             var embeddings = await Bundled.GenerateAsync(texts, options, cancellationToken);
             return IsOtherModel ? [.. embeddings.Select(embedding => new Embedding<float>(embedding.Vector.ToArray().Reverse().ToArray()))] : embeddings;

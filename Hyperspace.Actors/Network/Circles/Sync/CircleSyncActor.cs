@@ -409,6 +409,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             if (isFirst)
             {
                 _services.Store.DeletePrivateTombstones();
+                _services.Store.DeleteOrphanedVectors();
             }
         }
         catch (Microsoft.Data.Sqlite.SqliteException e)
