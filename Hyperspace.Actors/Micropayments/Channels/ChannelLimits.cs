@@ -114,7 +114,7 @@ internal static class ChannelLimits
     /// <summary>The maximum number of channels that a payee lists in one response, when a payer checks its payment records against the payee's.</summary>
     public const int MaxChannelsReported = 64;
 
-    /// <summary>The maximum number of a payer's latest channels whose lost payments a payee can recover.</summary>
+    /// <summary>The number of channels that one query states. A payer states its latest channels when a payee connects, and all for doctor.</summary>
     public const int MaxStatements = 16;
 
     /// <summary>The minimum time between two automatic reconciliations with a payee behind a public relay.</summary>

@@ -42,7 +42,7 @@ internal sealed partial class ChannelListActor
                         _quotas.StrangerCredit.Refund(moved.Amount.MicroUnits);
                     }
 
-                    _differences.GetValueOrDefault((record.Counterparty, record.Amount.Currency))?.RemoveAll(found => found.ChannelId is null);
+                    UpdateExternalDifference(record.Counterparty, record.Amount.Currency);
                     ReplyWithCredits(record.Counterparty);
                 });
             }

@@ -84,6 +84,17 @@ internal sealed partial class ChannelListActor
         Sender.Tell(total);
     }
 
+    private void UpdateExternalDifference(string payer, Currency currency)
+    {
+        var differences = _differences.GetValueOrDefault((payer, currency), []);
+        if (differences.Find(found => found.ChannelId is null) is { } stated)
+        {
+            var received = _state.GetReceivedMicro(payer, currency);
+            differences.Remove(stated);
+            differences.AddRange(stated.PayerMicro > received ? [stated with { PayeeMicro = received }] : []);
+        }
+    }
+
     // A payee that does not respond in time shows no difference. The channel continues in the background.
     private async Task<IReadOnlyList<LedgerDifference>> CompareAsync(ChannelKey key, bool findsLostChannels)
     {

@@ -222,7 +222,7 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
     /// <summary>Reconciles with the payee, and compares the total paid outside channels. Replies with <see cref="LedgerDifferences"/>.</summary>
     /// <param name="ChannelKey">The payee and the currency.</param>
     /// <param name="PaidMicro">The net amount paid outside channels, or null if it is unknown.</param>
-    /// <param name="FindsLostChannels">Whether to query a peer to which the journal has no channel.</param>
+    /// <param name="FindsLostChannels">Whether to state all old channels, and to query a peer to which the journal has none.</param>
     internal sealed record Compare(ChannelKey ChannelKey, long? PaidMicro, bool FindsLostChannels) : IPayerChannelMessage, IInternalMessage;
 
     /// <summary>Loads a channel and its recent sessions. The payee is contacted only if something is unresolved. The message has no reply.</summary>

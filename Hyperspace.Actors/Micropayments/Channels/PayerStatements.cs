@@ -23,9 +23,33 @@ internal sealed class PayerStatements(PayerMachine machine)
     private bool IsQuiet => State is { InFlight.IsEmpty: true, AwaitedRefunds.IsEmpty: true, IsFunding: false };
 
     /// <summary>Returns the current statements once the events so far are written. No statement exceeds a voucher that was already issued.</summary>
-    public async Flow<List<ChannelStatement>> CreateAsync()
+    public Flow<List<ChannelStatement>> CreateAsync() => CreateAsync([.. State.GetStatedChannels().TakeLast(ChannelLimits.MaxStatements)]);
+
+    /// <summary>Reconciles both journals, and returns the remaining differences. Pending calls are stated later, once they have ended.</summary>
+    public async Flow<object> CompareAsync(PayerChannelActor.Compare compare)
     {
-        var channels = State.GetStatedChannels();
+        // Most peers refuse, because they sell nothing, so this is not repeated.
+        if (compare.FindsLostChannels && !HasChannels)
+        {
+            await machine.Outcomes.ReconcileAsync();
+        }
+
+        if (compare.FindsLostChannels)
+        {
+            await SendOlderAsync();
+        }
+
+        var differences = HasChannels ? await CompareOnceAsync(compare.PaidMicro) : [];
+        if (_retrying.IsCompleted)
+        {
+            _retrying = RetryAsync();
+        }
+
+        return new LedgerDifferences(differences);
+    }
+
+    private async Flow<List<ChannelStatement>> CreateAsync(List<EarlierChannel> channels)
+    {
         await machine.CommitAsync();
         return channels.ConvertAll(channel => new ChannelStatement
         {
@@ -37,22 +61,17 @@ internal sealed class PayerStatements(PayerMachine machine)
         });
     }
 
-    /// <summary>Reconciles both journals, and returns the remaining differences. Pending calls are stated later, once they have ended.</summary>
-    public async Flow<object> CompareAsync(PayerChannelActor.Compare compare)
+    // States the closed channels that the usual query has no room for.
+    private async Flow SendOlderAsync()
     {
-        // Most peers refuse, because they sell nothing, so this is not repeated.
-        if (compare.FindsLostChannels && !HasChannels)
+        foreach (var page in State.GetStatedChannels().SkipLast(ChannelLimits.MaxStatements).Chunk(ChannelLimits.MaxStatements))
         {
-            await machine.Outcomes.ReconcileAsync();
+            var query = new ChannelsQuery { Statements = { await CreateAsync([.. page]) }, Closed = { State.CreateReconciliationQuery().Closed } };
+            if ((await machine.CallAsync<ChannelTermsReply>(new ChannelTermsQuery { Currency = State.Currency.Code, Channels = query })).Value is null)
+            {
+                return;
+            }
         }
-
-        var differences = HasChannels ? await CompareOnceAsync(compare.PaidMicro) : [];
-        if (_retrying.IsCompleted)
-        {
-            _retrying = RetryAsync();
-        }
-
-        return new LedgerDifferences(differences);
     }
 
     private async Flow RetryAsync()

@@ -21,8 +21,7 @@ internal static class StatementRules
         [
             .. channels
                 .Select(state.KeepFinalPayments)
-                .Where((channel, index) => index == state.EarlierChannels.Count || channel is { Funded: false, Vouchers: > 0 })
-                .TakeLast(ChannelLimits.MaxStatements),
+                .Where((channel, index) => index == state.EarlierChannels.Count || channel is { Funded: false, Vouchers: > 0 }),
         ];
     }
 

@@ -112,6 +112,24 @@ public sealed class RestoredPayeeTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Doctor_restores_more_channels_than_one_query_states()
+    {
+        const int Channels = 20;
+        await StartAsync();
+        var backup = await _seller.BackUpAsync();
+        for (var i = 0; i < Channels; i++)
+        {
+            await _session.BuyAsync();
+            await _buyer.CallAsync(new MicropaymentsChannelClose((await _buyer.ListChannelsAsync()).Single(channel => channel.Phase == "open").ChannelId!));
+        }
+
+        await RestoreAsync(backup);
+
+        Assert.Empty(await DiagnoseAsync());
+        await AssertAgreementAsync(Channels);
+    }
+
+    [Fact]
     public async Task Doctor_reports_a_lost_debt_payment_and_the_credit_that_it_blocks_until_it_is_recorded()
     {
         await StartAsync();
@@ -128,7 +146,9 @@ public sealed class RestoredPayeeTests : VirtualTimeTest
         Assert.Equal(4, findings.Count);
         Assert.Matches("records 0.005 USDC as paid over channel .* records 0.003 USDC", findings[0].Problem);
         Assert.All(findings, finding => Assert.Contains("ledger received", finding.Remedy, StringComparison.Ordinal));
-        await _seller.CallAsync(new LedgerReceived(_buyer.Id, 3 * Trading.Price));
+        await _seller.CallAsync(new LedgerReceived(_buyer.Id, Trading.Price));
+        Assert.Contains((await _seller.CallAsync(new NodeDiagnose())).Findings, finding => finding.Problem.Contains("0.001 USDC as paid outside channels"));
+        await _seller.CallAsync(new LedgerReceived(_buyer.Id, 2 * Trading.Price));
         Assert.Empty(await DiagnoseAsync());
         await AssertAgreementAsync(calls: 2);
     }
