@@ -247,7 +247,7 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
                 when old.HeldFor == note.HeldFor && (old.IsDated ? old.WallMs : Math.Max(old.WallMs, old.Version - 1)) > note.WallMs => true,
 
             // Another peer may hold a version that this write must overwrite. A held note gets its version when it is approved.
-            { Key: not null, IsDated: false, HeldFor: null } => false,
+            { Key: not null, HeldFor: null } when !note.IsDated || note.WallMs > old.WallMs => false,
             _ => (old.TextHash, old.Session, old.ExpiresMs) == (note.TextHash, note.Session, note.ExpiresMs) && old.Tags.ToHashSet().SetEquals(note.Tags),
         };
 

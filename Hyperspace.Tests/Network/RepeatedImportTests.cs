@@ -61,11 +61,13 @@ public sealed class RepeatedImportTests : VirtualTimeTest
         var (old, update) = (Sunday with { Key = "k", Audience = audience, Tags = ["ops"] }, Monday with { Key = "k", Audience = audience, SessionId = null });
         await StoreAsync(bob, old with { Content = JsonSerializer.SerializeToElement("Staging belongs to Bob.") });
         await Task.WhenAll(Enumerable.Range(0, 4).Select(i => StoreAsync(alice, old with { Content = JsonSerializer.SerializeToElement($"Staging {i}") })));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        update = update with { At = Network.Time.GetUtcNow() };
         var id = await StoreAsync(alice, update);
         await alice.RestartAsync();
         await Network.PassAsync(TimeSpan.FromMinutes(1));
 
-        Assert.Equal(id, await StoreAsync(alice, update with { At = Network.Time.GetUtcNow() }));
+        Assert.Equal(id, await StoreAsync(alice, update));
         Assert.Equal(id, Assert.Single(await alice.CallAsync(new MemoryRecall("staging", SessionId: "manual", Tags: ["ops"]))).Id);
         Assert.Equal(visibleToBob, (await bob.CallAsync(new MemoryRecall("staging", "network"))).Count);
         Assert.Equal(1, (await alice.CallAsync(new MemoryForget(Key: "k"))).Forgotten);

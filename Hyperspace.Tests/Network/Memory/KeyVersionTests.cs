@@ -65,6 +65,22 @@ public sealed class KeyVersionTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Import_that_repeats_a_text_at_a_later_date_beats_an_import_in_between()
+    {
+        var peers = await Network.StartCircleAsync(2);
+        var now = Network.Time.GetUtcNow();
+        await StoreAsync(peers[0], "frozen", at: now.AddDays(-3));
+        await UntilAsync(peers, "frozen");
+        Network.Partition(peers[0]);
+        await StoreAsync(peers[1], "open", at: now.AddDays(-2));
+
+        await StoreAsync(peers[0], "frozen", at: now.AddDays(-1));
+
+        Network.Heal();
+        await UntilAsync(peers, "frozen");
+    }
+
+    [Fact]
     public async Task Repeated_import_keeps_the_note()
     {
         var peers = await Network.StartCircleAsync(2);
