@@ -83,6 +83,27 @@ public sealed class PowerFailureTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Cancellation_of_a_call_survives_although_its_seller_has_not_received_it()
+    {
+        await StartAsync(work: TimeSpan.FromSeconds(100));
+        var running = _buyer.CallAsync(Call with { TimeoutMs = 600_000 });
+        await Network.UntilAsync(() => !_worker.Tasks.IsEmpty);
+        Network.Partition(_seller);
+        Assert.True((await _buyer.CallAsync(new ToolCancel(_session, "key"))).Found);
+        await _buyer.CutPowerAsync();
+        await Record.ExceptionAsync(() => running);
+        Network.Heal();
+        await _buyer.StartAsync();
+        await _buyer.ConnectAsync(_seller);
+
+        // An SDK repeats a request whose connection was lost.
+        await Record.ExceptionAsync(() => _buyer.CallAsync(Call with { TimeoutMs = 600_000 }));
+        await Network.PassAsync(TimeSpan.FromMinutes(3));
+
+        Assert.Equal(0, (await _buyer.CallAsync(new StateGet(_session))).Budget.Spent);
+    }
+
+    [Fact]
     public async Task Session_and_its_end_survive()
     {
         await StartAsync();
@@ -142,7 +163,7 @@ public sealed class PowerFailureTests : VirtualTimeTest
         Assert.Equal(before, _buyer.Disk.CountSyncs(JournalLog));
     }
 
-    private async Task StartAsync(decimal price = Price)
+    private async Task StartAsync(decimal price = Price, TimeSpan? work = null)
     {
         _buyer = Network.Add("buyer");
         _buyer.Disk.TrackUnsyncedWrites();
@@ -155,7 +176,7 @@ public sealed class PowerFailureTests : VirtualTimeTest
 
         async Task<JsonNode?> WorkAsync(TaskAgent agent, JsonNode task)
         {
-            await Task.Delay(TimeSpan.FromSeconds(5), Network.Time);
+            await Task.Delay(work ?? TimeSpan.FromSeconds(5), Network.Time);
             return "done";
         }
     }

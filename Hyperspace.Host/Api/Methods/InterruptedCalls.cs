@@ -1,8 +1,10 @@
 using Akka.Actor;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
@@ -106,8 +108,11 @@ internal sealed class InterruptedCalls(
         return await result;
     }
 
-    /// <summary>Starts to cancel a call, without waiting for a retry. Returns whether the call was found.</summary>
-    public bool Cancel(SessionId session, string key)
+    /// <summary>Starts to cancel a call, for a notification that has no reply.</summary>
+    public void BeginCancel(SessionId session, string key) => CancelAsync(session, key).LogFailure(log, "cancel a tool call");
+
+    /// <summary>Cancels a call, and returns whether it was found. Completes once the provider has responded, or the claim for a refund is on disk.</summary>
+    public async Task<bool> CancelAsync(SessionId session, string key)
     {
         Call? found;
         lock (_gate)
@@ -122,7 +127,7 @@ internal sealed class InterruptedCalls(
 
         if (found is not null)
         {
-            CancelAsync(found.Command with { KeepsChargedRun = false }, found.Removed.Task).LogFailure(log, "cancel a tool call");
+            await CancelAsync(found.Command with { KeepsChargedRun = false }, found.Removed.Task);
         }
 
         return found is not null;
@@ -239,7 +244,9 @@ internal sealed class InterruptedCalls(
         // A repeat that arrived just before the call was retained did not find it, but is counted as waiting.
         if (!Stopping.IsCancellationRequested && !removed.IsCompleted && !IsAwaited(call))
         {
-            await CancelAsync(call.Command with { KeepsChargedRun = true }, removed);
+            var canceling = CancelAsync(call.Command with { KeepsChargedRun = true }, removed);
+            canceling.LogFailure(log, "cancel a tool call");
+            await canceling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var retention = call.Result is null ? TimeSpan.Zero : ApiLimits.InterruptedCallRetention;
             await removed.WaitAsync(retention, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -265,7 +272,11 @@ internal sealed class InterruptedCalls(
             if (cancel.Exception?.InnerException is JsonRpcException e && IsUnresolved(e) && !repeated.IsCompleted)
             {
                 var sessions = await actors.GetAsync<ActorKeys.Sessions>(Stopping);
-                sessions.Tell(new SessionCommands.Abandon(call.SessionId, key), ActorRefs.Nobody);
+                var claim = await sessions.AskEntityAsync<PayerChannelView>(new SessionCommands.Abandon(call.SessionId, key), CancelTimeout);
+                if (claim.Refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } failure)
+                {
+                    throw JsonRpcException.FromRefusal(failure);
+                }
             }
         }
     }

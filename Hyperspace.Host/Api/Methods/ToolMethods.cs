@@ -90,7 +90,7 @@ internal static class ToolMethods
                 async (Dto.ToolCancel request, CancellationToken _) =>
                 {
                     var session = await actors.GetSessionAsync(request.SessionId, CancellationToken.None);
-                    return new Dto.ToolCancellation(calls.Cancel(session.Id, request.IdempotencyKey));
+                    return new Dto.ToolCancellation(await calls.CancelAsync(session.Id, request.IdempotencyKey));
                 }
             ),
             ApiMethod.Create(

@@ -48,7 +48,7 @@ internal sealed class CanceledRequests(TimeProvider time, InterruptedCalls invoc
         var canceled = Cancel(client, requestId);
         if (canceled?.FindInvocation() is { } invocation)
         {
-            invocations.Cancel(new(invocation.SessionId), invocation.IdempotencyKey!);
+            invocations.BeginCancel(new(invocation.SessionId), invocation.IdempotencyKey!);
         }
     }
 
