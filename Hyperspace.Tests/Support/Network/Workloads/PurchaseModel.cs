@@ -72,6 +72,12 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
 
     public async IAsyncEnumerable<string> CheckAsync()
     {
+        // If a backup is older than a buyer's first purchase from a seller, only the next purchase or doctor finds that debt.
+        if (workload.Disasters is { HasRestored: true, BackedUp: { } restored })
+        {
+            await restored.CallAsync(new NodeDiagnose());
+        }
+
         foreach (var order in _orders.Where(order => order.TaskId is not null && !IsLost(order.Account)))
         {
             var task = await order.Account.Buyer.CallInAllCirclesAsync(new RecursiveGet(order.TaskId!));
