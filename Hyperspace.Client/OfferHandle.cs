@@ -173,6 +173,7 @@ public sealed class OfferHandle : IAsyncDisposable
     private IRequest BeginConnection()
     {
         _isConnected = false;
+        _running.Values.ToList().ForEach(work => work.OnConnectionLost());
         return _service.Terms is ToolServe tool ? tool with { Resumes = _connectionId, Running = [.. _running.Keys] } : _service.Terms;
     }
 

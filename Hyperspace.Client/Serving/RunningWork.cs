@@ -15,6 +15,7 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
 
     private readonly TaskCompletionSource _canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<bool> _redeliveries = System.Threading.Channels.Channel.CreateBounded<bool>(1);
+    private volatile bool _expectsDelivery;
 
     /// <summary>Whether the work has a result that the peer does not expect.</summary>
     public bool IsParked { get; private set; }
@@ -22,7 +23,14 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
     public void Cancel() => _canceled.TrySetResult();
 
     /// <summary>Sends the result again when it is ready, instead of running the handler twice.</summary>
-    public void OnRedelivered() => _redeliveries.Writer.TryWrite(true);
+    public void OnRedelivered()
+    {
+        _expectsDelivery = false;
+        _redeliveries.Writer.TryWrite(true);
+    }
+
+    /// <summary>The peer now delivers a task again, possibly just after it has acknowledged the result.</summary>
+    public void OnConnectionLost() => _expectsDelivery = work.Task is not null;
 
     /// <summary>Completes when the result is delivered or the work is canceled. It never fails.</summary>
     public async Task RunAsync()
@@ -80,6 +88,14 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
             : new RecursiveFail(work.Id, error, isRejected, fault);
     }
 
+    private async Task WaitForDeliveryAsync(CancellationToken canceled)
+    {
+        using var expiry = new CancellationTokenSource(RedeliveryTimeout, ClientConnection.Clock);
+        IsParked = true;
+        await _redeliveries.Reader.ReadAsync(expiry.Token).AsTask().WaitAsync(canceled).ConfigureAwait(false);
+        IsParked = false;
+    }
+
     private async Task DeliverAsync(IRequest response, CancellationToken canceled)
     {
         for (var isOriginal = true; ; )
@@ -87,7 +103,12 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
             try
             {
                 await client.Connection.CallAsync(response, TimeSpan.MaxValue, canceled).ConfigureAwait(false);
-                return;
+                if (!_expectsDelivery)
+                {
+                    return;
+                }
+
+                await WaitForDeliveryAsync(canceled).ConfigureAwait(false);
             }
             catch (HyperspaceException e) when (e.Code is "TIMEOUT" or HyperspaceException.ConnectionLost or HyperspaceException.NoPeer)
             {
@@ -96,10 +117,7 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
             catch (HyperspaceException e) when (e.Code == "NOT_FOUND" && work.Task is not null)
             {
                 // A restarted peer expects the result only after it has delivered the task again.
-                using var expiry = new CancellationTokenSource(RedeliveryTimeout, ClientConnection.Clock);
-                IsParked = true;
-                await _redeliveries.Reader.ReadAsync(expiry.Token).AsTask().WaitAsync(canceled).ConfigureAwait(false);
-                IsParked = false;
+                await WaitForDeliveryAsync(canceled).ConfigureAwait(false);
             }
             catch (HyperspaceException e) when (e.Code == "NOT_FOUND" || !isOriginal)
             {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.WebSockets;
 using System.Text.Json.Nodes;
+using System.Threading.Channels;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
@@ -21,10 +22,11 @@ internal sealed class TaskWorker(
 )
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RedeliveryTimeout = TimeSpan.FromMinutes(10);
 
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<Task> _executions = [];
-    private readonly ConcurrentDictionary<string, CancellationTokenSource> _running = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, RunningTask> _running = new(StringComparer.Ordinal);
     private volatile string? _connectionId;
 
     /// <summary>Completes when the peer first accepts the worker.</summary>
@@ -78,6 +80,7 @@ internal sealed class TaskWorker(
             }
 
             _connectionId = null;
+            _running.Values.ToList().ForEach(running => running.ExpectsDelivery = true);
             await Task.Delay(RetryDelay, RealTime.Clock, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -88,7 +91,7 @@ internal sealed class TaskWorker(
     /// Returns whether an exception means that the peer is temporarily unavailable. Returns false if the exception has an error code, because an error code
     /// shows that the peer responded.
     /// </summary>
-    private static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null, JsonRpcCode: null };
+    public static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null, JsonRpcCode: null };
 
     private async Task ServeAsync(ApiClient peer, CancellationToken cancellationToken)
     {
@@ -101,7 +104,7 @@ internal sealed class TaskWorker(
                     _executions.Add(ExecuteTaskAsync(task, cancellationToken));
                     break;
                 case CancelledTask canceled when _running.TryGetValue(canceled.TaskId, out var running):
-                    await running.CancelAsync();
+                    await running.Cancellation.CancelAsync();
                     break;
                 case ServedTaskType served:
                     _connectionId = served.ConnectionId;
@@ -118,9 +121,12 @@ internal sealed class TaskWorker(
     {
         var id = task.TaskId;
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        if (!_running.TryAdd(id, cancellation))
+        var running = new RunningTask(cancellation);
+        if (_running.GetOrAdd(id, running) is var known && known != running)
         {
-            // The task started before the connection was lost and is still running.
+            // The task started before the connection was lost.
+            known.Deliveries.Writer.TryWrite(true);
+            known.ExpectsDelivery = false;
             return;
         }
 
@@ -130,7 +136,7 @@ internal sealed class TaskWorker(
             if (!cancellation.IsCancellationRequested)
             {
                 await log.WriteLineAsync($"{id}: {(result is RecursiveFail failure ? Print.EscapeLine(failure.Error) : "done")}");
-                await SubmitResultAsync(id, result, cancellationToken);
+                await DeliverAsync(id, running, result, cancellationToken);
             }
         }
         catch (Exception e) when (e is CommandException or OperationCanceledException)
@@ -161,6 +167,31 @@ internal sealed class TaskWorker(
         }
     }
 
+    // A restarted peer expects a result only after it has delivered the task again. That delivery can also arrive just after the result was acknowledged.
+    private async Task DeliverAsync(string id, RunningTask running, IRequest<NotedTask> result, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                await SubmitResultAsync(id, result, cancellationToken);
+                if (!running.ExpectsDelivery)
+                {
+                    return;
+                }
+            }
+            catch (CommandException e) when (e.Code == ErrorCodes.NotFound && (running.ExpectsDelivery || running.Deliveries.Reader.Count > 0)) { }
+
+            using var expiry = new TimedCancellation(RedeliveryTimeout, RealTime.Clock, running.Cancellation.Token);
+            Task delivery = running.Deliveries.Reader.ReadAsync(expiry.Token).AsTask();
+            await delivery.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (delivery.IsCanceled)
+            {
+                return;
+            }
+        }
+    }
+
     private async Task SubmitResultAsync(string id, IRequest<NotedTask> result, CancellationToken cancellationToken)
     {
         while (true)
@@ -183,5 +214,13 @@ internal sealed class TaskWorker(
                 return;
             }
         }
+    }
+
+    private sealed record RunningTask(CancellationTokenSource Cancellation)
+    {
+        public Channel<bool> Deliveries { get; } = System.Threading.Channels.Channel.CreateBounded<bool>(1);
+
+        /// <summary>Whether the connection that delivered the task was lost.</summary>
+        public bool ExpectsDelivery { get; set; }
     }
 }

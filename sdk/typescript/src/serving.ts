@@ -45,8 +45,12 @@ interface Work {
   readonly id: string
   readonly stop: AbortController
   result?: { output: unknown } | { error: string; rejected?: true; exception?: HandlerFault }
+  /** The upload of the result's files, which a second delivery joins. */
+  upload?: Promise<unknown>
   /** Whether the result waits for the peer to deliver its task again. */
   isParked?: boolean
+  /** Whether the connection that delivered the task was lost. The peer then delivers it again, possibly just after it has acknowledged the result. */
+  expectsDelivery?: boolean
 }
 
 /** Serves the calls of one tool, or the tasks of one type, over a connection to the peer. */
@@ -120,6 +124,7 @@ export class Server implements Offer {
     } finally {
       this.#lostConnectionId = this.#connectionId ?? this.#lostConnectionId
       this.#connectionId = undefined
+      for (const work of this.#running.values()) work.expectsDelivery = !this.#servesCalls
     }
   }
 
@@ -138,6 +143,7 @@ export class Server implements Offer {
 
   #accept(id: string, assigned: unknown): void {
     const known = this.#running.get(id)
+    if (known) known.expectsDelivery = false
     if (known?.result) void this.#send(known)
     if (known) return
     const work: Work = { id, stop: new AbortController() }
@@ -165,11 +171,12 @@ export class Server implements Offer {
     work.isParked = false
     const hasFailed = !result || 'error' in result
     try {
-      if (!hasFailed) result.output = await uploadAll(this.#connection, result.output, options)
+      if (!hasFailed) result.output = await (work.upload ??= Promise.resolve(uploadAll(this.#connection, result.output, options)))
       if (new Blob([JSON.stringify(result ?? {})]).size > maxResultBytes) throw new RangeError('TOO_LARGE: The result exceeds about 4 MB.')
       if (this.#servesCalls) await this.#connection.call('tool.respond', { callId: id, ...result }, options)
       else await this.#connection.call(hasFailed ? 'recursive.fail' : 'recursive.complete', { taskId: id, ...result }, options)
-      this.#running.delete(id)
+      if (work.expectsDelivery) this.#park(work)
+      else this.#running.delete(id)
     } catch (error) {
       if (work.stop.signal.aborted) return
       const code = error instanceof HyperspaceError ? error.code : ''
@@ -182,10 +189,14 @@ export class Server implements Offer {
         return this.#send(work)
       }
       if (this.#servesCalls) this.#running.delete(id)
-      work.isParked = true
-      const unsent = [...this.#running.values()].filter(other => other.isParked)
-      if (unsent.length > maxUnsentResults) this.#running.delete(unsent[0]!.id)
+      else this.#park(work)
     }
+  }
+
+  #park(work: Work): void {
+    work.isParked = true
+    const unsent = [...this.#running.values()].filter(other => other.isParked)
+    if (unsent.length > maxUnsentResults) this.#running.delete(unsent[0]!.id)
   }
 
   #drop(id: string): void {

@@ -12,11 +12,12 @@ from .._rpc import encode
 from ..errors import HAPError, TaskError
 from ..records import read
 from .calls import Caller, running_work
-from .io import BackgroundTask, CancelledError, Startable, sleep
+from .io import BackgroundTask, CancelledError, Semaphore, Startable, sleep
 from .live import Live
 from .streams import Stream
 
 _RECONNECT_DELAY = 0.25
+_STORAGE_RETRY_DELAY = 1.0
 _MAX_DRAIN = 600.0
 _DRAIN_MARGIN = 2.0
 _MAX_ERROR_LENGTH = 2000
@@ -36,8 +37,12 @@ class Work(Live):
     _id = ""
     # Whether the result waits for the peer to deliver its task again.
     _is_parked = False
+    # Whether the task's connection was lost. The peer then delivers it again, possibly just after it has acknowledged the result.
+    _expects_delivery = False
     _result: Optional[Mapping[str, Any]] = None
     _run: Optional[BackgroundTask] = None
+    # A second delivery must not upload the streams that the first is closing.
+    _uploading: Semaphore
 
     def _is_task_of(self, caller: Caller) -> bool:
         """Return whether this is a task that a client is still running."""
@@ -149,6 +154,8 @@ class Offer(Startable):
                 raise
         finally:
             self._lost_connection_id, self._connection_id = self._connection_id or self._lost_connection_id, None
+            for work in list(self._running.values()):
+                work._expects_delivery = not self._serves_calls
 
     def _receive(self) -> bool:
         """Handle the next message. Returns False after ``close``."""
@@ -170,10 +177,12 @@ class Offer(Startable):
         known = self._running.get(work_id)
         if known is None:
             work.belong_to(self._caller)
-            work._id, work.is_cancelled = work_id, False
+            work._id, work.is_cancelled, work._uploading = work_id, False, Semaphore(1)
             self._running[work_id] = work
             work._run = BackgroundTask(lambda: self._execute(work))
-        elif known._result is not None:
+            return
+        known._expects_delivery = False
+        if known._result is not None:
             # The peer redelivered the task because it lost or never received the result.
             known._run = BackgroundTask(lambda: self._send(known))
 
@@ -200,19 +209,25 @@ class Offer(Startable):
         result = work._result or {}
         work._is_parked = False
         try:
-            if "output" in result:
-                result = work._result = {"output": self._caller.transfers.send_result(result["output"])}
+            with work._uploading:
+                if "output" in (result := work._result or {}):
+                    result = work._result = {"output": self._caller.transfers.send_result(result["output"])}
             if len(encode(result)) > _MAX_RESULT_BYTES:
                 raise ValueError("TOO_LARGE: The result exceeds about 4 MB.")
             if self._serves_calls:
                 self._caller.call("tool.respond", {"callId": work._id, **result})
             else:
                 self._caller.call("recursive.fail" if "error" in result else "recursive.complete", {"taskId": work._id, **result})
-            self._running.pop(work._id, None)
+            if work._expects_delivery:
+                self._park(work)
+            else:
+                self._running.pop(work._id, None)
         except (HAPError, OSError, TypeError, ValueError) as error:
             code = error.code if isinstance(error, HAPError) else None
-            if code in ("NO_PEER", "CONNECTION_LOST", "TIMEOUT"):
-                sleep(_RECONNECT_DELAY)
+            # A task's file waits for a full disk, as its text does.
+            is_disk_full = code == "JOURNAL_FAILED" and not self._serves_calls
+            if is_disk_full or code in ("NO_PEER", "CONNECTION_LOST", "TIMEOUT"):
+                sleep(_STORAGE_RETRY_DELAY if is_disk_full else _RECONNECT_DELAY)
                 if not work.is_cancelled:
                     work._run = BackgroundTask(lambda: self._send(work))
             elif "output" in result and code != "NOT_FOUND":
@@ -222,10 +237,13 @@ class Offer(Startable):
             elif self._serves_calls:
                 self._running.pop(work._id, None)
             else:
-                work._is_parked = True
-                unsent = [other._id for other in list(self._running.values()) if other._is_parked]
-                if len(unsent) > _MAX_UNSENT_RESULTS:
-                    self._running.pop(unsent[0], None)
+                self._park(work)
+
+    def _park(self, work: Work) -> None:
+        work._is_parked = True
+        unsent = [other._id for other in list(self._running.values()) if other._is_parked]
+        if len(unsent) > _MAX_UNSENT_RESULTS:
+            self._running.pop(unsent[0], None)
 
     def _drop(self, work_id: str) -> None:
         work = self._running.pop(work_id, None)
