@@ -12,13 +12,19 @@ namespace Hyperspace.Client;
 /// A client for a peer on this machine or on another. It waits while the peer restarts, and holds back a burst. An interrupted call is retried only if the
 /// retry cannot cause duplicate work or a duplicate payment. This type is thread-safe.
 /// </summary>
-public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDisposable
+public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDisposable, IAsyncDisposable
 {
     /// <summary>The name of the source of the client's spans, for OpenTelemetry's <c>AddSource</c>.</summary>
     public const string ActivitySourceName = "Hyperspace.Client";
 
     private const string SessionNotFound = "SESSION_NOT_FOUND";
 
+    // The peer keeps only a few uploads open.
+    private const int MaxUploads = 16;
+
+    private static readonly TimeSpan StorageRetryDelay = TimeSpan.FromSeconds(1);
+
+    private readonly SemaphoreSlim _uploads = new(MaxUploads);
     private readonly HyperspaceClientOptions _options;
     private readonly ConcurrentDictionary<OfferHandle, bool> _offers = new();
     private readonly string _sessionKey = Guid.CreateVersion7().ToString("N");
@@ -48,6 +54,33 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// <inheritdoc/>
     public Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default) =>
         SendAsync<TResult>(request, connectTimeout: null, cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task<StoredFile> UploadAsync(Stream content, string? name = null, string? mimeType = null, CancellationToken cancellationToken = default)
+    {
+        var upload = new FileUpload(content, name, mimeType);
+        while (true)
+        {
+            try
+            {
+                return await SendAsync(upload, cancellationToken).ConfigureAwait(false);
+            }
+            catch (HyperspaceException e) when (e.Code == "JOURNAL_FAILED" && upload.IsRepeatable && RunningTask.Value is { HasEnded: false })
+            {
+                // A task's file waits for a full disk, as its text does.
+                await Task.Delay(StorageRetryDelay, ClientConnection.Clock, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task DownloadAsync(JsonElement file, Stream target, CancellationToken cancellationToken = default)
+    {
+        var download = new FileDownload(StoredFile.From(file), target);
+        return Connection.Route == PeerRoute.AkkaRemote
+            ? FilePieces.DownloadAsync(this, download, cancellationToken)
+            : Connection.TransferAsync(download, cancellationToken);
+    }
 
     /// <summary>Calls a tool and charges the client's default session, which begins with the first call.</summary>
     /// <param name="tool">The tool's ID, or the name of a tool of this peer, a circle member or a trusted peer.</param>
@@ -243,6 +276,25 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         }
 
         return offer;
+    }
+
+    private async Task<StoredFile> SendAsync(FileUpload upload, CancellationToken cancellationToken)
+    {
+        await _uploads.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            if (Connection.Route == PeerRoute.AkkaRemote)
+            {
+                return await FilePieces.UploadAsync(this, upload, cancellationToken).ConfigureAwait(false);
+            }
+
+            await Connection.TransferAsync(upload, cancellationToken).ConfigureAwait(false);
+            return upload.File!;
+        }
+        finally
+        {
+            _uploads.Release();
+        }
     }
 
     // The idempotency key determines the session's ID, so concurrent calls share one session.

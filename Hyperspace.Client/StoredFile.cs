@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Client.Api;
@@ -25,105 +24,49 @@ public sealed record StoredFile(string Hash, long Size, string? MimeType = null,
     public JsonElement ToJsonElement() => JsonSerializer.SerializeToElement(this, ApiJson.Options);
 }
 
-/// <summary>Uploads and downloads files in pieces, so that no file is held in memory. A refusal throws <see cref="HyperspaceException"/>.</summary>
+/// <summary>Streams files to and from a peer, so that no file is held in memory. A refusal throws <see cref="HyperspaceException"/>.</summary>
+public interface IHyperspaceFiles
+{
+    /// <summary>Uploads the rest of a stream, and leaves the stream open. After a lost connection, the upload of a seekable stream starts again.</summary>
+    /// <param name="content">The contents, of up to 2 GB.</param>
+    /// <param name="name">The file's name.</param>
+    /// <param name="mimeType">The media type. The peer derives a missing one from the name.</param>
+    /// <param name="cancellationToken">Ends the upload, and discards the file.</param>
+    Task<StoredFile> UploadAsync(Stream content, string? name = null, string? mimeType = null, CancellationToken cancellationToken = default);
+
+    /// <summary>Copies a file to a stream, given a <see cref="StoredFile"/> or its reference.</summary>
+    Task DownloadAsync(JsonElement file, Stream target, CancellationToken cancellationToken = default);
+}
+
+/// <summary>Uploads paths and bytes, and downloads bytes.</summary>
 public static class FileExtensions
 {
-    private const int PieceBytes = 360 * 1024;
-    private const int MaxUploads = 16;
-    private const int MaxUploadAttempts = 3;
-
-    // The peer keeps only a few uploads open.
-    private static readonly ConditionalWeakTable<IHyperspaceApi, SemaphoreSlim> Uploads = [];
-
     /// <summary>Uploads the file at a path. The peer derives a missing media type from its name.</summary>
     public static async Task<StoredFile> UploadAsync(
-        this IHyperspaceApi api,
+        this IHyperspaceFiles files,
         string path,
         string? mimeType = null,
         CancellationToken cancellationToken = default
     )
     {
         using var content = File.OpenRead(path);
-        return await api.UploadAsync(content, Path.GetFileName(path), mimeType, cancellationToken).ConfigureAwait(false);
+        return await files.UploadAsync(content, Path.GetFileName(path), mimeType, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Uploads bytes.</summary>
     public static Task<StoredFile> UploadAsync(
-        this IHyperspaceApi api,
+        this IHyperspaceFiles files,
         byte[] content,
         string? name = null,
         string? mimeType = null,
         CancellationToken cancellationToken = default
-    ) => api.UploadAsync(new MemoryStream(content), name, mimeType, cancellationToken);
-
-    /// <summary>Uploads the rest of a stream, and leaves the stream open. If the peer restarts, the upload of a seekable stream starts again.</summary>
-    public static async Task<StoredFile> UploadAsync(
-        this IHyperspaceApi api,
-        Stream content,
-        string? name = null,
-        string? mimeType = null,
-        CancellationToken cancellationToken = default
-    )
-    {
-        var start = content.CanSeek ? content.Position : 0;
-        var slots = Uploads.GetValue(api, _ => new(MaxUploads));
-        for (var attempt = 1; ; attempt++)
-        {
-            await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
-            try
-            {
-                return await SendPiecesAsync(api, content, name, mimeType, cancellationToken).ConfigureAwait(false);
-            }
-            catch (HyperspaceException e) when (e.Code == "CONFLICT" && content.CanSeek && attempt < MaxUploadAttempts)
-            {
-                content.Position = start;
-            }
-            finally
-            {
-                slots.Release();
-            }
-        }
-    }
-
-    private static async Task<StoredFile> SendPiecesAsync(
-        IHyperspaceApi api,
-        Stream content,
-        string? name,
-        string? mimeType,
-        CancellationToken cancellationToken
-    )
-    {
-        var id = Guid.NewGuid().ToString("N");
-        using var rented = System.Buffers.MemoryPool<byte>.Shared.Rent(PieceBytes);
-        var buffer = rented.Memory[..PieceBytes];
-        for (var offset = 0; ; offset += PieceBytes)
-        {
-            var length = await content.ReadAtLeastAsync(buffer, PieceBytes, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
-            var piece = new FilesWrite(buffer[..length].ToArray(), id, offset, Last: length < PieceBytes, name, mimeType);
-            if ((await api.CallAsync(piece, cancellationToken).ConfigureAwait(false)).File is { } file)
-            {
-                return StoredFile.From(file);
-            }
-        }
-    }
-
-    /// <summary>Copies a file to a stream, given a <see cref="StoredFile"/> or its reference.</summary>
-    public static async Task DownloadAsync(this IHyperspaceApi api, JsonElement file, Stream target, CancellationToken cancellationToken = default)
-    {
-        var size = StoredFile.From(file).Size;
-        for (var offset = 0; offset < size; )
-        {
-            var piece = (await api.CallAsync(new FilesRead(file, offset), cancellationToken).ConfigureAwait(false)).Data;
-            await target.WriteAsync(piece, cancellationToken).ConfigureAwait(false);
-            offset += piece.Length;
-        }
-    }
+    ) => files.UploadAsync(new MemoryStream(content), name, mimeType, cancellationToken);
 
     /// <summary>Returns the contents of a file.</summary>
-    public static async Task<byte[]> DownloadAsync(this IHyperspaceApi api, JsonElement file, CancellationToken cancellationToken = default)
+    public static async Task<byte[]> DownloadAsync(this IHyperspaceFiles files, JsonElement file, CancellationToken cancellationToken = default)
     {
         using var content = new MemoryStream();
-        await api.DownloadAsync(file, content, cancellationToken).ConfigureAwait(false);
+        await files.DownloadAsync(file, content, cancellationToken).ConfigureAwait(false);
         return content.ToArray();
     }
 }

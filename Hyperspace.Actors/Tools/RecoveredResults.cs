@@ -5,6 +5,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -48,7 +49,7 @@ public static class RecoveredResults
             Blocks = run.Blocks,
             TruncationNote = run.TruncationNote,
         };
-        return failure is null ? await FileBlocks.PreviewAsync(transfers.Store, result).ConfigureAwait(false) : failure;
+        return failure is null ? await FileBlocks.CompleteAsync(transfers.Store, result, FileHolder.For(scope)).ConfigureAwait(false) : failure;
     }
 
     /// <summary>

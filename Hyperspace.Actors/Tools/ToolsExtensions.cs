@@ -151,6 +151,8 @@ public static class ToolsExtensions
         // Dispose only after all calls have finished.
         system.CloseAfterTermination(agents.Dispose);
         var log = Logging.GetLogger(system, typeof(ToolsActor));
+        var agentTasks = new A2aTaskStore(peer.Options, peer.Time, log);
+        system.CloseAfterTermination(agentTasks.Dispose);
         var beginWork = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
         var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning), beginWork)
         {
@@ -174,11 +176,16 @@ public static class ToolsExtensions
             builtin,
             http,
             cluster is null ? mcp : new BalancedMcpRunner(mcp, servers, cluster),
-            new A2aRunner(agents, peer.Time),
+            new A2aRunner(agents, agentTasks, peer.Time) { IsStopping = () => CoordinatedShutdown.Get(system).ShutdownReason is not null },
             new AgentRunner(registry),
             new ConnectionRunner(registry),
         ]);
         var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache()) { Local = local is null ? [] : builtin.GetLocalTools() };
+        agentTasks.ExpireInterrupted(task =>
+            catalog.State.Tools.GetValueOrDefault(task.Tool)?.Provider is { } provider
+                ? runners.GetRunner(provider).DismissAsync(provider.Configuration, task.Id)
+                : Task.CompletedTask
+        );
         PeerTelemetry.Tools.Add(system, () => catalog.State.Tools.Count);
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
         var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId);

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
+using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Prices;
@@ -16,6 +17,7 @@ public static class ToolsStores
         new(
             new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { Owner = Component.Tools, SharedTables = () => PriceQuotes.Shared },
             new DataFile(CallHistoryStore.FileName, Kind: DataFileKind.Database) { Owner = Component.Tools },
+            A2aTaskStore.File,
             new DataFile(McpLoginStore.FileName, DataFileUses.Backup | DataFileUses.Failover)
         )
         {

@@ -77,7 +77,7 @@ public sealed record MicropaymentsChannelGet([MaxLength(83)] string ChannelId) :
 /// <param name="Currency">The currency of maxPrice.</param>
 /// <param name="Method">The HTTP method.</param>
 /// <param name="Headers">The HTTP request headers. Payment and connection headers are reserved for the peer.</param>
-/// <param name="Body">The request body. A string is sent unchanged, and any other value is sent as JSON.</param>
+/// <param name="Body">The request body. A string or a file is sent unchanged, and any other value is sent as JSON.</param>
 /// <param name="IdempotencyKey">
 /// The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment
 /// and never signs a new one.
@@ -193,9 +193,8 @@ public sealed record ChannelPayment(string ChannelId, string RequestId, string O
 /// <summary>An HTTP response and the payment made for it.</summary>
 /// <param name="Status">The HTTP status code.</param>
 /// <param name="Headers">The response headers, keyed by lowercase name.</param>
-/// <param name="Body">The response body.</param>
-/// <param name="IsBase64">Whether the body is base64-encoded because it is binary.</param>
-/// <param name="IsCut">Whether the body was truncated.</param>
+/// <param name="Body">The response body if it is text of up to 6 MiB, and otherwise empty.</param>
+/// <param name="File">The response body as a stored file, if it is binary, longer, or text in another charset than UTF-8. Otherwise null.</param>
 /// <param name="Payment">
 /// The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays
 /// reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not collected the payment, but still can.
@@ -208,8 +207,7 @@ public sealed record Fetched(
     int Status,
     IReadOnlyDictionary<string, string> Headers,
     string Body,
-    bool IsBase64,
-    bool IsCut,
+    JsonElement? File,
     [AllowedValues("none", "paid", "refused", "pending")] string Payment,
     FetchReceipt? Receipt,
     string IdempotencyKey,

@@ -40,7 +40,7 @@ namespace Hyperspace.Client.Api;
 /// neither a session nor a budget.
 /// </param>
 /// <param name="Reserve">Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.</param>
-/// <param name="Files">References from files.write to send with the task. A reference can also stand anywhere in the task's data.</param>
+/// <param name="Files">References from PUT /files to send with the task. A reference can also stand anywhere in the task's data.</param>
 /// <param name="Metadata">An object that describes the task. Every worker that receives the whole input also receives it.</param>
 /// <param name="ConversationId">
 /// Any ID that the turns of a conversation share. Later turns go to the worker that answered the first. Other tenants and peers cannot join it.

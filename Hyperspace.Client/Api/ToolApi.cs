@@ -513,6 +513,7 @@ public sealed record DiscoveryTier(string Tier, int Found, double DurationMs);
 /// <param name="Step">The step that the call added to the session's trace. Null for a retry of an earlier call, whose step is available from state.get.</param>
 /// <param name="Budget">The session's budget after the call, or null for a retry of an earlier call.</param>
 /// <param name="Tried">For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one.</param>
+/// <param name="Files">The result's files, from its blocks and its structured output, as references that you can pass on.</param>
 public sealed record ToolResult(
     bool Ok,
     string Content,
@@ -528,7 +529,8 @@ public sealed record ToolResult(
     double Score,
     TraceStep? Step = null,
     Budget? Budget = null,
-    IReadOnlyList<string>? Tried = null
+    IReadOnlyList<string>? Tried = null,
+    IReadOnlyList<JsonElement>? Files = null
 );
 
 /// <summary>The result of a streaming tool call.</summary>

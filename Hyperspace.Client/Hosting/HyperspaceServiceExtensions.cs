@@ -30,6 +30,7 @@ public static class HyperspaceServiceExtensions
                 .Configure<IServiceProvider>((options, provider) => Bind(options, provider.GetService<IConfiguration>()));
             services.TryAddSingleton(provider => new HyperspaceClient(provider.GetRequiredService<IOptions<HyperspaceClientOptions>>().Value, provider));
             services.TryAddSingleton<IHyperspaceApi>(provider => provider.GetRequiredService<HyperspaceClient>());
+            services.TryAddSingleton<IHyperspaceFiles>(provider => provider.GetRequiredService<HyperspaceClient>());
             services.AddSingleton<HostedOffers>();
             services.AddHostedService(provider => provider.GetRequiredService<HostedOffers>());
             services.AddHealthChecks().AddCheck<HostedOffers>("hyperspace", tags: ["ready"]);

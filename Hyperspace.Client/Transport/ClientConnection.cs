@@ -102,6 +102,27 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
         }
     }
 
+    /// <summary>Transfers a file over HTTP. No timeout applies, because the duration depends on the file.</summary>
+    /// <exception cref="HyperspaceException">The peer refused the file or is unreachable.</exception>
+    public async Task TransferAsync(FileTransfer transfer, CancellationToken cancellationToken)
+    {
+        var retries = CreateRetries(timeout: null);
+        while (true)
+        {
+            try
+            {
+                await ((HttpTransport)transport).TransferAsync(transfer, cancellationToken).ConfigureAwait(false);
+                _hasReachedPeer = true;
+                return;
+            }
+            catch (NoResponseException e)
+            {
+                _hasReachedPeer |= e.Failure == AttemptFailure.Lost;
+                await retries.WaitAsync(transfer, e, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
     public void Dispose() => transport.Dispose();
 
     // A script whose peer was never started fails at once.

@@ -68,6 +68,22 @@ internal sealed class HttpTransport : IPeerTransport
         async Task<JsonNode?> ReadLineAsync() => await lines.ReadLineAsync(cancellationToken).ConfigureAwait(false) is { } line ? JsonNode.Parse(line) : null;
     }
 
+    /// <summary>Makes one attempt at a file's transfer.</summary>
+    public async Task TransferAsync(FileTransfer transfer, CancellationToken cancellationToken)
+    {
+        using var request = transfer.CreateRequest();
+        try
+        {
+            using var response = await SendAsync(request, "files", cancellationToken).ConfigureAwait(false);
+            await transfer.CompleteAsync(response, cancellationToken).ConfigureAwait(false);
+        }
+        catch (NoResponseException)
+        {
+            transfer.ThrowIfSourceFailed();
+            throw;
+        }
+    }
+
     public void Dispose() => _http.Dispose();
 
     private static HttpClient CreateRemoteClient()
@@ -116,8 +132,18 @@ internal sealed class HttpTransport : IPeerTransport
 
     private async Task<HttpResponseMessage> PostAsync(PreparedCall call, string accept, CancellationToken cancellationToken)
     {
+        using var message = new HttpRequestMessage(HttpMethod.Post, "rpc");
+
+        // JsonContent sets no content length, so the request would be chunked and the final chunk would need an extra packet.
+        message.Content = new ByteArrayContent(call.Json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
+        message.Headers.Accept.ParseAdd(accept);
+        return await SendAsync(message, call.Method, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, string name, CancellationToken cancellationToken)
+    {
         var peer = await FindPeerAsync(cancellationToken).ConfigureAwait(false);
-        using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
+        message.RequestUri = new Uri(peer.Url, message.RequestUri!);
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
         if (Route != PeerRoute.Https)
         {
@@ -125,9 +151,6 @@ internal sealed class HttpTransport : IPeerTransport
             message.Headers.Add(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(Path.GetFullPath(_options.Folder ?? ".")));
         }
 
-        // JsonContent sets no content length, so the request would be chunked and the final chunk would need an extra packet.
-        message.Content = new ByteArrayContent(call.Json) { Headers = { ContentType = new MediaTypeHeaderValue("application/json") } };
-        message.Headers.Accept.ParseAdd(accept);
         try
         {
             var response = await _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
@@ -138,11 +161,14 @@ internal sealed class HttpTransport : IPeerTransport
                 throw new HyperspaceException($"The peer at {peer.Url} rejected the token. {Advice}", "UNAUTHORIZED");
             }
 
-            return response.EnsureSuccessStatusCode();
+            var isFinal = response.StatusCode is not HttpStatusCode.TooManyRequests;
+            return isFinal && await FileTransfer.ReadRefusalAsync(response, cancellationToken).ConfigureAwait(false) is { } refusal
+                ? throw refusal
+                : response.EnsureSuccessStatusCode();
         }
         catch (HttpRequestException e)
         {
-            throw Classify(e, $"The {call.Method} request to the peer at {peer.Url} failed");
+            throw Classify(e, $"The {name} request to the peer at {peer.Url} failed");
         }
         catch (OperationCanceledException e) when (e.InnerException is TimeoutException)
         {

@@ -8,7 +8,7 @@ using Hyperspace.Client.Api;
 namespace Hyperspace.Client.Transport;
 
 /// <summary>A request as a JSON-RPC message for any transport. A missing idempotency key is generated, so that every attempt has the same key.</summary>
-internal sealed class PreparedCall
+internal sealed class PreparedCall : IRetriedRequest
 {
     /// <summary>The maximum size of a request on every transport, in bytes.</summary>
     public const int MaxBytes = 4 * 1024 * 1024;
@@ -65,6 +65,11 @@ internal sealed class PreparedCall
 
     /// <summary>Whether a second attempt can neither repeat the work nor pay again.</summary>
     public bool IsRepeatable { get; }
+
+    public string LossAdvice =>
+        $"{Method} may have taken effect. {(Key is null ? "Check its outcome before you retry." : $"Retry only with the idempotency key '{Key}'.")}";
+
+    public bool CanRepeat(bool mayHaveRun) => IsRepeatable || !mayHaveRun;
 
     /// <exception cref="ArgumentException">The request is not a record of the API.</exception>
     public static string GetMethod(IRequest request) =>

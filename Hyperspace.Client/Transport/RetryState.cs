@@ -1,5 +1,15 @@
 namespace Hyperspace.Client.Transport;
 
+/// <summary>A request that can take several attempts.</summary>
+internal interface IRetriedRequest
+{
+    /// <summary>The remedy for a request whose response was lost.</summary>
+    string LossAdvice { get; }
+
+    /// <summary>Returns whether another attempt is safe, given whether an earlier one may have reached the peer.</summary>
+    bool CanRepeat(bool mayHaveRun);
+}
+
 /// <summary>Decides whether and when one request is sent again. A request that may have run is repeated only if it cannot run or pay twice.</summary>
 /// <param name="getTimeout">Returns the time for which the request waits after a kind of failure.</param>
 /// <param name="time">The clock.</param>
@@ -27,7 +37,7 @@ internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, Time
 
     /// <summary>Waits until the next attempt after a transient error.</summary>
     /// <exception cref="HyperspaceException">There is no further attempt.</exception>
-    public async Task WaitAsync(PreparedCall call, Exception error, CancellationToken cancellationToken)
+    public async Task WaitAsync(IRetriedRequest call, Exception error, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var failure = (error as NoResponseException)?.Failure ?? AttemptFailure.Unreachable;
@@ -40,7 +50,7 @@ internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, Time
         _wasBusy = isBusy;
         _mayHaveRun |= failure == AttemptFailure.Lost;
         _failingSince ??= time.GetTimestamp();
-        if ((_mayHaveRun && !call.IsRepeatable) || time.GetElapsedTime(_failingSince.Value) >= getTimeout(failure))
+        if (!call.CanRepeat(_mayHaveRun) || time.GetElapsedTime(_failingSince.Value) >= getTimeout(failure))
         {
             throw CreateError(call, error);
         }
@@ -50,14 +60,13 @@ internal sealed class RetryState(Func<AttemptFailure, TimeSpan> getTimeout, Time
         _sentAt = time.GetTimestamp();
     }
 
-    private HyperspaceException CreateError(PreparedCall call, Exception error)
+    private HyperspaceException CreateError(IRetriedRequest call, Exception error)
     {
         if (!_mayHaveRun)
         {
             return new(error.Message, _wasBusy ? "RATE_LIMITED" : HyperspaceException.NoPeer, error.InnerException);
         }
 
-        var remedy = call.Key is { } key ? $"Retry only with the idempotency key '{key}'." : "Check its outcome before you retry.";
-        return new($"{error.Message} {call.Method} may have taken effect. {remedy}", HyperspaceException.ConnectionLost, error.InnerException);
+        return new($"{error.Message} {call.LossAdvice}", HyperspaceException.ConnectionLost, error.InnerException);
     }
 }

@@ -1,5 +1,6 @@
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Contracts.Micropayments;
 
@@ -16,7 +17,7 @@ public static class FetchCommands
     /// <param name="Url">The URL to request. Payments require <c>https://</c>, or <c>http://</c> on the loopback interface.</param>
     /// <param name="Method">The HTTP method, such as <c>GET</c>.</param>
     /// <param name="Headers">The request headers. Payment and connection headers are reserved for the peer.</param>
-    /// <param name="Body">The request body, or null for no body.</param>
+    /// <param name="Body">The request body as text, or null.</param>
     /// <param name="MaxPrice">The maximum amount to pay.</param>
     /// <param name="IdempotencyKey">
     /// The idempotency key: 1 to 64 characters from <c>A–Z a–z 0–9 . _ -</c>. The key is also sent to the server with the payment.
@@ -31,7 +32,11 @@ public static class FetchCommands
         Amount MaxPrice,
         string IdempotencyKey,
         TimeSpan Timeout
-    );
+    )
+    {
+        /// <summary>The stored file that is the request body, or null. The sender of the command has checked the caller's access.</summary>
+        public FileRef? BodyFile { get; init; }
+    }
 
     /// <summary>
     /// Gets the session's last HTTP request that required a payment but was not paid. The caller can then resend the request with a different
@@ -81,9 +86,8 @@ public enum FetchPayment
 /// <summary>The server's response to a fetch.</summary>
 /// <param name="Status">The HTTP status code.</param>
 /// <param name="Headers">The response headers, keyed by lowercase name. Repeated headers are joined with commas.</param>
-/// <param name="Body">The response body as text, or as base64 if the body is binary.</param>
-/// <param name="IsBase64">Whether the body is base64-encoded.</param>
-/// <param name="IsTruncated">Whether the body was truncated.</param>
+/// <param name="Body">The response body as text, or empty if it is binary or long.</param>
+/// <param name="File">The response body unless the text is exact, or null. No client may read it yet.</param>
 /// <param name="Payment">The payment status.</param>
 /// <param name="Receipt">The details of the paid, rejected or pending payment, or null if the request was free.</param>
 /// <param name="IdempotencyKey">The idempotency key of the call.</param>
@@ -92,8 +96,7 @@ public sealed record FetchResponse(
     int Status,
     IReadOnlyDictionary<string, string> Headers,
     string Body,
-    bool IsBase64,
-    bool IsTruncated,
+    FileRef? File,
     FetchPayment Payment,
     FetchReceipt? Receipt,
     string IdempotencyKey,

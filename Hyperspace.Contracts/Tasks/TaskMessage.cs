@@ -119,6 +119,11 @@ public sealed record TaskMessage(IReadOnlyList<MessagePart> Parts, string? Metad
         var root = document.RootElement;
         var message = root.TryGetProperty("data", out var data) ? FromValue(data.GetRawText()) : new([]);
         var text = FileRef.FindString(root, "message") ?? "";
+        if (FileRef.Parse(FileRef.Find(root, "message")) is { } file)
+        {
+            message = message with { Parts = [MessagePart.FromFile(file), .. message.Parts] };
+        }
+
         var isCopy = message.Parts.Count > 0 && (text.Length == 0 || text == message.Summary);
         return message with
         {

@@ -476,6 +476,9 @@ public sealed record InvocationResult(bool Ok, string Content, string? Structure
     /// <summary>The result as MCP content blocks. Empty if <see cref="Content"/> holds the entire result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
 
+    /// <summary>The result's files, from its blocks and its structured value. Empty for a task's step.</summary>
+    public IReadOnlyList<Tasks.FileRef> Files { get; init; } = [];
+
     /// <summary>A sentence that describes the omitted part of the result, or null if the result is complete.</summary>
     public string? TruncationNote { get; init; }
 

@@ -8,6 +8,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Client.Transport;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
@@ -17,7 +18,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Api;
 
 /// <summary>A JSON-RPC client for the local API of a running peer.</summary>
-internal sealed class ApiClient : IHyperspaceApi, IDisposable
+internal sealed class ApiClient : IHyperspaceApi, IHyperspaceFiles, IDisposable
 {
     /// <summary>The variable with which a person lets a script act for them, by setting it to 1. It has no effect in a coding agent's shell.</summary>
     public const string GrantVariable = "HYPERSPACE_APPROVE";
@@ -209,6 +210,57 @@ internal sealed class ApiClient : IHyperspaceApi, IDisposable
         return GetResult(reply.RootElement).Deserialize<JsonNode>();
     }
 
+    /// <summary>Uploads the rest of a stream.</summary>
+    /// <exception cref="CommandException">The peer is unreachable or refused the file.</exception>
+    public async Task<StoredFile> UploadAsync(Stream content, string? name = null, string? mimeType = null, CancellationToken cancellationToken = default)
+    {
+        var upload = new FileUpload(content, name, mimeType);
+        await TransferAsync(upload, cancellationToken);
+        return upload.File!;
+    }
+
+    /// <summary>Copies a file to a stream.</summary>
+    /// <exception cref="CommandException">The peer is unreachable or refused the file.</exception>
+    public Task DownloadAsync(JsonElement file, Stream target, CancellationToken cancellationToken = default) =>
+        TransferAsync(new FileDownload(StoredFile.From(file), target), cancellationToken);
+
+    private async Task TransferAsync(FileTransfer transfer, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var request = transfer.CreateRequest();
+            using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            if (await FileTransfer.ReadRefusalAsync(response, cancellationToken) is { } refusal)
+            {
+                throw refusal;
+            }
+
+            await ThrowIfFailedAsync(response, cancellationToken);
+            await transfer.CompleteAsync(response, cancellationToken);
+        }
+        catch (HyperspaceException e)
+        {
+            throw new CommandException(e.Message, e.Code);
+        }
+        catch (Exception e) when (e is HttpRequestException or SocketException or NoResponseException)
+        {
+            transfer.ThrowIfSourceFailed();
+            throw CreateUnreachableError(e);
+        }
+    }
+
+    private async Task ThrowIfFailedAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        if (!response.IsSuccessStatusCode)
+        {
+            var body = await response.Content.ReadAsStringAsync(cancellationToken);
+            throw new CommandException($"The peer at {_http.BaseAddress} returned HTTP {(int)response.StatusCode}: {body}");
+        }
+    }
+
+    private CommandException CreateUnreachableError(Exception cause) =>
+        new($"Cannot reach the peer at {_http.BaseAddress} ({cause.Message}). Check that the peer is running.");
+
     private string FormatCall(string method, string parameters) =>
         $$"""{"jsonrpc":"2.0","id":{{Interlocked.Increment(ref _lastId)}},"method":"{{method}}","params":{{parameters}}}""";
 
@@ -239,18 +291,13 @@ internal sealed class ApiClient : IHyperspaceApi, IDisposable
             // JsonContent has no content length, so the request would be chunked and the final chunk would need an extra packet.
             using var content = new StringContent(FormatCall(method, parameters), new MediaTypeHeaderValue("application/json"));
             using var response = await _http.PostAsync("rpc", content, cancellationToken);
-            if (!response.IsSuccessStatusCode)
-            {
-                var body = await response.Content.ReadAsStringAsync(cancellationToken);
-                throw new CommandException($"The peer at {_http.BaseAddress} returned HTTP {(int)response.StatusCode}: {body}");
-            }
-
+            await ThrowIfFailedAsync(response, cancellationToken);
             return StrictJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken));
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or JsonException)
         {
             // HttpClient can throw an unwrapped SocketException if the peer dies while the connection is being established.
-            throw new CommandException($"Cannot reach the peer at {_http.BaseAddress} ({e.Message}). Check that the peer is running.");
+            throw CreateUnreachableError(e);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

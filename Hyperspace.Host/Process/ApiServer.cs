@@ -11,6 +11,7 @@ using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
+using Hyperspace.Host.Endpoints.Files;
 using Hyperspace.Host.Endpoints.Inference;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -22,8 +23,8 @@ using TraceActivity = System.Diagnostics.Activity;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// The local API's HTTP endpoints: POST <c>/rpc</c>, WebSocket <c>/ws</c>, GET <c>/metrics</c>, <c>/healthz</c> and <c>/readyz</c>, and the model API
-/// under <c>/v1</c>. They are served on loopback only.
+/// The local API's HTTP endpoints: POST <c>/rpc</c>, WebSocket <c>/ws</c>, <c>/files</c>, GET <c>/metrics</c>, <c>/healthz</c> and <c>/readyz</c>, and the
+/// model API under <c>/v1</c>. They are served on loopback only.
 /// </summary>
 internal static class ApiServer
 {
@@ -68,6 +69,8 @@ internal static class ApiServer
         app.MapGet(ListenerProof.Path, context => ApiAuthentication.ProveAsync(context, token, tokens.Value));
         app.MapPost("/rpc", context => ServePostAsync(context, dispatcher.Value, stopping));
         app.Map("/ws", ServeSocketAsync);
+        var files = ResolveLazily<FileEndpoint>(app);
+        app.Map($"{FileEndpoint.BasePath}/{{**path}}", context => files.Value.ServeAsync(context));
         var models = ResolveLazily<ModelApiEndpoint>(app);
         app.Map($"{ModelApiEndpoint.BasePath}/{{**path}}", context => models.Value.ServeAsync(context));
     }

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Endpoints.Files;
 using Hyperspace.Host.Endpoints.RemoteAgents;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -134,6 +135,11 @@ internal sealed class FollowerListener : IDisposable
     // The headers stay as the load balancer sent them.
     private async Task ForwardAsync(HttpContext context)
     {
+        if (FileEndpoint.Serves(context.Request) && context.Features.Get<RemoteLimiter.Admission>() is not null)
+        {
+            FileEndpoint.LiftBodyLimits(context);
+        }
+
         if (await _proxy.SendAsync(context, "http://leader", _leader, Settings, HttpTransformer.Empty) == ForwarderError.None || context.Response.HasStarted)
         {
             return;

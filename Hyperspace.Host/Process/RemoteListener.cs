@@ -7,6 +7,7 @@ using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Host.Endpoints.Dashboard;
+using Hyperspace.Host.Endpoints.Files;
 using Hyperspace.Host.Endpoints.Inference;
 using Hyperspace.Host.Endpoints.RemoteAgents;
 using Microsoft.AspNetCore.Builder;
@@ -23,8 +24,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Serves POST <c>/rpc</c> and <c>/v1</c> to remote tokens, and GET <c>/readyz</c> to load balancers. It is a web server of its own, so no other endpoint
-/// can be reached through it, and it never learns the API token.
+/// Serves POST <c>/rpc</c>, <c>/files</c> and <c>/v1</c> to remote tokens, and GET <c>/readyz</c> to load balancers. It is a web server of its own, so no other
+/// endpoint can be reached through it, and it never learns the API token.
 /// </summary>
 internal sealed partial class RemoteListener(PeerOptions options, IServiceProvider services, ILogger<RemoteListener> logger) : IHostedService, IAsyncDisposable
 {
@@ -182,9 +183,9 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
         {
             await sendFile(context);
         }
-        else if (!IsForModels(context) && (request.Path != "/rpc" || !HttpMethods.IsPost(request.Method)))
+        else if (!IsForModels(context) && !FileEndpoint.Serves(request) && (request.Path != "/rpc" || !HttpMethods.IsPost(request.Method)))
         {
-            await RejectAsync(context, HttpStatusCode.NotFound, "Not found. This listener serves only POST /rpc and the model API under /v1.");
+            await RejectAsync(context, HttpStatusCode.NotFound, "Not found. This listener serves only POST /rpc, /files and the model API under /v1.");
         }
         else if (IsUnencrypted(request))
         {
@@ -213,13 +214,12 @@ internal sealed partial class RemoteListener(PeerOptions options, IServiceProvid
             return;
         }
 
-        await LimitAsync(context, _limiter.Value, token.Id, () =>
-            ApiAuthentication.ServeUntilRevokedAsync(context, tokens, token, _ =>
-                IsForModels(context)
-                    ? services.GetRequiredService<ModelApiEndpoint>().ServeAsync(context)
-                    : ApiServer.ReadCallAsync(context, call => DispatchAsync(context, call))
-            )
-        );
+        await LimitAsync(context, _limiter.Value, token.Id, () => ApiAuthentication.ServeUntilRevokedAsync(context, tokens, token, _ => context switch
+                {
+                    _ when IsForModels(context) => services.GetRequiredService<ModelApiEndpoint>().ServeAsync(context),
+                    _ when FileEndpoint.Serves(context.Request) => services.GetRequiredService<FileEndpoint>().ServeAsync(context),
+                    _ => ApiServer.ReadCallAsync(context, call => DispatchAsync(context, call)),
+                }));
     }
 
     private Task DispatchAsync(HttpContext context, ReadOnlyMemory<byte> call)

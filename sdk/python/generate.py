@@ -116,6 +116,8 @@ def record_of(name: str, schema: Dict[str, Any]) -> str:
             type_ = f"Optional[{type_}]"
         if member == "files" and "List[Any]" in type_:
             type_ = "List[StoredFile]"
+        if member == "file" and "Any" in type_:
+            type_ = "Optional[StoredFile]"
         text += f"    {name_of(member)}: {type_}\n{docstring(of['description'], '    ')}"
     return text
 
@@ -265,7 +267,7 @@ def method_of(method: Dict[str, Any]) -> str:
 
 def methods(document: Dict[str, Any]) -> str:
     """Generate hap_sdk/_async/methods.py."""
-    spaces: Dict[str, List[Dict[str, Any]]] = {}
+    spaces: Dict[str, List[Dict[str, Any]]] = {space: [] for space in MIXINS}
     for method in document["methods"]:
         if method["name"] not in EXCLUDED:
             spaces.setdefault(method["name"].rsplit(".", 1)[0], []).append(method)

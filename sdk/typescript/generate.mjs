@@ -1,6 +1,9 @@
 // Generates src/api.ts, the local API's types, from ../openrpc.json. With --check, fails if the file is out of date instead of writing it.
 import { readFileSync, writeFileSync } from 'node:fs'
 
+// The members in which a result has references, which the SDK turns into files.
+const fileTypes = { files: type => type.replace('unknown[]', 'ReadableFile[]'), file: type => type === 'unknown' && 'ReadableFile | null' }
+
 const contract = JSON.parse(readFileSync(new URL('../openrpc.json', import.meta.url), 'utf8'))
 const file = new URL('src/api.ts', import.meta.url)
 const records = contract.components.schemas
@@ -55,7 +58,7 @@ function members(list, isInput) {
   return list
     .map(({ name, schema, required, description }) => {
       const defaultNote = isInput && schema.default !== undefined && schema.default !== null ? ` Default: ${JSON.stringify(schema.default)}.` : ''
-      const type = name === 'files' && !isInput ? typeOf(schema).replace('unknown[]', 'ReadableFile[]') : typeOf(schema)
+      const type = (!isInput && fileTypes[name]?.(typeOf(schema))) || typeOf(schema)
       const allowsNull = type === 'unknown' || type.endsWith('| null')
       return comment(description + defaultNote, '  ') + `  ${name}${required ? '' : '?'}: ${type}${isInput && !required && !allowsNull ? ' | null | undefined' : ''}\n`
     })

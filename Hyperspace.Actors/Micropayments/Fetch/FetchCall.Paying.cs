@@ -112,8 +112,8 @@ internal sealed partial class FetchCall
     private async Task<Reply<FetchResponse>> SendPaidAsync(Authorization authorization, bool isResend)
     {
         var signed = authorization.Signed;
-        services.Traffic?.RecordRequest(call.Method, call.Url, call.Body, hasPayment: true);
-        var (response, failure) = await SendAsync((http, token) => FetchClient.PayAsync(http, signed.Key, (signed.Header, signed.Credential), token))
+        services.Traffic?.RecordRequest(call.Method, call.Url, call.LoggedBody, hasPayment: true);
+        var (response, failure) = await SendAsync((http, token) => services.Client.PayAsync(http, signed.Key, (signed.Header, signed.Credential), token))
             .ConfigureAwait(false);
         FetchFaults.Hit(FetchFaults.Answered);
         var verdict = response is null ? null : PaymentVerdict.FromResponse(response);
@@ -166,11 +166,8 @@ internal sealed partial class FetchCall
             (FetchOutcome.Unknown, { IsSuccess: true }) => CreateResponse(response, FetchPayment.Pending, known),
 
             // The resource's own error tells the caller what to change. An x402 server then settles nothing, but keeps the authorization.
-            (FetchOutcome.Unknown, { Status: not 402 and <= 500, Body.Length: > 0 }) when verdict is { Reason: null } => CreateResponse(
-                response,
-                FetchPayment.Pending,
-                known
-            ),
+            (FetchOutcome.Unknown, { Status: not 402 and <= 500 } and ({ Text.Length: > 0 } or { File: not null })) when verdict is { Reason: null } =>
+                CreateResponse(response, FetchPayment.Pending, known),
             (FetchOutcome.Paid, _) => new Refusal(
                 ErrorCodes.AlreadyServed,
                 $"This call was already paid ({known.Amount}), but the server did not resend its response{FormatCause(response, failure)}."

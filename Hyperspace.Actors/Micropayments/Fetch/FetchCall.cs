@@ -37,7 +37,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     public static string ComputeFingerprint(FetchCommands.Fetch command)
     {
         var headers = command.Headers.OrderBy(h => h.Key, StringComparer.Ordinal).Select(h => new[] { h.Key, h.Value });
-        object?[] parts = [command.Method, command.Url, headers, command.Body];
+        object?[] parts = [command.Method, command.Url, headers, command.BodyFile is { } file ? new[] { file.Hash } : command.Body];
         return Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(parts)));
     }
 
@@ -57,7 +57,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
         for (var attempt = 1; ; attempt++)
         {
-            services.Traffic?.RecordRequest(call.Method, call.Url, call.Body, hasPayment: false);
+            services.Traffic?.RecordRequest(call.Method, call.Url, call.LoggedBody, hasPayment: false);
             var (response, failure) = await SendAsync(services.Client.SendAsync).ConfigureAwait(false);
             if (response is not { Status: 402 })
             {
@@ -75,7 +75,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
             var (offer, chain, noOffer) = OfferSelector.Choose(
                 response,
-                call.Body ?? [],
+                call.Digest,
                 command.MaxPrice,
                 services.Chains?.All ?? [],
                 services.Stripe is not null,
@@ -157,31 +157,38 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
     }
 
-    private FetchResponse CreateResponse(BufferedHttpResponse response, FetchPayment payment, Authorization? authorization)
+    private Reply<FetchResponse> CreateResponse(BufferedHttpResponse response, FetchPayment payment, Authorization? authorization)
     {
-        var text = response.DecodeText();
+        if (response.Loss is { } loss)
+        {
+            var cost = payment switch
+            {
+                FetchPayment.Paid => $"{authorization!.Amount} was paid. Idempotency key '{command.IdempotencyKey}' resends that payment, and signs no other.",
+                FetchPayment.None => "Nothing was paid.",
+                _ => $"{authorization!.Amount} stays reserved until its outcome is known.",
+            };
+            return loss with { Message = $"The server's response could not be stored. {loss.Message} {cost}" };
+        }
+
+        var duration = services.Time.GetElapsedTime(_started);
         return new FetchResponse(
             response.Status,
             response.Headers,
-            text ?? Convert.ToBase64String(response.Body),
-            text is null,
-            response.IsTruncated,
+            response.Text,
+            response.File,
             payment,
             authorization?.ToReceipt(),
             command.IdempotencyKey,
-            services.Time.GetElapsedTime(_started)
+            duration
         );
     }
 
     private static Task<SessionView?> CommitAsync(Reservation reservation, Amount cost, BufferedHttpResponse? response)
     {
         var error = response is { IsSuccess: true } ? null : ErrorText.Format(ErrorCodes.ToolFailed, $"The server returned HTTP {response?.Status}.");
-        var output = response is null ? null : DescribeBody(response);
-        return reservation.CommitAsync(cost, error, output);
+        var output = response is { Text: "", File: { } file } ? $"[{file.MimeType ?? "a file"}, {file.Size} bytes]" : response?.Text;
+        return reservation.CommitAsync(cost, error ?? response?.Loss?.ToErrorText(), output);
     }
-
-    private static string DescribeBody(BufferedHttpResponse response) =>
-        response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]";
 
     private static string FormatCause(BufferedHttpResponse? response, string? failure) =>
         response is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {response.Status}{PaymentVerdict.FromResponse(response).Explanation})";

@@ -1,65 +1,52 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
-/// <summary>An HTTP response whose body has been read into memory.</summary>
+/// <summary>An HTTP response whose body has been read.</summary>
 /// <param name="Status">The HTTP status code.</param>
 /// <param name="Headers">The headers, keyed by lowercase name. Repeated headers are joined with commas.</param>
 /// <param name="WwwAuthenticate">The values of the <c>WWW-Authenticate</c> headers, one per header line.</param>
-/// <param name="Body">The body, truncated to <see cref="FetchLimits.MaxResponseBytes"/>.</param>
-/// <param name="IsTruncated">Whether the body was truncated.</param>
-internal sealed record BufferedHttpResponse(
-    int Status,
-    IReadOnlyDictionary<string, string> Headers,
-    IReadOnlyList<string> WwwAuthenticate,
-    byte[] Body,
-    bool IsTruncated
-)
+/// <param name="Text">The body if it is text of up to <see cref="FetchLimits.MaxResponseBytes"/>, and otherwise empty.</param>
+internal sealed record BufferedHttpResponse(int Status, IReadOnlyDictionary<string, string> Headers, IReadOnlyList<string> WwwAuthenticate, string Text)
 {
+    /// <summary>The body unless <see cref="Text"/> is its exact contents in UTF-8, or null.</summary>
+    public FileRef? File { get; init; }
+
+    /// <summary>The reason that the body could not be stored, or null.</summary>
+    public Refusal? Loss { get; init; }
+
     /// <summary>Whether the status code is 2xx.</summary>
     public bool IsSuccess => Status is >= 200 and < 300;
-
-    /// <summary>Decodes the body using the charset in the Content-Type header, or UTF-8 by default. Returns null if the body is not valid text.</summary>
-    public string? DecodeText()
-    {
-        if (
-            MediaTypeHeaderValue.TryParse(Headers.GetValueOrDefault("content-type"), out var type)
-            && type.CharSet is { } charset
-            && BoundedReader.FindEncoding(charset) is not (null or UTF8Encoding)
-        )
-        {
-            return BoundedReader.Decode(Body, charset);
-        }
-
-        // Truncation can split a multibyte character.
-        for (var end = Body.Length; end >= Math.Max(0, Body.Length - (IsTruncated ? 3 : 0)); end--)
-        {
-            if (Utf8.IsValid(Body.AsSpan(0, end)))
-            {
-                return Encoding.UTF8.GetString(Body, 0, end);
-            }
-        }
-
-        return null;
-    }
 }
 
 /// <summary>An HTTP request, as specified by the caller.</summary>
 /// <param name="Url">The request URL.</param>
 /// <param name="Method">The HTTP method, such as <c>GET</c>.</param>
 /// <param name="Headers">The caller's headers.</param>
-/// <param name="Body">The request body, or null if there is none.</param>
-internal sealed record HttpCall(Uri Url, string Method, IReadOnlyDictionary<string, string> Headers, byte[]? Body);
+/// <param name="Body">The request body if it is text, or null.</param>
+/// <param name="File">The request body if it is a file, or null.</param>
+internal sealed record HttpCall(Uri Url, string Method, IReadOnlyDictionary<string, string> Headers, byte[]? Body, FileRef? File)
+{
+    /// <summary>The SHA-256 hash of the body.</summary>
+    public byte[] Digest => File is null ? SHA256.HashData(Body ?? []) : Convert.FromHexString(File.Hash);
+
+    /// <summary>The body for the log of what was sent, in which a file is its reference.</summary>
+    public byte[]? LoggedBody => File is null ? Body : Encoding.UTF8.GetBytes(MessagePart.FromFile(File).Content);
+}
 
 /// <summary>
 /// Sends HTTP requests that may require payment. The client connects only to public addresses, or to loopback if the URL names it explicitly. Redirects and
-/// cookies are disabled, and large bodies are truncated.
+/// cookies are disabled.
 /// </summary>
-internal sealed class FetchClient : IDisposable
+internal sealed class FetchClient(FileStore files) : IDisposable
 {
     private const int MaxHeaderKilobytes = 64;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
@@ -68,11 +55,11 @@ internal sealed class FetchClient : IDisposable
     /// <summary>Sends a request without a payment.</summary>
     /// <exception cref="HttpRequestException">No complete response was received.</exception>
     /// <exception cref="IOException">No complete response was received.</exception>
-    public Task<BufferedHttpResponse> SendAsync(HttpCall call, CancellationToken cancellationToken)
+    public async Task<BufferedHttpResponse> SendAsync(HttpCall call, CancellationToken cancellationToken)
     {
-        var request = CreateRequest(call);
+        using var request = await CreateRequestAsync(call).ConfigureAwait(false);
         request.Headers.TryAddWithoutValidation("Accept-Payment", MppOffers.AcceptPaymentValue);
-        return SendAsync(_unpaid, request, cancellationToken);
+        return await SendAsync(_unpaid, request, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -81,7 +68,7 @@ internal sealed class FetchClient : IDisposable
     /// </summary>
     /// <exception cref="HttpRequestException">No complete response was received. The payment may have been made.</exception>
     /// <exception cref="IOException">No complete response was received. The payment may have been made.</exception>
-    public static async Task<BufferedHttpResponse> PayAsync(
+    public async Task<BufferedHttpResponse> PayAsync(
         HttpCall call,
         string idempotencyKey,
         (string Header, string Value) credential,
@@ -96,7 +83,7 @@ internal sealed class FetchClient : IDisposable
                     : throw new IOException("The connection was lost."),
             TimeSpan.Zero
         );
-        var request = CreateRequest(call);
+        using var request = await CreateRequestAsync(call).ConfigureAwait(false);
         request.Headers.TryAddWithoutValidation("Idempotency-Key", idempotencyKey);
         request.Headers.TryAddWithoutValidation(credential.Header, credential.Value);
         return await SendAsync(client, request, cancellationToken).ConfigureAwait(false);
@@ -125,7 +112,17 @@ internal sealed class FetchClient : IDisposable
             Timeout = Timeout.InfiniteTimeSpan,
         };
 
-    private static HttpRequestMessage CreateRequest(HttpCall call)
+    /// <summary>Decodes a body with the charset of its type, or as UTF-8. Returns null if the body is not text.</summary>
+    private static string? Decode(byte[] body, MediaTypeHeaderValue? type) =>
+        type switch
+        {
+            _ when body.Length == 0 => "",
+            { MediaType: { } name } when name.Split('/') is ["image" or "audio" or "video", _] or [_, "pdf" or "octet-stream"] => null,
+            { CharSet: { } charset } when BoundedReader.FindEncoding(charset) is not (null or UTF8Encoding) => BoundedReader.Decode(body, charset),
+            _ => Utf8.IsValid(body) ? Encoding.UTF8.GetString(body) : null,
+        };
+
+    private async Task<HttpRequestMessage> CreateRequestAsync(HttpCall call)
     {
         var request = new HttpRequestMessage(new HttpMethod(call.Method), call.Url)
         {
@@ -136,6 +133,15 @@ internal sealed class FetchClient : IDisposable
         {
             request.Content = new ByteArrayContent(call.Body);
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        }
+        else if (call.File is { } file)
+        {
+            var opened = await files.OpenAsync(file).ConfigureAwait(false);
+            request.Content = new StreamContent(opened.Value ?? throw new IOException(opened.Refusal!.Message), FileStore.BufferBytes);
+            request.Content.Headers.ContentType = MediaTypeHeaderValue.TryParse(file.MimeType, out var type) ? type : new("application/octet-stream");
+
+            // A seller states its price without reading the body, and may then close the connection.
+            request.Headers.ExpectContinue = file.Size > FileStore.BufferBytes;
         }
 
         foreach (var (name, value) in call.Headers)
@@ -150,21 +156,47 @@ internal sealed class FetchClient : IDisposable
         return request;
     }
 
-    private static async Task<BufferedHttpResponse> SendAsync(HttpClient client, HttpRequestMessage request, CancellationToken cancellationToken)
+    private async Task<BufferedHttpResponse> SendAsync(HttpClient client, HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        using (request)
+        using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
+        var headers = response
+            .Headers.Concat(response.Content.Headers)
+            .ToDictionary(h => h.Key.ToLowerInvariant(), h => string.Join(", ", h.Value), StringComparer.Ordinal);
+        var challenges = response.Headers.NonValidated.TryGetValues("WWW-Authenticate", out var lines) ? lines.ToList() : [];
+        var result = new BufferedHttpResponse((int)response.StatusCode, headers, challenges, "");
+
+        using var body = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
+        using var head = new PooledBuffer();
+        var hasEnded = false;
+        while (!hasEnded && head.Written.Length <= FetchLimits.MaxResponseBytes)
         {
-            using var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
-            var stream = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-            await using (stream.ConfigureAwait(false))
-            {
-                var (body, isTruncated) = await BoundedReader.ReadUpToAsync(stream, FetchLimits.MaxResponseBytes, cancellationToken).ConfigureAwait(false);
-                var headers = response
-                    .Headers.Concat(response.Content.Headers)
-                    .ToDictionary(h => h.Key.ToLowerInvariant(), h => string.Join(", ", h.Value), StringComparer.Ordinal);
-                var challenges = response.Headers.NonValidated.TryGetValues("WWW-Authenticate", out var lines) ? lines.ToList() : [];
-                return new BufferedHttpResponse((int)response.StatusCode, headers, challenges, body, isTruncated);
-            }
+            var read = await body.ReadAsync(head.GetMemory(), cancellationToken).ConfigureAwait(false);
+            head.Advance(read);
+            hasEnded = read == 0;
         }
+
+        var described = response.Content.Headers;
+        var text = hasEnded ? Decode(head.Written.ToArray(), described.ContentType) : null;
+        result = result with { Text = text ?? "" };
+        if (text is not null && head.Written.Span.SequenceEqual(Encoding.UTF8.GetBytes(text)))
+        {
+            return result;
+        }
+
+        var stored = await StoreAsync(head.Written, body, described.ContentLength ?? 0, cancellationToken).ConfigureAwait(false);
+        var name = described.ContentDisposition?.FileNameStar ?? described.ContentDisposition?.FileName?.Trim('"');
+        return result with
+        {
+            File = stored.Value is { } file ? file with { MimeType = described.ContentType?.MediaType, Name = name } : null,
+            Loss = stored.Refusal,
+        };
+    }
+
+    private async Task<Reply<FileRef>> StoreAsync(ReadOnlyMemory<byte> head, Stream rest, long expectedBytes, CancellationToken cancellationToken)
+    {
+        var begun = files.BeginWrite(FileSource.StrangersResult, expectedBytes);
+        using var writer = begun.Value;
+        var refusal = begun.Refusal ?? writer!.Write(head.Span) ?? await writer.CopyAsync(rest, cancellationToken).ConfigureAwait(false);
+        return refusal ?? await writer!.CommitAsync(FileHolder.OtherUse).ConfigureAwait(false);
     }
 }

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 
@@ -31,7 +32,7 @@ public static class FetchExtensions
                 "fetches",
                 (system, registry, resolver) =>
                 {
-                    var client = new FetchClient();
+                    var client = new FetchClient(resolver.GetService<FileStore>());
                     system.CloseAfterTermination(client.Dispose);
                     var stripe = resolver.GetService<PeerOptions>().Stripe is { } account ? new StripeClient(account) : null;
                     system.CloseAfterTermination(() => stripe?.Dispose());

@@ -4,8 +4,8 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 internal static class FetchLimits
 {
     /// <summary>
-    /// The maximum size of a response body, in bytes. The limit is large enough for a response from another peer's <c>/pay</c> endpoint, which can contain 4
-    /// MiB of files in base64.
+    /// The maximum size of a response body that is returned as text, in bytes. A longer one becomes a file. The limit is large enough for a response from
+    /// another peer's <c>/pay</c> endpoint, which can contain 4 MiB of files in base64.
     /// </summary>
     public const int MaxResponseBytes = 6 * 1024 * 1024;
 

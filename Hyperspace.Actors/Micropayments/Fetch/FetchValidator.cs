@@ -24,7 +24,7 @@ internal static class FetchValidator
         }
 
         var body = command.Body is null ? null : Encoding.UTF8.GetBytes(command.Body);
-        return (new HttpCall(url!, command.Method, command.Headers, body), null);
+        return (new HttpCall(url!, command.Method, command.Headers, body, command.BodyFile), null);
     }
 
     private static string? ValidateUrl(Uri? url, int length)
@@ -54,14 +54,14 @@ internal static class FetchValidator
             return invalidHeader;
         }
 
-        if (command is { Body: not null, Method: "GET" or "HEAD" })
+        if (command is ({ Body: not null } or { BodyFile: not null }) and { Method: "GET" or "HEAD" })
         {
             return "A GET or HEAD request cannot have a body.";
         }
 
         if (command.Body is not null && Encoding.UTF8.GetByteCount(command.Body) > MaxBodyBytes)
         {
-            return $"The body must be at most {MaxBodyBytes} bytes.";
+            return $"The body must be at most {MaxBodyBytes} bytes. Send a larger one as a file.";
         }
 
         if (!IsValidKey(command.IdempotencyKey))

@@ -29,12 +29,12 @@ internal static class MppOffers
 
     /// <summary>Converts a challenge to a payment offer.</summary>
     /// <param name="challenge">The challenge.</param>
-    /// <param name="body">The request body, to which the challenge may be bound.</param>
+    /// <param name="bodyHash">The SHA-256 hash of the request body, to which the challenge may be bound.</param>
     /// <param name="now">The current time.</param>
     /// <exception cref="FormatException">
     /// The challenge is invalid, or is neither <c>evm/charge</c> with an authorization nor <c>stripe/charge</c> with a card.
     /// </exception>
-    public static PaymentOffer Read(MppChallenge challenge, ReadOnlySpan<byte> body, DateTimeOffset now)
+    public static PaymentOffer Read(MppChallenge challenge, ReadOnlySpan<byte> bodyHash, DateTimeOffset now)
     {
         var method = challenge.Method + "/" + challenge.Intent;
         if (method is not (Evm or Stripe))
@@ -43,7 +43,7 @@ internal static class MppOffers
         }
 
         // RFC 9530 wraps the digest in colons, which mppx omits.
-        if (challenge.Digest is { } digest && digest.Replace(":", "", StringComparison.Ordinal) != "sha-256=" + Convert.ToBase64String(SHA256.HashData(body)))
+        if (challenge.Digest is { } digest && digest.Replace(":", "", StringComparison.Ordinal) != "sha-256=" + Convert.ToBase64String(bodyHash))
         {
             throw new FormatException("The challenge's digest does not match the request body.");
         }

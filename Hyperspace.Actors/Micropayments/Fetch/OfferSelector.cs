@@ -21,7 +21,7 @@ internal static class OfferSelector
     /// rejected.
     /// </summary>
     /// <param name="response">The 402 response.</param>
-    /// <param name="body">The request body.</param>
+    /// <param name="bodyHash">The SHA-256 hash of the request body.</param>
     /// <param name="maxPrice">The maximum amount to pay.</param>
     /// <param name="chains">The configured chains.</param>
     /// <param name="hasStripe">Whether a Stripe account is configured.</param>
@@ -29,7 +29,7 @@ internal static class OfferSelector
     /// <param name="now">The current time.</param>
     public static (PaymentOffer? Offer, ChainOptions? Chain, Refusal? Refusal) Choose(
         BufferedHttpResponse response,
-        byte[] body,
+        byte[] bodyHash,
         Amount maxPrice,
         IReadOnlyList<ChainOptions> chains,
         bool hasStripe,
@@ -39,7 +39,7 @@ internal static class OfferSelector
     {
         var reasons = new List<string>();
         var isOverMaxPrice = false;
-        foreach (var offer in Read(response, body, withAuthorization, now, reasons).OrderBy(offer => offer is StripeOffer))
+        foreach (var offer in Read(response, bodyHash, withAuthorization, now, reasons).OrderBy(offer => offer is StripeOffer))
         {
             var chain = chains.FirstOrDefault(c => c.ChainId == offer.ChainId);
             var reason = offer is TokenOffer token ? Validate(token, chain, maxPrice.Currency) : ValidateCardPayment(hasStripe, maxPrice.Currency);
@@ -103,7 +103,7 @@ internal static class OfferSelector
         return null;
     }
 
-    private static List<PaymentOffer> Read(BufferedHttpResponse response, byte[] body, bool withAuthorization, DateTimeOffset now, List<string> reasons)
+    private static List<PaymentOffer> Read(BufferedHttpResponse response, byte[] bodyHash, bool withAuthorization, DateTimeOffset now, List<string> reasons)
     {
         var offers = new List<PaymentOffer>();
         CollectErrors(reasons, () =>
@@ -119,7 +119,7 @@ internal static class OfferSelector
                 }
                 else
                 {
-                    CollectErrors(reasons, () => offers.Add(MppOffers.Read(MppChallenge.FromParameters(challenge), body, now)));
+                    CollectErrors(reasons, () => offers.Add(MppOffers.Read(MppChallenge.FromParameters(challenge), bodyHash, now)));
                 }
             }
         });
@@ -138,6 +138,10 @@ internal static class OfferSelector
                     CollectErrors(reasons, () => offers.Add(X402Offers.Read(required, accepted as JsonObject ?? [], now)));
                 }
             });
+        }
+        else if (X402Offers.IsVersion1(response.Text))
+        {
+            reasons.Add("It uses x402 version 1, but this peer pays only with version 2. Pay with a version 1 client, such as x402-fetch.");
         }
 
         return offers;

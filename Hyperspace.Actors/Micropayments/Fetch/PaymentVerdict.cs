@@ -73,7 +73,7 @@ internal sealed partial record PaymentVerdict(bool IsPaid, bool IsRefused, strin
 
     private static JsonObject? ReadProblem(BufferedHttpResponse response)
     {
-        var json = response.Body.Length <= MaxProblemBytes && response.DecodeText() is { } text ? UntrustedJson.Sanitize(text) : null;
+        var json = response.Text.Length <= MaxProblemBytes ? UntrustedJson.Sanitize(response.Text) : null;
         var problem = json is null ? null : StrictJson.ParseNode(json) as JsonObject;
         return GetString(problem, "type")?.StartsWith(PaymentProblem.TypePrefix, StringComparison.Ordinal) == true ? problem : null;
     }

@@ -2,6 +2,8 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
@@ -26,6 +28,10 @@ internal static class X402Offers
 
         throw new FormatException($"{X402Headers.Required} is not a valid x402 version 2 header.");
     }
+
+    /// <summary>Returns whether the body of a 402 response has the offers of version 1.</summary>
+    public static bool IsVersion1(string body) =>
+        UntrustedJson.Sanitize(body) is { } json && StrictJson.ParseNode(json) is JsonObject required && $"{required["x402Version"]}" == "1";
 
     /// <summary>Converts an entry of <c>accepts</c> to a payment offer.</summary>
     /// <exception cref="FormatException">The entry is invalid or is not supported.</exception>

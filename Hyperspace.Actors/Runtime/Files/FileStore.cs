@@ -34,6 +34,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _pins = [];
+    private readonly List<string> _writingTokens = [];
     private readonly Usage _trusted = new();
     private readonly Usage _strangers = new();
     private readonly PostgresFiles? _database = options.Database is { } database ? new(database.Url, database.Term) : null;
@@ -77,15 +78,16 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     public static long Measure(IEnumerable<FileRef> files) =>
         files.DistinctBy(file => (file.Hash, file.Size)).Sum(file => Math.Clamp(file.Size, 0, 1000 * FileLimits.MaxBytes));
 
-    /// <summary>Begins a new file. Returns a refusal if the expected size does not fit.</summary>
-    public Reply<FileWriter> BeginWrite(FileSource source = FileSource.Trusted, long expectedBytes = 0)
+    /// <summary>Begins a new file. Returns a refusal if the expected size does not fit, or the sender or its scoped token has too many.</summary>
+    public Reply<FileWriter> BeginWrite(FileSource source = FileSource.Trusted, long expectedBytes = 0, string? tokenId = null)
     {
         try
         {
             lock (_gate)
             {
                 Load();
-                if (GetSenders(source).Writes >= FileLimits.MaxOpenWrites / (source == FileSource.StrangersRequest ? 2 : 1))
+                var maxWrites = FileLimits.MaxOpenWrites / (source == FileSource.StrangersRequest ? 2 : 1);
+                if (GetSenders(source).Writes >= maxWrites || _writingTokens.Count(writing => writing == tokenId) >= FileLimits.MaxOpenWritesPerToken)
                 {
                     return new Refusal(ErrorCodes.RateLimited, "The peer is receiving too many files at once. Try again shortly.");
                 }
@@ -95,8 +97,9 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
                     return refusal;
                 }
 
-                var writer = new FileWriter(this, source, CreatePartialPath());
+                var writer = new FileWriter(this, source, CreatePartialPath(), tokenId);
                 GetSenders(source).Writes++;
+                _writingTokens.AddRange(tokenId is null ? [] : [tokenId]);
                 return writer;
             }
         }
@@ -111,13 +114,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     {
         var begun = BeginWrite(source);
         using var writer = begun.Value;
-        var refusal = begun.Refusal;
-        var buffer = new byte[BufferBytes];
-        while (refusal is null && await content.ReadAsync(buffer).ConfigureAwait(false) is > 0 and var length)
-        {
-            refusal = writer!.Write(buffer.AsSpan(0, length));
-        }
-
+        var refusal = begun.Refusal ?? await writer!.CopyAsync(content).ConfigureAwait(false);
         var stored = refusal ?? await writer!.CommitAsync(holder).ConfigureAwait(false);
         return stored.IsRefused ? stored : stored.Value with { Name = name, MimeType = mimeType };
     }
@@ -161,6 +158,10 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         files.FirstOrDefault(file => !FindHolders(file, FileHolder.ScopePrefix + "*").Exists(holder => holder.IsIn(scope))) is { } denied
             ? NotFound(denied)
             : null;
+
+    /// <summary>Returns the file with a hash, or null if none is stored. This checks no access.</summary>
+    public FileRef? Find(string hash) =>
+        MayExist(hash) && _index.Read(index => index.Scalar("SELECT size FROM files WHERE hash = $0", hash)) is long size ? new(hash, size) : null;
 
     /// <summary>Returns whether a holder has a file.</summary>
     public bool Holds(FileHolder holder, FileRef file) => FindHolders(file, holder.Value).Contains(holder);
@@ -319,6 +320,15 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         }
     }
 
+    /// <summary>Returns the number of files that are being received from the senders of a source.</summary>
+    internal int CountWrites(FileSource source)
+    {
+        lock (_gate)
+        {
+            return GetSenders(source).Writes;
+        }
+    }
+
     internal Refusal? ValidateSize(long bytes) =>
         bytes <= MaxBytes ? null : new(ErrorCodes.TooLarge, $"The files exceed the receiving peer's limit of {MaxBytes} bytes. Send smaller files, or a link.");
 
@@ -332,12 +342,13 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         }
     }
 
-    internal void Release(long bytes, FileSource source)
+    internal void Release(long bytes, FileSource source, string? tokenId)
     {
         lock (_gate)
         {
             GetUsage(source).Bytes -= bytes;
             GetSenders(source).Writes--;
+            _writingTokens.Remove(tokenId ?? "");
         }
     }
 
@@ -403,11 +414,12 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     private string CreatePartialPath() => Path.Combine(options.DataDirectory, PartialFolderName, Guid.NewGuid().ToString("N"));
 
     // A restored backup can have a row without its contents. The sender then transfers the file again.
+    private bool MayExist(string hash) => FileRef.IsHash(hash) && (_database is not null || File.Exists(GetPath(hash)));
+
     private List<FileHolder> FindHolders(FileRef file, string pattern)
     {
         const string Select = "SELECT holder FROM holders JOIN files USING (hash) WHERE hash = $0 AND size = $1 AND holder GLOB $2";
-        var mayExist = FileRef.IsHash(file.Hash) && (_database is not null || File.Exists(GetPath(file.Hash)));
-        return mayExist ? _index.Read(index => index.Query(Select, row => new FileHolder(row.GetString(0)), file.Hash, file.Size, pattern)) : [];
+        return MayExist(file.Hash) ? _index.Read(index => index.Query(Select, row => new FileHolder(row.GetString(0)), file.Hash, file.Size, pattern)) : [];
     }
 
     private void Grant(SqliteStatements index, string hash, FileHolder holder)

@@ -14,6 +14,7 @@ public sealed class FileWriter : IDisposable
 
     private readonly FileStore _store;
     private readonly FileSource _source;
+    private readonly string? _tokenId;
     private readonly FileStream _file;
     private readonly SafeFileHandle _handle;
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -21,10 +22,11 @@ public sealed class FileWriter : IDisposable
     private long _flushedLength;
     private bool _isDisposed;
 
-    internal FileWriter(FileStore store, FileSource source, string path)
+    internal FileWriter(FileStore store, FileSource source, string path, string? tokenId)
     {
         _store = store;
         _source = source;
+        _tokenId = tokenId;
         _file = PrivateFiles.Open(path, FileMode.CreateNew);
         _handle = _file.SafeFileHandle;
     }
@@ -64,6 +66,19 @@ public sealed class FileWriter : IDisposable
         }
     }
 
+    /// <summary>Appends the rest of a stream. Returns a refusal as <see cref="Write"/> does.</summary>
+    public async Task<Refusal?> CopyAsync(Stream content, CancellationToken cancellationToken = default)
+    {
+        var buffer = new byte[FileStore.BufferBytes];
+        Refusal? refusal = null;
+        while (refusal is null && await content.ReadAsync(buffer, cancellationToken).ConfigureAwait(false) is > 0 and var length)
+        {
+            refusal = Write(buffer.AsSpan(0, length));
+        }
+
+        return refusal;
+    }
+
     /// <summary>Stores the file durably for a holder.</summary>
     public async Task<Reply<FileRef>> CommitAsync(FileHolder holder)
     {
@@ -87,7 +102,7 @@ public sealed class FileWriter : IDisposable
         if (!_isDisposed)
         {
             _isDisposed = true;
-            _store.Release(Length, _source);
+            _store.Release(Length, _source, _tokenId);
             _flushing.OnFailure(failure => _store.Explain(failure));
             _hash.Dispose();
             _file.Dispose();

@@ -1,8 +1,8 @@
+using System.Net;
 using System.Net.Http.Headers;
 using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
@@ -30,26 +30,22 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
     // More messages than fit in a response. Some agents return no history if the length is omitted.
     private const int FullHistoryLength = 1_000_000;
 
-    // The names of a file's fields in its reference, in A2A 0.3 and in A2A 1.0.
-    private static readonly (string Name, string Legacy, string Current)[] FileFields =
-    [
-        ("data", "bytes", "raw"),
-        (LinkRef.Key, "uri", "url"),
-        ("mimeType", "mimeType", "mediaType"),
-        ("name", "name", "filename"),
-    ];
-
     /// <summary>Sends a message and yields the agent's responses until the stream ends or the caller stops enumerating.</summary>
-    /// <param name="message">The message, whose file references include their contents.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="files">The contents of the message's files, by their hashes.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="HttpRequestException">The agent is unreachable.</exception>
-    public async IAsyncEnumerable<A2aAgentResponse> SendAsync(TaskMessage message, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<A2aAgentResponse> SendAsync(
+        TaskMessage message,
+        IReadOnlyDictionary<string, byte[]> files,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         // A new task returns immediately, because its id is needed to cancel it. For an answer, an immediate response would only repeat the question.
         var isBlocking = message.ReplyTo is not null;
         var parameters = new JsonObject
         {
-            ["message"] = CreateMessage(message),
+            ["message"] = CreateMessage(message, files),
             ["configuration"] = agent.IsLegacy ? new JsonObject { ["blocking"] = isBlocking } : new JsonObject { ["returnImmediately"] = !isBlocking },
         };
         using var request = CreateRequest(agent.Streams ? Operation.SendStreamingMessage : Operation.SendMessage, parameters);
@@ -101,7 +97,7 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         }
 
         var agentResponse = A2aAgentResponse.Parse(Encoding.UTF8.GetString(bytes));
-        var isJsonRpcError = agentResponse.Error is { Code: < 0 };
+        var isJsonRpcError = agentResponse.Error is { Code: < 0 } && response.StatusCode != HttpStatusCode.RequestEntityTooLarge;
         if (response.IsSuccessStatusCode || isJsonRpcError)
         {
             return agentResponse;
@@ -157,73 +153,33 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
 
     private static StringContent CreateContent(JsonObject json, string type) => new(json.ToJsonString(), new MediaTypeHeaderValue(type, "utf-8"));
 
-    private JsonObject CreateMessage(TaskMessage message)
+    private JsonObject CreateMessage(TaskMessage message, IReadOnlyDictionary<string, byte[]> files)
     {
-        // Many agents read only text. Data with metadata, such as a function's result, has its own reader.
-        var needsCopy = message.Parts.All(part => part is { IsData: true, Metadata: null }) && message.Files.Count == 0;
-        var parts = needsCopy ? message.Parts.Prepend(MessagePart.FromText(message.Summary)) : message.Parts;
+        var parts = A2aPart.FromMessage(message, file => new(Value: null, new(files[file.Hash], file.MimeType, file.Name)));
+        if (agent.ReadsOnlyText)
+        {
+            parts = parts.ConvertAll(part => IsPlainData(part) ? new(MessagePart.FromText(part.Value!.Content)) : part);
+        }
+        else if (message.Parts.All(part => part is { IsData: true, Metadata: null }))
+        {
+            // Many other agents read only text too.
+            parts.Insert(0, new(MessagePart.FromText(message.Summary)));
+        }
+
         var json = new JsonObject
         {
             ["messageId"] = Guid.NewGuid().ToString(),
             ["role"] = agent.IsLegacy ? "user" : "ROLE_USER",
-            ["parts"] = new JsonArray([.. parts.Select(CreatePart)]),
+            ["parts"] = new JsonArray([.. parts.Select(part => part.ToJson(agent.IsLegacy))]),
         };
-        AddIfPresent(json, "contextId", message.ConversationId);
-        AddIfPresent(json, "taskId", message.ReplyTo);
-        return Describe(json, "message", message.Metadata);
-    }
-
-    private JsonObject CreatePart(MessagePart part)
-    {
-        using var content = StrictJson.Parse(part.Content);
-        return part switch
-        {
-            { Text: { } text } => Describe(new() { ["text"] = text }, "text", part.Metadata),
-            { IsData: true } => Describe(CreateDataPart(content.RootElement), "data", part.Metadata),
-            _ => Describe(CreateFilePart(content.RootElement), "file", part.Metadata),
-        };
-    }
-
-    private JsonObject Describe(JsonObject json, string kind, string? metadata)
-    {
-        AddIfPresent(json, "kind", agent.IsLegacy ? kind : null);
-        AddIfPresent(json, "metadata", StrictJson.ParseNode(metadata ?? "null"));
+        A2aPart.AddIfPresent(json, "contextId", message.ConversationId);
+        A2aPart.AddIfPresent(json, "taskId", message.ReplyTo);
+        A2aPart.AddIfPresent(json, "kind", agent.IsLegacy ? "message" : null);
+        A2aPart.AddIfPresent(json, "metadata", StrictJson.ParseNode(message.Metadata ?? "null"));
         return json;
-    }
 
-    private static void AddIfPresent(JsonObject json, string name, JsonNode? value)
-    {
-        if (value is not null)
-        {
-            json[name] = value;
-        }
-    }
-
-    private JsonObject CreateDataPart(JsonElement data)
-    {
-        var value = JsonSerializer.SerializeToNode(data);
-
-        // A2A 0.3 accepts only objects as data.
-        if (agent.IsLegacy && data.ValueKind != JsonValueKind.Object)
-        {
-            value = new JsonObject { ["data"] = value };
-        }
-
-        return new JsonObject { ["data"] = value };
-    }
-
-    private JsonObject CreateFilePart(JsonElement file)
-    {
-        var part = new JsonObject();
-        foreach (var (name, legacy, current) in FileFields)
-        {
-            if (file.GetStringOrNull(name) is { } value)
-            {
-                part[agent.IsLegacy ? legacy : current] = value;
-            }
-        }
-
-        return agent.IsLegacy ? new JsonObject { ["file"] = part } : part;
+        // Data with metadata, such as a function's result, has its own reader.
+        static bool IsPlainData(A2aPart part) => part is { Value.IsData: true, Metadata: null };
     }
 
     /// <summary>An A2A operation, with its JSON-RPC names in versions 1.0 and 0.3, and its REST route.</summary>

@@ -1,8 +1,5 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.Unicode;
-using Google.Protobuf;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -31,6 +28,10 @@ internal static class A2aResultConverter
             return error switch
             {
                 { IsReadable: false } => ToolRunResult.Failure(ErrorCodes.BridgeFailed, error.Message),
+                { Code: 413 } => ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The message is too large for the agent. Send a link. {error.Message}") with
+                {
+                    IsRejected = true,
+                },
                 { Code: 401 or 403 } => ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent requires valid credentials. {error.Message}"),
                 _ => ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent rejected the message. {error.Message}"),
             };
@@ -42,7 +43,7 @@ internal static class A2aResultConverter
         }
 
         var status = response.LacksReply ? JoinMessages(response.EarlierMessages) : GetParts(response.StatusMessage);
-        var artifacts = response.Body.GetArrayOrEmpty("artifacts").SelectMany(a => JoinChunks(GetParts(a))).ToList();
+        var artifacts = response.Body.GetArrayOrEmpty("artifacts").SelectMany(GetArtifactParts).ToList();
 
         // The artifacts retain the calls that the client has already answered. An open one is also in the status.
         artifacts.RemoveAll(part => isAnswer && part.IsQuestion && (response.State == "completed" || status.Exists(open => open.IsQuestion)));
@@ -52,7 +53,7 @@ internal static class A2aResultConverter
         var omitsText = !isAnswer && artifacts.Exists(p => p.Text is not null);
         return response.State switch
         {
-            "completed" => FromParts([.. artifacts, .. remarks.Where(p => p.Text is null || !omitsText)], GetThoughts(response)),
+            "completed" => FromParts([.. KeepApart(artifacts), .. remarks.Where(p => p.Text is null || !omitsText)], GetThoughts(response)),
             "input-required" => CreateInputRequiredResult(response, contextId, FromParts([.. artifacts, .. remarks])),
             _ => CreateFailure(response, FromParts(status).Content, FromParts(artifacts)),
         };
@@ -102,6 +103,18 @@ internal static class A2aResultConverter
         return sharesId || parts.Exists(p => p.Text is [' ', ..] or [.., ' ']) ? [.. JoinChunks(parts)] : parts;
     }
 
+    private static IEnumerable<Part> GetArtifactParts(JsonElement artifact, int index) =>
+        JoinChunks(GetParts(artifact)).Select(part => part with { Artifact = (index, artifact.GetStringOrNull("name")) });
+
+    // Texts would otherwise be joined, and data would become one array. Each file is a part anyway.
+    private static IEnumerable<Part> KeepApart(List<Part> parts)
+    {
+        var (hasTexts, hasData) = (IsInSeveral(part => part.Text is not null), IsInSeveral(part => part.Data is not null));
+        return parts.Select(part => (part.Text is not null && hasTexts) || (part.Data is not null && hasData) ? part with { IsApart = true } : part);
+
+        bool IsInSeveral(Func<Part, bool> isKind) => parts.Where(isKind).DistinctBy(part => part.Artifact).Skip(1).Any();
+    }
+
     private static List<Part> GetParts(JsonElement parent) =>
         [.. parent.GetArrayOrEmpty("parts").Where(part => !A2aAgentResponse.IsThought(part)).Select(Part.Parse)];
 
@@ -118,7 +131,7 @@ internal static class A2aResultConverter
             {
                 [_] => first,
                 [{ Text: not null }, ..] => first with { Text = string.Concat(chunks.Select(c => c.Text)) },
-                _ => first with { Bytes = [.. chunks.SelectMany(c => c.Bytes!)] },
+                _ => first with { File = first.File! with { Bytes = chunks.SelectMany(c => c.File!.Bytes.ToArray()).ToArray() } },
             };
             start += count;
         }
@@ -141,7 +154,7 @@ internal static class A2aResultConverter
         {
             if (part.Data is { } json)
             {
-                data.Add(new(json, part.Metadata));
+                data.Add(new(json, part.Metadata ?? part.Label));
             }
             else if (ToContentBlock(part) is { } block)
             {
@@ -156,7 +169,7 @@ internal static class A2aResultConverter
         if (thoughts?.Count > 0 && blocks is [var first, ..] && thoughts.ToJsonString().Length <= MaxThoughtsLength)
         {
             var annotated = StrictJson.ParseNode(first.Json)!;
-            annotated["_meta"] = new JsonObject { ["hyperspace/thoughts"] = thoughts };
+            (annotated["_meta"] ??= new JsonObject())["hyperspace/thoughts"] = thoughts;
             first.Json = annotated.ToJsonString();
         }
 
@@ -180,122 +193,65 @@ internal static class A2aResultConverter
             };
     }
 
-    private static ContentBlock? ToContentBlock(Part part)
+    private static ContentBlock? ToContentBlock(Part part) =>
+        part switch
+        {
+            { Text: { } text } => ContentBlocks.Sanitize(FileBlocks.ToBlock(MessagePart.FromText(text) with { Metadata = part.Label })),
+            { Link: { } link } => ContentBlocks.Sanitize(FileBlocks.ToBlock(MessagePart.FromLink(link))),
+            { File: { } file } => FileBlocks.ToBlock(file.Bytes, file.MimeType, file.Name),
+            _ => null,
+        };
+
+    /// <summary>A part while its chunks are joined. At most one of the values is set, and none if the part cannot be parsed.</summary>
+    private sealed record Part(string? Text, string? Data, LinkRef? Link, EmbeddedFile? File)
     {
-        if (part.Text is { } text)
-        {
-            return ContentBlocks.Sanitize(new ContentBlock { Json = new JsonObject { ["type"] = "text", ["text"] = text }.ToJsonString() });
-        }
-
-        var type = part.MediaType;
-        var name = part.Name;
-        if (part.Url is { } url)
-        {
-            var link = new JsonObject
-            {
-                ["type"] = "resource_link",
-                ["uri"] = url,
-                ["name"] = name.Length > 0 ? name : url[(url.TrimEnd('/').LastIndexOf('/') + 1)..],
-            };
-            if (type.Length > 0)
-            {
-                link["mimeType"] = type;
-            }
-
-            return ContentBlocks.Sanitize(new ContentBlock { Json = link.ToJsonString() });
-        }
-
-        return part.Bytes is { } bytes ? CreateFileBlock(bytes, type, name) : null;
-    }
-
-    // Text files are embedded as text, and all other files as bytes.
-    private static ContentBlock CreateFileBlock(byte[] bytes, string type, string name)
-    {
-        var block = ContentBlocks.FromBytes(bytes, type.Length > 0 ? type.ToLowerInvariant() : "application/octet-stream");
-        var json = StrictJson.ParseNode(block.Json)!.AsObject();
-        if (name.Length > 0)
-        {
-            json["name"] = name;
-        }
-
-        if (json["resource"] is JsonObject resource && IsText(type) && Utf8.IsValid(bytes))
-        {
-            resource["text"] = Encoding.UTF8.GetString(bytes);
-            block.Data = ByteString.Empty;
-        }
-
-        block.Json = json.ToJsonString();
-        return block;
-    }
-
-    private static bool IsText(string type) =>
-        type.StartsWith("text/", StringComparison.OrdinalIgnoreCase) || type.EndsWith("json", StringComparison.OrdinalIgnoreCase);
-
-    /// <summary>A part of a message or an artifact. At most one of the first four values is set, and none if the part cannot be parsed.</summary>
-    private sealed record Part(string? Text, string? Data, string? Url, byte[]? Bytes, string MediaType, string Name)
-    {
-        /// <summary>The metadata of a data part as a JSON object, or null.</summary>
+        /// <summary>The part's metadata as a JSON object, or null.</summary>
         public string? Metadata { get; private init; }
 
         public bool IsQuestion { get; private init; }
 
-        public static Part Parse(JsonElement part)
+        /// <summary>The position and the name of the part's artifact.</summary>
+        public (int Index, string? Name) Artifact { get; init; }
+
+        /// <summary>Whether the part is not merged with the same kind of part from other artifacts.</summary>
+        public bool IsApart { get; init; }
+
+        /// <summary>The metadata that keeps the part apart, or null.</summary>
+        public string? Label =>
+            this switch
+            {
+                { IsApart: false } => null,
+                { Artifact.Name: { Length: > 0 } name } => new JsonObject { ["name"] = name }.ToJsonString(),
+                _ => "{}",
+            };
+
+        // A text can be a file's chunk too.
+        private string? TextName { get; init; }
+
+        public static Part Parse(JsonElement json)
         {
-            // A2A 0.3 nests file fields in a "file" object.
-            var file = part.GetPropertyOrDefault("file") is { ValueKind: JsonValueKind.Object } legacy ? legacy : part;
-            var type = file.GetStringOrNull("mediaType") ?? file.GetStringOrNull("mimeType") ?? "";
-            var empty = new Part(null, null, null, null, type, file.GetStringOrNull("filename") ?? file.GetStringOrNull("name") ?? "");
-            var raw = file.GetPropertyOrDefault("raw") is { ValueKind: JsonValueKind.String } current ? current : file.GetPropertyOrDefault("bytes");
-            if (part.GetStringOrNull("text") is { } text)
+            var part = A2aPart.Parse(json);
+            var data = part?.Value is { Text: null, Link: null } value ? value.Content : null;
+            return new(part?.Value?.Text, data, part?.Value?.Link, part?.File)
             {
-                return empty with { Text = text };
-            }
-
-            if ((file.GetStringOrNull("url") ?? file.GetStringOrNull("uri")) is { } url)
-            {
-                return empty with { Url = url };
-            }
-
-            if (raw.ValueKind == JsonValueKind.String && raw.TryGetBytesFromBase64(out var bytes))
-            {
-                return empty with { Bytes = bytes };
-            }
-
-            if (part.GetPropertyOrDefault("data") is { ValueKind: not JsonValueKind.Undefined } data)
-            {
-                var metadata = part.GetPropertyOrDefault("metadata");
-                return empty with
-                {
-                    Data = data.GetRawText(),
-                    IsQuestion = A2aAgentResponse.IsQuestion(part),
-                    Metadata = metadata.ValueKind == JsonValueKind.Object && metadata.GetPropertyCount() > 0 ? metadata.GetRawText() : null,
-                };
-            }
-
-            return empty;
+                Metadata = part?.Metadata,
+                IsQuestion = data is not null && A2aAgentResponse.IsQuestion(json),
+                TextName = json.GetStringOrNull("filename"),
+            };
         }
 
         // Two files without names are separate files, unless the second has no type either.
-        public bool IsContinuedBy(Part next)
-        {
-            if (Text is not null)
+        public bool IsContinuedBy(Part next) =>
+            (this, next) switch
             {
-                return next.Text is not null && (next.Name.Length == 0 || next.Name == Name);
-            }
+                ({ Text: not null }, { Text: not null }) => next.TextName is null or "" || next.TextName == TextName,
+                ({ File: { } file }, { File.Name: { } name }) => name == file.Name,
+                ({ File: { } file }, { File: { } chunk }) => chunk.MimeType is null && file.MimeType is not null,
+                _ => false,
+            };
 
-            if (Bytes is null || next.Bytes is null)
-            {
-                return false;
-            }
-
-            if (next.Name.Length > 0)
-            {
-                return next.Name == Name;
-            }
-
-            return next.MediaType.Length == 0 && MediaType.Length > 0;
-        }
-
-        public bool HasSameContent(Part other) => Text == other.Text && Data == other.Data && Url == other.Url && Bytes.AsSpan().SequenceEqual(other.Bytes);
+        public bool HasSameContent(Part other) =>
+            (Text, Data, Link?.Url) == (other.Text, other.Data, other.Link?.Url)
+            && (File?.Bytes ?? default).Span.SequenceEqual((other.File?.Bytes ?? default).Span);
     }
 }

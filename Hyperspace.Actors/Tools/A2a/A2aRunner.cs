@@ -1,6 +1,5 @@
-using System.Buffers.Text;
+using System.Collections.Immutable;
 using System.Net;
-using System.Security.Cryptography;
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
@@ -12,11 +11,12 @@ namespace Hyperspace.Actors.Tools.A2a;
 
 /// <summary>
 /// The runner for provider type "a2a". Sends a message to an A2A agent and waits until the task finishes or requires input. Canceling the call also cancels the
-/// task.
+/// task, but stopping the peer does not.
 /// </summary>
 /// <param name="http">The HTTP clients for agents.</param>
+/// <param name="tasks">The agents' running tasks.</param>
 /// <param name="time">The time provider for delays between task polls.</param>
-internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolRunner
+internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimeProvider time) : IToolRunner
 {
     public const string TypeName = "a2a";
 
@@ -25,9 +25,9 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         {"type":"object","properties":{
         "message":{"type":"string","description":"The instruction or question for the agent, in natural language."},
         "data":{"description":"Structured input for the agent, as any JSON value. Default: none."},
-        "files":{"type":"array","description":"Files for the agent. Each has either data (base64) or uri. Default: none.",
-        "items":{"type":"object","properties":{"name":{"type":"string"},"mimeType":{"type":"string"},"data":{"type":"string"},
-        "uri":{"type":"string"}},"additionalProperties":false}},
+        "files":{"type":"array","description":"Files for the agent. Each is a file reference, or has either data (base64) or uri. Default: none.",
+        "items":{"type":"object","properties":{"name":{"type":"string"},"mimeType":{"type":"string"},"data":{"type":"string","contentEncoding":"base64"},
+        "uri":{"type":"string"},"$file":{"type":"string"},"size":{"type":"integer"}},"additionalProperties":false}},
         "contextId":{"type":"string","maxLength":256,"description":"Conversation id, up to 256 characters. Generate a UUID to start
          a conversation and reuse it in later messages. Default: the message is not part of a conversation."},
         "taskId":{"type":"string","maxLength":256,"description":"To reply to a question from the agent, pass the taskId returned
@@ -45,6 +45,11 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     public string Type => TypeName;
 
     public TimeSpan MaxRunDuration => ToolLimits.MaxAgentRunDuration;
+
+    public bool AttachesFiles => true;
+
+    /// <summary>Returns whether the peer is stopping.</summary>
+    public Func<bool> IsStopping { get; init; } = () => false;
 
     public Refusal? Validate(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents cannot be registered directly. Use bridge.announceA2AAgent.");
 
@@ -78,21 +83,24 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             );
         }
 
-        if (!arguments.RootElement.GetArrayOrEmpty("files").All(IsValidFile))
+        if (!arguments.RootElement.GetArrayOrEmpty("files").All(file => FileRef.Parse(file) is not null || IsValidFile(file)))
         {
-            return ToolRunResult.Failure(ErrorCodes.InvalidParams, "Invalid 'files': each file must have either 'data' in base64 or 'uri'.");
+            return ToolRunResult.Failure(ErrorCodes.InvalidParams, "Invalid 'files': each file must be a reference, or have either 'data' in base64 or 'uri'.");
         }
 
         var wasSent = false;
         try
         {
             var sent = TaskMessage.FromParameters(parameters, call?.ConversationOwner ?? "");
-            var attached = arguments.RootElement.GetArrayOrEmpty("files").Select(ToPart).ToList();
+            var files = new Dictionary<string, byte[]>(call?.Files ?? ImmutableDictionary<string, byte[]>.Empty);
+            var attached = arguments.RootElement.GetArrayOrEmpty("files").Select(file => ToPart(file, files)).ToList();
             var message = sent with { Parts = [.. sent.Parts.Where(part => attached.Count == 0 || part.Text != ""), .. attached] };
             var mask = new CredentialMask(agent.Headers);
             var report = ProgressReports.ForMessages(call?.OnProgress);
-            var response = await CallAgentAsync(agent, message, text => report?.Invoke(mask.Apply(text)), () => wasSent = true, cancellationToken)
-                .ConfigureAwait(false);
+            var key = A2aTaskStore.Hash(call?.ConversationOwner ?? "", agent.Interface!.Url, agent.Interface.Tenant, definition.Name, parameters);
+            var request = new AgentCall(key, definition.Name, agent, message, files, text => report?.Invoke(mask.Apply(text)), () => wasSent = true);
+            var response = await FollowInterruptedAsync(request, cancellationToken).ConfigureAwait(false)
+                ?? await CallAgentAsync(request, cancellationToken).ConfigureAwait(false);
             var run = A2aResultConverter.ToResult(response, message.ReplyTo is not null, arguments.RootElement.GetStringOrNull("contextId")).Mask(mask);
             return run with { Backend = response.Error is { } error ? FailureReasons.Classify((HttpStatusCode)error.Code) : BackendStatus.Up };
         }
@@ -118,34 +126,69 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             : Task.CompletedTask;
 
     // A caller without a peer, such as an HTTP buyer, has no references and embeds its files.
-    private static MessagePart ToPart(JsonElement file)
+    private static MessagePart ToPart(JsonElement file, Dictionary<string, byte[]> contents)
     {
+        if (FileRef.Parse(file) is { } stored)
+        {
+            return MessagePart.FromFile(stored);
+        }
+
         var (type, name) = (file.GetStringOrNull("mimeType"), file.GetStringOrNull("name"));
         if (file.GetStringOrNull("data") is not { } data)
         {
             return MessagePart.FromLink(new(file.GetStringOrNull("uri")!, type, name));
         }
 
-        var bytes = Convert.FromBase64String(data);
-        var reference = new FileRef(Convert.ToHexStringLower(SHA256.HashData(bytes)), bytes.Length, type, name).ToJson();
-        reference["data"] = data;
-        return new(reference.ToJsonString());
+        var bytes = A2aPart.Decode(data)!;
+        var reference = new EmbeddedFile(bytes, type, name).Reference;
+        contents[reference.Hash] = bytes;
+        return MessagePart.FromFile(reference);
     }
 
     private HttpClient GetHttpClient(A2aConfiguration agent) => agent.IsForeign ? http.PublicOnly : http.Unrestricted;
 
     private static bool IsValidFile(JsonElement file) =>
-        file.GetStringOrNull("data") is { } data ? file.GetStringOrNull("uri") is null && Base64.IsValid(data) : file.GetStringOrNull("uri") is not null;
+        file.GetStringOrNull("data") is { } data
+            ? file.GetStringOrNull("uri") is null && A2aPart.Decode(data) is not null
+            : file.GetStringOrNull("uri") is not null;
 
-    private async Task<A2aAgentResponse> CallAgentAsync(
-        A2aConfiguration agent,
-        TaskMessage message,
-        Action<string> onProgress,
-        Action onSent,
-        CancellationToken cancellationToken
-    )
+    private static string HashStatus(A2aAgentResponse task) => A2aTaskStore.Hash($"{task.Body.GetPropertyOrDefault("status")}");
+
+    /// <summary>Follows the task that the same call started before a restart. Returns null if there is none, or the agent has lost or canceled it.</summary>
+    private async Task<A2aAgentResponse?> FollowInterruptedAsync(AgentCall call, CancellationToken cancellationToken)
+    {
+        if (tasks.TakeInterrupted(call.Key) is not { } known)
+        {
+            return null;
+        }
+
+        var client = new A2aClient(GetHttpClient(call.Agent), call.Agent.Interface!, call.Agent.Headers);
+        var task = new A2aTaskTracker(call.OnProgress) { WasPolled = true };
+        return await FollowAsync(
+                call,
+                client,
+                () => known.Id,
+                async () =>
+                {
+                    var current = await client.GetTaskAsync(known.Id, cancellationToken).ConfigureAwait(false);
+                    if (current is { Error: not null } or { State: "canceled" or "cancelled" } || HashStatus(current) == known.Question)
+                    {
+                        return null;
+                    }
+
+                    call.OnSent();
+                    task.Apply(current);
+                    return await FinishAsync(client, current, task, cancellationToken).ConfigureAwait(false);
+                },
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+    }
+
+    private async Task<A2aAgentResponse> CallAgentAsync(AgentCall call, CancellationToken cancellationToken)
     {
         A2aAgentResponse? refused = null;
+        var (agent, message) = (call.Agent, call.Message);
         var answeredId = message.ReplyTo;
 
         // The JavaScript SDK runs the agent and then rejects an answer's stream that does not start with the task. A fallback would run the agent again.
@@ -153,45 +196,74 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         foreach (var variant in preferred.GetVariants())
         {
             var client = new A2aClient(GetHttpClient(agent), variant, agent.Headers);
-            var task = new A2aTaskTracker(onProgress);
+            var task = new A2aTaskTracker(call.OnProgress) { OnStarted = answeredId is null ? id => tasks.Add(call.Key, new(call.Tool, id)) : null };
             if (answeredId is not null)
             {
                 var asking = await client.GetTaskAsync(answeredId, cancellationToken).ConfigureAwait(false);
                 task.BeginAnswer(asking);
+                tasks.Add(call.Key, new(call.Tool, answeredId, HashStatus(asking)));
                 message = message with { ConversationId = asking.ContextId ?? message.ConversationId };
             }
 
-            try
+            if (await FollowAsync(call, client, () => answeredId ?? task.Id, SendAsync, cancellationToken).ConfigureAwait(false) is { } finished)
             {
-                var sending = SendAndStreamAsync(client, message, task, cancellationToken);
+                return finished;
+            }
+
+            async Task<A2aAgentResponse?> SendAsync()
+            {
+                var sending = SendAndStreamAsync(client, message, call.Files, task, cancellationToken);
                 if (answeredId is not null && !variant.Streams)
                 {
                     await PollProgressAsync(client, answeredId, task, sending).ConfigureAwait(false);
                 }
 
                 var response = await sending.ConfigureAwait(false);
-                onSent();
+                call.OnSent();
                 if (response.Error is not { IsUnsupported: true } || task.Id is not null)
                 {
-                    response = await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
-                    if (response.LacksReply)
-                    {
-                        return await AddEarlierMessagesAsync(client, response, task, cancellationToken).ConfigureAwait(false);
-                    }
-
-                    return response;
+                    return await FinishAsync(client, response, task, cancellationToken).ConfigureAwait(false);
                 }
 
                 refused ??= response;
-            }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && (task.Id ?? answeredId) is { } id)
-            {
-                await CancelAsync(client, id).ConfigureAwait(false);
-                throw;
+                return null;
             }
         }
 
         return refused!;
+    }
+
+    /// <summary>Waits for a task, and then forgets it. A canceled call cancels the task. A stopping peer leaves it to its next process.</summary>
+    private async Task<A2aAgentResponse?> FollowAsync(
+        AgentCall call,
+        A2aClient client,
+        Func<string?> getId,
+        Func<Task<A2aAgentResponse?>> wait,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await wait().ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && !IsStopping() && getId() is { } id)
+        {
+            await CancelAsync(client, id).ConfigureAwait(false);
+            throw;
+        }
+        finally
+        {
+            if (!IsStopping() && getId() is { } id)
+            {
+                tasks.Remove(call.Key, id);
+            }
+        }
+    }
+
+    private async Task<A2aAgentResponse> FinishAsync(A2aClient client, A2aAgentResponse response, A2aTaskTracker task, CancellationToken cancellationToken)
+    {
+        response = await PollUntilFinishedAsync(client, response, task, cancellationToken).ConfigureAwait(false);
+        return response.LacksReply ? await AddEarlierMessagesAsync(client, response, task, cancellationToken).ConfigureAwait(false) : response;
     }
 
     /// <summary>Reports a task's progress until a blocking request has ended.</summary>
@@ -215,6 +287,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     private static async Task<A2aAgentResponse> SendAndStreamAsync(
         A2aClient client,
         TaskMessage message,
+        IReadOnlyDictionary<string, byte[]> files,
         A2aTaskTracker task,
         CancellationToken cancellationToken
     )
@@ -223,7 +296,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         var messages = new List<JsonElement>();
         try
         {
-            await foreach (var response in client.SendAsync(message, cancellationToken).ConfigureAwait(false))
+            await foreach (var response in client.SendAsync(message, files, cancellationToken).ConfigureAwait(false))
             {
                 if (response.Error is not null && task.Id is not null)
                 {
@@ -350,4 +423,15 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
             // Best effort: the call has already ended, and the agent is unreachable.
         }
     }
+
+    /// <summary>One call of an agent. <see cref="Key"/> identifies it in the <see cref="A2aTaskStore"/>.</summary>
+    private sealed record AgentCall(
+        string Key,
+        string Tool,
+        A2aConfiguration Agent,
+        TaskMessage Message,
+        IReadOnlyDictionary<string, byte[]> Files,
+        Action<string> OnProgress,
+        Action OnSent
+    );
 }

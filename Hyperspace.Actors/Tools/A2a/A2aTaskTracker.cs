@@ -10,12 +10,16 @@ namespace Hyperspace.Actors.Tools.A2a;
 internal sealed class A2aTaskTracker(Action<string>? onProgress)
 {
     private readonly OrderedDictionary<string, List<JsonElement>> _artifacts = [];
+    private readonly Dictionary<string, string> _names = [];
     private bool _hasArtifactUpdates;
     private JsonElement _questionStatus;
     private string? _reported;
 
     /// <summary>The task's id, or null until the agent has accepted the message.</summary>
     public string? Id { get; private set; }
+
+    /// <summary>Receives the task's id as soon as it is known, or null.</summary>
+    public Action<string>? OnStarted { get; init; }
 
     /// <summary>
     /// Whether the agent still reports the question that was answered. An agent's first response to an answer is often a snapshot of the unchanged task.
@@ -63,7 +67,12 @@ internal sealed class A2aTaskTracker(Action<string>? onProgress)
             Report(response);
         }
 
-        Id ??= response.TaskId;
+        if (Id is null && response.TaskId is { } started)
+        {
+            Id = started;
+            OnStarted?.Invoke(started);
+        }
+
         if (response.Body.GetPropertyOrDefault("artifact") is { ValueKind: JsonValueKind.Object } artifact)
         {
             var id = artifact.GetStringOrNull("artifactId") ?? "";
@@ -74,6 +83,7 @@ internal sealed class A2aTaskTracker(Action<string>? onProgress)
             }
 
             parts.AddRange(artifact.GetArrayOrEmpty("parts"));
+            RecordName(id, artifact);
             _hasArtifactUpdates = true;
             return;
         }
@@ -101,7 +111,7 @@ internal sealed class A2aTaskTracker(Action<string>? onProgress)
             id = Id,
             contextId = last.ContextId,
             status = last.Body.GetProperty("status"),
-            artifacts = _artifacts.Values.Select(parts => new { parts }),
+            artifacts = _artifacts.Select(artifact => new { name = _names.GetValueOrDefault(artifact.Key), parts = artifact.Value }),
         };
         return last with { Body = JsonSerializer.SerializeToElement(task) };
     }
@@ -120,7 +130,17 @@ internal sealed class A2aTaskTracker(Action<string>? onProgress)
     {
         foreach (var (index, artifact) in task.GetArrayOrEmpty("artifacts").Index())
         {
-            _artifacts[artifact.GetStringOrNull("artifactId") ?? $"#{index}"] = [.. artifact.GetArrayOrEmpty("parts")];
+            var id = artifact.GetStringOrNull("artifactId") ?? $"#{index}";
+            _artifacts[id] = [.. artifact.GetArrayOrEmpty("parts")];
+            RecordName(id, artifact);
+        }
+    }
+
+    private void RecordName(string id, JsonElement artifact)
+    {
+        if (artifact.GetStringOrNull("name") is { Length: > 0 } name)
+        {
+            _names[id] = name;
         }
     }
 }

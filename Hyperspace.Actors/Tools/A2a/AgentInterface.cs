@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Hyperspace.Actors.Tools.Mcp;
 
 namespace Hyperspace.Actors.Tools.A2a;
@@ -11,6 +12,10 @@ namespace Hyperspace.Actors.Tools.A2a;
 /// <param name="Streams">Whether the agent streams task updates.</param>
 internal sealed record AgentInterface(string Url, bool IsRest, bool IsLegacy, string Tenant, bool Streams)
 {
+    /// <summary>Whether the agent's card lists no input but text. Such an agent ignores data parts, but most still read files.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ReadsOnlyText { get; init; }
+
     /// <summary>
     /// Returns the ways to call the agent: first the endpoint and protocol from its card, then fallbacks in case the card is wrong. Try a fallback only if the
     /// agent rejected the request as unsupported, so that no work is done twice.

@@ -67,7 +67,9 @@ internal sealed partial record AgentProfile(
 
         var skills = card.GetArrayOrEmpty("skills").ToList();
         var interfaces = GetInterfaces(card, source).ToList();
-        var usable = interfaces.Find(i => i.Usable is not null).Usable;
+        var modes = card.GetArrayOrEmpty("defaultInputModes").Concat(skills.SelectMany(skill => skill.GetArrayOrEmpty("inputModes"))).Select(AsString).ToList();
+        var readsOnlyText = modes.Count > 0 && modes.TrueForAll(mode => mode?.StartsWith("text", StringComparison.OrdinalIgnoreCase) == true);
+        var usable = interfaces.Find(i => i.Usable is not null).Usable is { } first ? first with { ReadsOnlyText = readsOnlyText } : null;
         var problem = usable is null ? ExplainUnusable(interfaces.ConvertAll(i => i.Name)) : null;
 
         var description = Truncation.ToBytes(BuildDescription(card, skills), ToolDefinitionValidation.MaxDescriptionBytes);

@@ -87,23 +87,6 @@ public static class ContentBlocks
         return Sanitize(new ContentBlock { Json = Encoding.UTF8.GetString(text.WrittenSpan), Data = data });
     }
 
-    /// <summary>
-    /// Creates a content block from binary data. Data that is neither an image nor audio becomes a resource whose URI is its hash (RFC 6920).
-    /// </summary>
-    internal static ContentBlock FromBytes(byte[] data, string mimeType)
-    {
-        var type = mimeType[..Math.Max(0, mimeType.IndexOf('/', StringComparison.Ordinal))];
-        var hash = System.Buffers.Text.Base64Url.EncodeToString(System.Security.Cryptography.SHA256.HashData(data));
-        var json = type is "image" or "audio"
-            ? new JsonObject { ["type"] = type, ["mimeType"] = mimeType }
-            : new JsonObject
-            {
-                ["type"] = "resource",
-                ["resource"] = new JsonObject { ["uri"] = $"ni:///sha-256;{hash}", ["mimeType"] = mimeType },
-            };
-        return new ContentBlock { Json = json.ToJsonString(), Data = ByteString.CopyFrom(data) };
-    }
-
     /// <summary>Sanitizes a block from another peer so that <see cref="ToJson"/> can convert it. Returns null if the block is invalid.</summary>
     internal static ContentBlock? Sanitize(ContentBlock block)
     {

@@ -1,6 +1,8 @@
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
@@ -17,32 +19,42 @@ internal static class FileCalls
         FileRef.MayContain(ToolRunResult.GetStructured(outcome)) ? FileRef.FindAll(ToolRunResult.FromOutcome(outcome).Structured) : [];
 
     /// <summary>Returns a refusal if a tool cannot receive files of a total size.</summary>
-    public static Refusal? ValidateInput(IToolRunner runner, long bytes) =>
-        runner.UsesFileStore || bytes <= FileLimits.MaxInlineBytes
-            ? null
-            : new(ErrorCodes.TooLarge, $"The files have {bytes} bytes, but this tool accepts at most {FileLimits.MaxInlineBytes}. Send a link instead.");
+    public static Refusal? ValidateInput(IToolRunner runner, long bytes) => runner.UsesFileStore ? null : ToolInput.ValidateSize(bytes);
 
-    /// <summary>Runs a tool. A server that cannot read the store receives each file's contents in base64, as the member <c>data</c> of its reference.</summary>
+    /// <summary>Runs a tool, which receives its files in the form that it can read.</summary>
     /// <param name="store">The files, or null in a cluster's follower, which receives no call with files.</param>
-    /// <param name="runner">The tool's runner.</param>
-    /// <param name="parameters">The parameters, whose files the caller may read.</param>
-    /// <param name="run">Runs the tool with the parameters that it can read.</param>
-    public static async Task<ToolRunResult> RunAsync(FileStore? store, IToolRunner runner, string parameters, Func<string, Task<ToolRunResult>> run)
+    /// <param name="catalog">The catalog of the tool.</param>
+    /// <param name="tool">The tool.</param>
+    /// <param name="parameters">The valid parameters, whose files the caller may read.</param>
+    /// <param name="call">The caller and the price.</param>
+    /// <param name="stop">Cancels the run.</param>
+    public static async Task<ToolRunResult> RunAsync(
+        FileStore? store,
+        ToolCatalog catalog,
+        RegisteredTool tool,
+        string parameters,
+        PricedCall call,
+        CancellationToken stop
+    )
     {
+        var runner = catalog.Runners.GetRunner(tool.Provider);
         var files = FileRef.FindAll(parameters);
         using var pin = store?.Pin(files);
-        if (files.Count > 0 && !runner.UsesFileStore)
+        if (files.Count > 0)
         {
-            var json = StrictJson.ParseNode(parameters)!;
-            if (await EmbedAsync(store!, runner, json, files).ConfigureAwait(false) is { } refusal)
+            var strings = new StringFiles();
+            catalog.Schemas.Validate(tool.Definition.InputSchema, parameters, strings);
+            var input = new ToolInput(store!, runner, strings);
+            var converted = await input.ConvertAsync(parameters).ConfigureAwait(false);
+            if (converted.IsRefused)
             {
-                return ToolRunResult.Failure(refusal.Code, refusal.Message);
+                return ToolRunResult.Failure(converted.Refusal.Code, converted.Refusal.Message);
             }
 
-            parameters = json.ToJsonString();
+            (parameters, call) = (converted.Value, call with { Files = input.Contents });
         }
 
-        var result = await run(parameters).ConfigureAwait(false);
+        var result = await runner.RunAsync(tool.Definition, tool.Provider.Configuration, parameters, call, stop).ConfigureAwait(false);
         var returned = FileRef.FindAll(result.Structured);
 
         // A server can repeat any JSON that it has read, so its reference proves no access.
@@ -56,37 +68,4 @@ internal static class FileCalls
             _ => result,
         };
     }
-
-    private static async Task<Refusal?> EmbedAsync(FileStore store, IToolRunner runner, JsonNode json, IReadOnlyList<FileRef> files)
-    {
-        var byHash = files.ToLookup(file => file.Hash);
-        var total = 0L;
-        foreach (var reference in Walk(json).ToList())
-        {
-            if (byHash[(reference[FileRef.Key] as JsonValue)?.ToString() ?? ""].FirstOrDefault() is not { } file)
-            {
-                continue;
-            }
-
-            // A repeated reference is embedded again, so it counts again.
-            total += file.Size;
-            var read = ValidateInput(runner, total) ?? await store.ReadAsync(file).ConfigureAwait(false);
-            if (read.IsRefused)
-            {
-                return read.Refusal;
-            }
-
-            reference["data"] = JsonValue.Create(read.Value);
-        }
-
-        return null;
-    }
-
-    private static IEnumerable<JsonObject> Walk(JsonNode? node) =>
-        node switch
-        {
-            JsonObject members => members.SelectMany(member => Walk(member.Value)).Prepend(members),
-            JsonArray items => items.SelectMany(Walk),
-            _ => [],
-        };
 }

@@ -19,7 +19,11 @@ namespace Hyperspace.Actors.Tools.Files;
 internal sealed class FileTransfers(PeerServices peer, FileStore store)
 {
     private const int MaxErrorLength = 500;
-    private const int MaxConcurrentFiles = 4;
+
+    // A call can always fetch a few files at once. Small ones wait only for round trips, so more of them travel while the store has few open writes.
+    private const int MinWindowFiles = 4;
+    private const int MaxWindowFiles = FileLimits.MaxOpenWrites / 4;
+    private const long MaxWindowBytes = 2 << 20;
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ResumeDelay = TimeSpan.FromSeconds(1);
@@ -179,12 +183,7 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
         var refusal = store.ValidateSize(FileStore.Measure(files));
         try
         {
-            foreach (var batch in files.Chunk(MaxConcurrentFiles).TakeWhile(_ => refusal is null))
-            {
-                // A transfer outlives its callers, so that a repeated call joins it instead of starting again.
-                var transfers = batch.Select(file => _running.GetOrAdd((sender, file.Hash, file.Size), _ => new(() => FetchAsync(sender, file, source))).Value);
-                refusal = (await Task.WhenAll(transfers).WaitAsync(stop).ConfigureAwait(false)).OfType<Refusal>().FirstOrDefault();
-            }
+            refusal ??= await FetchInWindowAsync(sender, files, source, stop).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {
@@ -192,6 +191,34 @@ internal sealed class FileTransfers(PeerServices peer, FileStore store)
         }
 
         return refusal ?? await store.GrantAsync(files, FileHolder.Peer(sender.ToString())).ConfigureAwait(false);
+    }
+
+    private async Task<Refusal?> FetchInWindowAsync(PeerId sender, IEnumerable<FileRef> files, FileSource source, CancellationToken stop)
+    {
+        var waiting = new Queue<FileRef>(files.DistinctBy(file => (file.Hash, file.Size)));
+        var window = new List<(Task<Refusal?> Transfer, long Size)>();
+        while (waiting.Count + window.Count > 0)
+        {
+            while (waiting.TryPeek(out var file) && HasRoom(file))
+            {
+                // A transfer outlives its callers, so that a repeated call joins it instead of starting again.
+                var transfer = _running.GetOrAdd((sender, file.Hash, file.Size), _ => new(() => FetchAsync(sender, file, source))).Value;
+                window.Add((transfer, Math.Max(0, waiting.Dequeue().Size)));
+            }
+
+            var ended = await Task.WhenAny(window.Select(entry => entry.Transfer)).WaitAsync(stop).ConfigureAwait(false);
+            if (await ended.ConfigureAwait(false) is { } refusal)
+            {
+                return refusal;
+            }
+
+            window.RemoveAll(entry => entry.Transfer == ended);
+        }
+
+        return null;
+
+        bool HasRoom(FileRef next) =>
+            window.Count < MinWindowFiles || (store.CountWrites(source) < MaxWindowFiles && window.Sum(entry => entry.Size) + next.Size <= MaxWindowBytes);
     }
 
     // A file that came from someone else is transferred again. Otherwise its hash would prove that this peer has it, and would grant access.

@@ -99,11 +99,9 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
             if (reader is null)
             {
-                var run = await FileCalls
-                    .RunAsync(Services.Files.Store, runner, runner.WithCaller(parameters, Services.Catalog.Self), json =>
-                        runner.RunAsync(tool.Definition, configuration, json, call, limit)
-                    )
-                    .ConfigureAwait(false);
+                var configured = tool with { Provider = tool.Provider with { Configuration = configuration } };
+                var sent = runner.WithCaller(parameters, Services.Catalog.Self);
+                var run = await FileCalls.RunAsync(Services.Files.Store, Services.Catalog, configured, sent, call, limit).ConfigureAwait(false);
                 return run.IsUnsent ? await DeferUnrunAsync(run).ConfigureAwait(false) : await CommitAsync(run, free).ConfigureAwait(false);
             }
 

@@ -7,7 +7,6 @@ using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
-using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -373,7 +372,9 @@ internal abstract class ToolCall : IDisposable
             return Append(failure, RetryAdvice);
         }
 
-        return store.Validate(files, Command.Scope) is null ? await FileBlocks.PreviewAsync(store, result).ConfigureAwait(false) : ExplainExpired(result.Cost);
+        return store.Validate(files, Command.Scope) is null
+            ? await FileBlocks.CompleteAsync(store, result, FileHolder.For(Command.Scope), FileHolder.Call(ResultTag)).ConfigureAwait(false)
+            : ExplainExpired(result.Cost);
     }
 
     private async Task<Reply<InvocationResult>> ExecuteInTurnAsync()

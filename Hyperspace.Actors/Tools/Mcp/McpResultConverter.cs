@@ -38,7 +38,7 @@ internal static class McpResultConverter
     private static ToolRunResult ReadResult(JsonElement result, IEnumerable<JsonElement> content)
     {
         var parsedBlocks = content.Select(ContentBlocks.Read).ToList();
-        var hasStructured = result.TryGetProperty("structuredContent", out var json) && json.ValueKind != JsonValueKind.Null;
+        var hasStructured = result.TryGetProperty("structuredContent", out var json) && json.ValueKind != JsonValueKind.Null && !RepeatsBlocks(json, result);
         var structured = hasStructured ? UntrustedJson.Sanitize(json.GetRawText()) : null;
         IReadOnlyList<ContentBlock> blocks = [.. parsedBlocks.OfType<ContentBlock>()];
         var isComplete = blocks.Count == parsedBlocks.Count && (structured is not null || !hasStructured);
@@ -59,6 +59,14 @@ internal static class McpResultConverter
             TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed.",
         };
     }
+
+    // MCP requires an object, so a server wraps the copy of its blocks in one property. A model would read the copy's files as base64.
+    private static bool RepeatsBlocks(JsonElement structured, JsonElement result) =>
+        structured.ValueKind == JsonValueKind.Object
+        && structured.GetPropertyCount() == 1
+        && result.GetPropertyOrDefault("content") is { ValueKind: JsonValueKind.Array } blocks
+        && blocks.GetArrayLength() > 0
+        && JsonElement.DeepEquals(structured.EnumerateObject().First().Value, blocks);
 
     private static ToolRunResult CreateResult(IReadOnlyList<ContentBlock> blocks, string? structured, bool isError)
     {

@@ -268,7 +268,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
 
         if (IsBinary(type, body))
         {
-            var block = ContentBlocks.FromBytes(body, type?.MediaType?.ToLowerInvariant() ?? "application/octet-stream");
+            var block = FileBlocks.ToBlock(body, type?.MediaType);
             return ToolRunResult.Success($"[{ContentBlocks.Describe(block)}]", blocks: [block]);
         }
 

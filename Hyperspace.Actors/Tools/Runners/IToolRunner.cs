@@ -22,6 +22,9 @@ internal interface IToolRunner
     /// <summary>Whether the runner reads files from the store, and returns only references to files that its tool has sent or received.</summary>
     bool UsesFileStore => false;
 
+    /// <summary>Whether the runner sends the contents of files beside its parameters, from <see cref="PricedCall.Files"/>.</summary>
+    bool AttachesFiles => false;
+
     /// <summary>Validates a provider configuration at registration. Returns a refusal, or null if the configuration is valid.</summary>
     Refusal? Validate(string configuration);
 

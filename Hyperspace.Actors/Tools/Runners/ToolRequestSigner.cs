@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -17,6 +18,9 @@ internal sealed record PricedCall(CallKey Key, ToolPrice Price)
 
     /// <inheritdoc cref="Sales.ToolOrder.ConversationTag"/>
     public string ConversationTag { get; init; } = "";
+
+    /// <summary>The contents of the parameters' files by their hashes, for a runner that attaches files.</summary>
+    public IReadOnlyDictionary<string, byte[]> Files { get; init; } = ImmutableDictionary<string, byte[]>.Empty;
 
     /// <summary>The party to which the call's conversation belongs.</summary>
     public string ConversationOwner => ConversationTag.Length == 0 ? Key.Caller : $"{Key.Caller} {ConversationTag}";

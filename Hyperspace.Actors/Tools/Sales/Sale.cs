@@ -401,9 +401,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             ConversationTag = order.ConversationTag,
         };
         var parameters = runner.WithCaller(Parameters, order.Caller);
-        var run = await FileCalls
-            .RunAsync(seller.Files, runner, parameters, json => runner.RunAsync(Tool.Definition, Tool.Provider.Configuration, json, call, stop))
-            .ConfigureAwait(false);
+        var run = await FileCalls.RunAsync(seller.Files, seller.Catalog, Tool, parameters, call, stop).ConfigureAwait(false);
         await ObserveBackendAsync(run.Backend, run.Error).ConfigureAwait(false);
         return run;
     }

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;

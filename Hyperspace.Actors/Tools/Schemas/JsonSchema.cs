@@ -79,6 +79,9 @@ public sealed class JsonSchema
     /// <summary>Validates <paramref name="value"/> against the schema. Returns the errors, or an empty list if the value is valid.</summary>
     public IReadOnlyList<SchemaError> Validate(JsonElement value) => new SchemaEvaluation(this).Run(_root, value);
 
+    /// <summary>Validates a value in which a file can take the place of a string, and collects those files.</summary>
+    internal IReadOnlyList<SchemaError> Validate(JsonElement value, StringFiles files) => new SchemaEvaluation(this, files).Run(_root, value);
+
     private void CollectAnchors(JsonElement node, bool isRoot = false)
     {
         if (node.ValueKind == JsonValueKind.Object)

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tools.Schemas;
 
@@ -17,9 +18,9 @@ internal sealed class SchemaCache
 
     /// <summary>
     /// Validates that <paramref name="parameters"/> is a JSON object that matches <paramref name="schema"/>. An empty schema accepts any object. Returns a
-    /// refusal, or null if the parameters are valid.
+    /// refusal, or null if the parameters are valid. A file is valid in the place of a string, and is then added to <paramref name="files"/>.
     /// </summary>
-    public Refusal? Validate(string schema, string parameters)
+    public Refusal? Validate(string schema, string parameters, StringFiles? files = null)
     {
         if (parameters.Length > ToolLimits.MaxParametersLength)
         {
@@ -51,7 +52,9 @@ internal sealed class SchemaCache
                 );
             }
 
+            // A schema that accepts the references as they are receives them.
             var errors = compiled.Validate(document.RootElement);
+            errors = errors.Count > 0 && FileRef.MayContain(json) ? compiled.Validate(document.RootElement, files ?? new()) : errors;
             return errors.Count == 0
                 ? null
                 : new Refusal(ErrorCodes.InvalidParams, "The parameters do not match the tool's schema: " + string.Join("; ", errors) + ".");

@@ -194,7 +194,8 @@ internal sealed partial class SchemaEvaluation
         return false;
     }
 
-    private static string GetChildPath(string path, string name) =>
+    /// <summary>Returns the path of a member, as errors and <see cref="StringFiles"/> state it.</summary>
+    public static string GetChildPath(string path, string name) =>
         $"{path}/{Truncate(name).Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal)}";
 
     private static string GetChildPath(string path, int index) => string.Create(CultureInfo.InvariantCulture, $"{path}/{index}");

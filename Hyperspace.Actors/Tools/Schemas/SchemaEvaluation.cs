@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Tools.Schemas;
 /// Validates one value against a schema. The number of evaluation steps is limited to protect against malicious schemas. A schema keyword that is not supported
 /// gives an unknown result instead of a pass or a failure. Such a keyword therefore never causes a value to be rejected, even inside a <c>not</c> keyword.
 /// </summary>
-internal sealed partial class SchemaEvaluation(JsonSchema schema)
+internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? files = null)
 {
     private const int MaxSteps = 100_000;
     private const int MaxQuotedLength = 200;
@@ -34,10 +34,11 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
     private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path)
     {
         var errors = new List<SchemaError>();
-        var indeterminateBefore = _indeterminateCount;
+        var (indeterminateBefore, filesBefore) = (_indeterminateCount, files?.Count ?? 0);
         Check(node, value, path, errors);
         if (errors.Count > 0)
         {
+            files?.Truncate(filesBefore);
             return SubschemaResult.Invalid;
         }
 
@@ -66,6 +67,11 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
         if (_steps > MaxSteps || _depth >= JsonSchema.MaxDepth * 2)
         {
             errors.Add(new SchemaError(path, "is too deeply nested or too large to validate"));
+            return;
+        }
+
+        if (value.ValueKind == JsonValueKind.Object && path.Length > 0 && files?.TryAdd(node, value, path, errors) == true)
+        {
             return;
         }
 
@@ -178,6 +184,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
     private void CheckAnyOf(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
     {
         List<SchemaError>? closest = null;
+        var filesBefore = files?.Count ?? 0;
         foreach (var part in rule.EnumerateArray())
         {
             var branchErrors = new List<SchemaError>();
@@ -187,6 +194,7 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
                 return;
             }
 
+            files?.Truncate(filesBefore);
             if (closest is null || branchErrors.Count < closest.Count)
             {
                 closest = branchErrors;

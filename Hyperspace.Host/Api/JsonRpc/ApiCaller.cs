@@ -166,9 +166,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
             is
                 (null, _)
                 or
-                (TokenScope.Agent or TokenScope.Provider, "rpc" or "ws" or "mcp" or "a2a" or "agent-protocol")
+                (TokenScope.Agent or TokenScope.Provider, "rpc" or "ws" or "files" or "mcp" or "a2a" or "agent-protocol")
                 or
-                (TokenScope.Dashboard, "ws")
+                (TokenScope.Dashboard, "ws" or "files")
                 or
                 (TokenScope.Models or TokenScope.Remote, "v1")
                 or

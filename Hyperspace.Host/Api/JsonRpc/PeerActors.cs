@@ -10,7 +10,6 @@ using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Runtime.Search;
 using Hyperspace.Actors.Tools.Discovery;
@@ -62,7 +63,7 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<MicropaymentsMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<WalletMethods>(services).All(),
             .. WalletTransferMethods.All(actors),
-            .. FetchMethods.All(actors, services.GetRequiredService<TimeProvider>()),
+            .. FetchMethods.All(actors, services.GetRequiredService<FileStore>(), services.GetRequiredService<TimeProvider>()),
             .. ActivatorUtilities.CreateInstance<ReviewMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<ReviewQueueMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
@@ -93,7 +94,6 @@ internal static class ApiMethods
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
             .. ActivatorUtilities.CreateInstance<TaskMethods>(services, skills, services.GetRequiredService<PeerOptions>().Share).All(),
             .. ActivatorUtilities.CreateInstance<WorkerMethods>(services).All(),
-            .. ActivatorUtilities.CreateInstance<FileMethods>(services).All(),
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];

@@ -134,7 +134,8 @@ internal static class ApiResults
             From(result.Receipt),
             ToolResultReward.Compute(result.Ok, result.Content, result.Structured, parameters),
             result.Session is { Trace: [var step] } ? From(step) : null,
-            result.Session is { } session ? From(session.Budget) : null
+            result.Session is { } session ? From(session.Budget) : null,
+            Files: ToReferences(result.Files)
         );
 
     public static Dto.Receipt? From(PaymentReceipt? receipt) =>

@@ -1,8 +1,12 @@
+using System.Text.Json;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -26,30 +30,43 @@ internal static class FetchMethods
     private static readonly TimeSpan DefaultTransferWait = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, TimeProvider time) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, FileStore store, TimeProvider time) =>
         [
             ApiMethod.Create(
                 async (Dto.MicropaymentsFetch request, CancellationToken ct) =>
                 {
+                    var file = request.Body is { } body ? FindBodyFile(body) : null;
                     var fetch = new FetchCommands.Fetch(
                         new SessionId(request.SessionId),
                         request.Url,
                         request.Method,
                         request.Headers ?? new Dictionary<string, string>(),
-                        request.Body.ToText(),
+                        file is null ? request.Body.ToText() : null,
                         request.MaxPrice.ToAmount(request.Currency),
                         request.IdempotencyKey ?? CreateIdempotencyKey(),
                         ToTimeout(request.TimeoutMs)
                     );
-                    return await FetchAsync(actors, fetch, ct);
+                    return await FetchAsync(actors, store, fetch with { BodyFile = file }, ct);
                 }
             ),
-            ApiMethod.Create((Dto.BridgeSettleMpp request, CancellationToken ct) => SettleAsync(actors, time, request, ct)),
+            ApiMethod.Create((Dto.BridgeSettleMpp request, CancellationToken ct) => SettleAsync(actors, store, time, request, ct)),
         ];
+
+    // The seller would be paid for a reference that it cannot read.
+    private static FileRef? FindBodyFile(JsonElement body) =>
+        FileRef.Parse(body) is var file && file is null && FileRef.FindAll(body.GetRawText()).Count > 0
+            ? throw JsonRpcException.BadParams("A file can only be the whole 'body'. Nothing was sent. Encode it as the server expects, such as in base64.")
+            : file;
 
     private static TimeSpan ToTimeout(int? milliseconds) => milliseconds is { } ms ? TimeSpan.FromMilliseconds(ms) : ToolCommands.DefaultTimeout;
 
-    private static async Task<Dto.SessionSettlement> SettleAsync(PeerActors actors, TimeProvider time, Dto.BridgeSettleMpp request, CancellationToken ct)
+    private static async Task<Dto.SessionSettlement> SettleAsync(
+        PeerActors actors,
+        FileStore store,
+        TimeProvider time,
+        Dto.BridgeSettleMpp request,
+        CancellationToken ct
+    )
     {
         // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
         var max = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
@@ -78,7 +95,7 @@ internal static class FetchMethods
             return failure is null ? new("none", 0, [], null, []) : throw JsonRpcException.FromRefusal(failure);
         }
 
-        var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout }, ct);
+        var response = await FetchAsync(actors, store, fetch with { MaxPrice = max, Timeout = timeout }, ct);
         var paidAmount = response.Payment == Paid ? response.Receipt!.Amount : 0;
         return new Dto.SessionSettlement(response.Payment, paidAmount, [], response, problems);
     }
@@ -117,8 +134,20 @@ internal static class FetchMethods
             _ => Paid,
         };
 
-    private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>
-        ToApi(await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MaxRequests) + TimeoutMargin, cancellationToken));
+    private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FileStore store, FetchCommands.Fetch fetch, CancellationToken cancellationToken)
+    {
+        FileRef[] sent = fetch.BodyFile is { } body ? [body] : [];
+        using var pin = store.Pin(sent);
+        if (store.Validate(sent, actors.Scope) is { } denied)
+        {
+            throw JsonRpcException.FromRefusal(denied);
+        }
+
+        var response = await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MaxRequests) + TimeoutMargin, cancellationToken);
+        return await store.GrantAsync(response.File is { } file ? [file] : [], FileHolder.For(actors.Scope)) is { } failure
+            ? throw JsonRpcException.FromRefusal(failure with { Message = $"{failure.Message} Retry only with idempotency key '{fetch.IdempotencyKey}'." })
+            : ToApi(response);
+    }
 
     private static string CreateIdempotencyKey() => Guid.CreateVersion7().ToString("N");
 
@@ -127,8 +156,7 @@ internal static class FetchMethods
             response.Status,
             response.Headers,
             response.Body,
-            response.IsBase64,
-            response.IsTruncated,
+            response.File is { } file ? ApiJson.From(file.ToJson()) : null,
             ApiResults.FormatEnum(response.Payment),
             response.Receipt is { } receipt ? ToApi(receipt) : null,
             response.IdempotencyKey,

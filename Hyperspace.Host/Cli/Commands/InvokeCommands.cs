@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -40,13 +41,14 @@ internal static class InvokeCommands
     public static Command Fetch()
     {
         var folder = ResultFiles.CreateOutOption();
-        return new ApiCommand<MicropaymentsFetch>("fetch", "Fetch a URL and pay if the server requires payment. Supports MPP and x402.") { folder }
+        var file = new Option<string?>("--file") { Description = "A file to send as the request body, by default with POST.", HelpName = "PATH" };
+        return new ApiCommand<MicropaymentsFetch>("fetch", "Fetch a URL and pay if the server requires payment. Supports MPP and x402.") { file, folder }
             .Option(r => r.Headers, help: "A request header, such as 'Accept: text/plain'.")
             .Option(r => r.Body, help: "The request body.")
             .Option(r => r.MaxPrice, initial: DefaultBudget)
             .Option(r => r.SessionId, help: "The session that pays for the request (default: a temporary session with --max-price as its budget).")
             .With(r => r.Method, r => r.IdempotencyKey, r => r.TimeoutMs)
-            .Runs((cli, r) => FetchAsync(cli, r, cli.Get(folder)));
+            .Runs(async (cli, r) => await FetchAsync(cli, await AttachAsync(cli, r, cli.Get(file)), cli.Get(folder)));
     }
 
     public static Command Session() =>
@@ -78,6 +80,15 @@ internal static class InvokeCommands
         await cli.ReportAsync(tools, CliErrorTranslator.FormatError(cli.Parsed, reason));
     }
 
+    private static async Task<MicropaymentsFetch> AttachAsync(CommandContext cli, MicropaymentsFetch request, string? path) =>
+        path switch
+        {
+            null => request,
+            _ when request.Body is not null => throw CommandException.Usage("--file is the request body. Remove either it or --body."),
+            _ when !File.Exists(path) => throw CommandException.Usage($"--file: {path} is not a file."),
+            _ => request with { Body = await cli.Api.UploadAsync(path, mimeType: null, cli.Token), Method = request.Method == "GET" ? "POST" : request.Method },
+        };
+
     private static async Task FetchAsync(CommandContext cli, MicropaymentsFetch request, DirectoryInfo? folder)
     {
         cli.OutcomeIfCanceled = NothingPaid;
@@ -86,7 +97,8 @@ internal static class InvokeCommands
         {
             var result = await cli.Api.CallInSessionAsync(request.SessionId, request.MaxPrice, SendAsync, cli.Token);
             cli.ExitCode = result.Status is >= 200 and < 400 ? 0 : 1;
-            await cli.PrintAsync(result, _ => PrintResponse(result, folder));
+            var saveFile = await ResultFiles.DownloadAsync(cli, result.Body.Length == 0 ? result.File : null, [], folder);
+            await cli.PrintAsync(result, _ => PrintResponse(result, saveFile));
         }
         catch (OperationCanceledException) when (sessionId is not null)
         {
@@ -123,7 +135,7 @@ internal static class InvokeCommands
             request.IdempotencyKey
         );
         cli.ExitCode = result.Ok ? 0 : 1;
-        var saveFiles = await ResultFiles.DownloadAsync(cli, result.Ok ? result.Structured : null, result.Blocks, folder);
+        var saveFiles = await ResultFiles.DownloadAsync(cli, ApiJson.From(result.Files ?? []), result.Blocks, folder);
         await cli.PrintAsync(result, _ => PrintResult(cli.Parsed, result, saveFiles));
     }
 
@@ -207,23 +219,15 @@ internal static class InvokeCommands
         Print.Notices($"{outcome} in {result.DurationMs} ms, cost {result.Cost}");
     }
 
-    private static void PrintResponse(Fetched result, DirectoryInfo? folder)
+    private static void PrintResponse(Fetched result, Action saveFile)
     {
-        if (result.IsBase64)
-        {
-            ResultFiles.Save(result.Body, result.Headers.GetValueOrDefault("content-type"), folder);
-        }
-        else
+        if (result.File is null || result.Body.Length > 0)
         {
             Print.Verbatim(result.Body);
         }
 
+        saveFile();
         var paid = result.Receipt is { } receipt ? $"; {result.Payment}: {receipt.Amount} {receipt.Currency} to {receipt.Payee} by {receipt.Wire}" : "";
-        if (result.IsCut)
-        {
-            Print.Notices("The response was truncated.");
-        }
-
         Print.Notices($"{result.Status} in {result.DurationMs} ms{paid}{(result.Reason is null ? "" : $" ({result.Reason})")}");
     }
 

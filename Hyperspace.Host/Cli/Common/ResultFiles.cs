@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.CommandLine;
 using System.Text.Json;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
@@ -79,15 +80,15 @@ internal static class ResultFiles
     /// <summary>Returns the extension for a media type. No type yields the extension of a program.</summary>
     public static string GetExtension(string? mediaType) => ExtensionsByMediaType.GetValueOrDefault(mediaType?.Split(';')[0].Trim() ?? "", ".bin");
 
-    /// <summary>Downloads the files that a value names, unless the command prints JSON. Returns the action that prints their paths.</summary>
+    /// <summary>Downloads a result's files, unless the command prints JSON. Returns the action that prints their paths.</summary>
     /// <param name="cli">The command.</param>
-    /// <param name="value">The output of a task or tool.</param>
-    /// <param name="blocks">The result's blocks. The action saves the files that they embed if the value names none.</param>
+    /// <param name="files">A value with the references of the files.</param>
+    /// <param name="blocks">The result's blocks. The action saves the files that they embed if none is stored, as after a failure.</param>
     /// <param name="folder">The target directory, or null for the current directory.</param>
-    public static async Task<Action> DownloadAsync(CommandContext cli, JsonElement? value, IEnumerable<JsonElement> blocks, DirectoryInfo? folder)
+    public static async Task<Action> DownloadAsync(CommandContext cli, JsonElement? files, IEnumerable<JsonElement> blocks, DirectoryInfo? folder)
     {
         var lines = new List<string>();
-        foreach (var file in cli.IsJson ? [] : FileRef.FindAll(value?.GetRawText()))
+        foreach (var file in cli.IsJson ? [] : FileRef.FindAll(files?.GetRawText()))
         {
             var target = InFolder(folder, path => CreateNew(GetExtension(file.MimeType), path));
             try
@@ -103,44 +104,23 @@ internal static class ResultFiles
                 throw;
             }
 
-            lines.Add(Print.EscapeLine($"saved {target.Name} ({file.MimeType ?? "unknown type"}, {file.Size} bytes) {file.Name}").TrimEnd());
+            lines.Add(Describe(target.Name, file));
         }
 
         return lines.Count > 0 ? () => lines.ForEach(Terminal.Out.WriteLine) : () => SaveBlocks(blocks, folder);
     }
 
-    /// <summary>Saves the files in a list of MCP content blocks and prints their paths.</summary>
-    public static void SaveBlocks(IEnumerable<JsonElement> blocks, DirectoryInfo? folder)
+    private static void SaveBlocks(IEnumerable<JsonElement> blocks, DirectoryInfo? folder)
     {
-        foreach (var block in blocks)
+        foreach (var file in blocks.Select(FileBlocks.FindFile).OfType<EmbeddedFile>().Where(file => file.Text is null))
         {
-            var (container, member) = block.FindMember("resource") is { ValueKind: JsonValueKind.Object } resource ? (resource, "blob") : (block, "data");
-            if (container.FindString(member) is { Length: > 0 } data)
-            {
-                Save(data, container.FindString("mimeType"), folder);
-            }
+            var path = InFolder(folder, target => WriteOrDelete(CreateNew(GetExtension(file.MimeType), target), file.Bytes.Span));
+            Terminal.Out.WriteLine(Describe(path, file.Reference));
         }
     }
 
-    /// <summary>Saves a file and prints its path.</summary>
-    /// <param name="base64">The file's contents in base64.</param>
-    /// <param name="mediaType">The declared media type. Media type parameters are ignored.</param>
-    /// <param name="folder">The target directory, or null for the current directory.</param>
-    /// <exception cref="IOException">The file cannot be saved in the target directory or the temporary directory.</exception>
-    public static void Save(string base64, string? mediaType, DirectoryInfo? folder)
-    {
-        var type = mediaType?.Split(';')[0].Trim() ?? "";
-        try
-        {
-            var data = Convert.FromBase64String(base64);
-            var path = InFolder(folder, target => WriteOrDelete(CreateNew(GetExtension(type), target), data));
-            Terminal.Out.WriteLine($"saved {path} ({(type.Length > 0 ? Print.EscapeLine(type) : "unknown type")}, {data.Length} bytes)");
-        }
-        catch (FormatException)
-        {
-            Terminal.Error.WriteLine("A file in the result is not valid base64 and was not saved. Use --json to see the raw result.");
-        }
-    }
+    private static string Describe(string path, FileRef file) =>
+        Print.EscapeLine($"saved {path} ({file.MimeType ?? "unknown type"}, {file.Size} bytes) {file.Name}").TrimEnd();
 
     private static T InFolder<T>(DirectoryInfo? folder, Func<string, T> write)
     {
@@ -168,7 +148,7 @@ internal static class ResultFiles
     }
 
     /// <summary>Writes all the data to a file, and deletes the file if the write fails.</summary>
-    private static string WriteOrDelete(FileStream file, byte[] data)
+    private static string WriteOrDelete(FileStream file, ReadOnlySpan<byte> data)
     {
         try
         {

@@ -5,12 +5,15 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>The temporary folder in which a worker's program finds the files of one task, and leaves the files of its result.</summary>
 internal sealed class TaskFolder(string dataDirectory) : IDisposable
 {
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
     private readonly Dictionary<string, string> _inputs = [];
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("hyperspace-task-").FullName;
@@ -21,9 +24,14 @@ internal sealed class TaskFolder(string dataDirectory) : IDisposable
         foreach (var file in (task.Files ?? []).Select(StoredFile.From).DistinctBy(file => file.Hash))
         {
             var path = Path.Combine(Folder, $"input-{_inputs.Count + 1}{ResultFiles.GetExtension(file.MimeType)}");
-            using var api = ApiClient.ForDataDirectory(dataDirectory);
-            await using var target = File.Create(path);
-            await api.DownloadAsync(file, target, cancellationToken);
+            await TransferAsync(
+                async api =>
+                {
+                    await using var target = File.Create(path);
+                    await api.DownloadAsync(file, target, cancellationToken);
+                },
+                cancellationToken
+            );
             _inputs[file.Hash] = path;
         }
 
@@ -53,8 +61,8 @@ internal sealed class TaskFolder(string dataDirectory) : IDisposable
 
             try
             {
-                using var api = ApiClient.ForDataDirectory(dataDirectory);
-                var stored = await api.UploadAsync(file.FullName, mimeType: null, cancellationToken);
+                StoredFile stored = null!;
+                await TransferAsync(async api => stored = await api.UploadAsync(file.FullName, mimeType: null, cancellationToken), cancellationToken);
                 reference[FileRef.Key] = stored.Hash;
                 reference["size"] = stored.Size;
                 reference["mimeType"] ??= stored.MimeType;
@@ -74,6 +82,25 @@ internal sealed class TaskFolder(string dataDirectory) : IDisposable
         if (Directory.Exists(Folder))
         {
             Directory.Delete(Folder, recursive: true);
+        }
+    }
+
+    // A task's file waits for a restarting peer or a full disk, as its text does.
+    private async Task TransferAsync(Func<ApiClient, Task> transfer, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                using var api = ApiClient.ForDataDirectory(dataDirectory);
+                await transfer(api);
+                return;
+            }
+            catch (CommandException e)
+                when (e.Code is Contracts.ErrorCodes.JournalFailed or Contracts.ErrorCodes.RateLimited || TaskWorker.IsPeerUnavailable(e))
+            {
+                await Task.Delay(RetryDelay, RealTime.Clock, cancellationToken);
+            }
         }
     }
 

@@ -49,7 +49,6 @@ internal static class A2aEndpoint
         app.MapGet(CardPath, (HttpContext context, PeerOptions options) =>
             WriteCardAsync(context, AgentCards.ForPeer(GetUrl(context, null), options.AgentVersion))
         );
-        app.MapGet(BridgeFiles.Path + "/{hash}/{size:long}", (string hash, long size, BridgeFiles files) => files.DownloadAsync(new(hash, size)));
         app.Map(BasePath + "/{**path}", ServeAsync);
     }
 

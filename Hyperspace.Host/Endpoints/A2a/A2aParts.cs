@@ -1,13 +1,15 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.A2a;
 
-/// <summary>Converts between the parts of A2A and a <see cref="TaskMessage"/>.</summary>
+/// <summary>Validates the parts of a client's message, and chooses the parts of a task's output. <see cref="A2aPart"/> converts them.</summary>
 internal static class A2aParts
 {
     private static readonly string[] ContentFields = ["text", "data", "url", "raw"];
@@ -25,7 +27,7 @@ internal static class A2aParts
             );
         }
 
-        var parsed = parts.Select(part => ReadContent(part, uploads) with { Metadata = ReadMetadata(part) }).ToList();
+        var parsed = parts.Select(part => Read(part, uploads)).ToList();
         parsed.RemoveAll(part => part is { Content: "\"\"" or "null", Metadata: null });
         if (parsed.Count == 0)
         {
@@ -39,67 +41,37 @@ internal static class A2aParts
     public static List<JsonObject> FromOutput(TaskView task)
     {
         var output = TaskMessage.FromValue(task.Output ?? "null");
-        var all = output.Parts.Concat(output.Files.Except(output.Parts.Select(part => part.File).OfType<FileRef>()).Select(MessagePart.FromFile)).ToList();
-        if (task.Blocks.Count > 0 && all.TrueForAll(part => part is { File: null, Link: null }))
+        var blocks = task.Blocks.Select(FromBlock).ToList();
+        if (blocks.Count > 0 && output.Files.Count == 0 && output.Parts.All(part => part.Link is null))
         {
             // An older task stores its text and files as blocks.
-            return [.. task.Blocks.Select(FromBlock), .. all.Where(part => part.IsData).Select(part => FromPart(part))];
+            return [.. blocks.Concat(FromMessage(output).Where(part => part.Value!.IsData)).Select(part => part.ToJson())];
         }
 
-        var parts = task.Output is null or "null" ? [] : all.Select((part, index) => FromPart(part, task.Blocks.ElementAtOrDefault(index))).ToList();
-        var needsCopy = output.Text.Length == 0 && parts.Exists(part => part.ContainsKey("data"));
+        var parts = task.Output is null or "null" ? [] : FromMessage(output, blocks);
+        var needsCopy = output.Text.Length == 0 && parts.Exists(part => part.Value is { IsData: true });
         var text = task.Text ?? (needsCopy ? output.Data : null);
-        return text is null ? parts : [new() { ["text"] = text }, .. parts];
+        var isNew = text is not null && (output.Text.Length == 0 || text != output.Text);
+        return [.. (isNew ? parts.Prepend(new(MessagePart.FromText(text!))) : parts).Select(part => part.ToJson())];
     }
 
-    /// <summary>Converts a part. A file is embedded if its preview block has its bytes, and is otherwise a download URL.</summary>
-    public static JsonObject FromPart(MessagePart part, string? preview = null)
+    /// <summary>Returns the parts of a message. A file is embedded if a preview has its bytes, and is otherwise a download URL.</summary>
+    public static List<A2aPart> FromMessage(TaskMessage message, IEnumerable<A2aPart>? previews = null)
     {
-        var json = new JsonObject();
-        if ((part.File is { } file ? new LinkRef(BridgeFiles.GetUrl(file), file.MimeType, file.Name) : part.Link) is { } link)
-        {
-            var raw = preview is null ? null : (string?)FromBlock(preview)["raw"];
-            json[raw is null ? "url" : "raw"] = raw ?? link.Url;
-            AddIfPresent(json, "filename", link.Name);
-            AddIfPresent(json, "mediaType", link.MimeType);
-        }
-        else
-        {
-            json[part.IsData ? "data" : "text"] = StrictJson.ParseNode(part.Content);
-        }
-
-        if (part.Metadata is { } metadata)
-        {
-            json["metadata"] = StrictJson.ParseNode(metadata);
-        }
-
-        return json;
+        var embedded = (previews ?? []).Select(part => part.File).OfType<EmbeddedFile>().ToLookup(file => file.Reference.Hash);
+        var room = (long)FileLimits.MaxInlineBytes;
+        return A2aPart.FromMessage(message, file =>
+            embedded[file.Hash].FirstOrDefault() is { } found && (room -= file.Size) >= 0
+                ? new(Value: null, new(found.Bytes, file.MimeType, file.Name))
+                : new(MessagePart.FromLink(new(BridgeFiles.GetUrl(file), file.MimeType, file.Name)))
+        );
     }
 
-    /// <summary>Converts an MCP content block to an A2A part. A block of an unknown type becomes a data part.</summary>
-    public static JsonObject FromBlock(string json)
+    /// <summary>Converts an MCP content block. A block of an unknown type becomes a data part.</summary>
+    public static A2aPart FromBlock(string json)
     {
-        using var document = StrictJson.Parse(json);
-        var block = document.RootElement;
-        var file = block.FindMember("resource") ?? block;
-        var (field, content) = block.FindString("type") switch
-        {
-            "text" => ("text", block.FindString("text")),
-            "resource_link" => ("url", block.FindString("uri")),
-            "resource" when file.FindString("text") is { } text => ("raw", Convert.ToBase64String(Encoding.UTF8.GetBytes(text))),
-            "resource" => ("raw", file.FindString("blob") ?? ""),
-            "image" or "audio" => ("raw", block.FindString("data") ?? ""),
-            _ => ("data", null),
-        };
-        if (content is null)
-        {
-            return new JsonObject { ["data"] = StrictJson.ParseNode(json) };
-        }
-
-        var part = new JsonObject { [field] = content };
-        AddIfPresent(part, "filename", block.FindString("name") ?? GetFileName(file.FindString("uri")));
-        AddIfPresent(part, "mediaType", file.FindString("mimeType"));
-        return part;
+        var block = JsonElement.Parse(json);
+        return FileBlocks.FindFile(block) is { } file ? new(Value: null, file) : new(FileBlocks.FindTextOrLink(block) ?? new(json));
     }
 
     private static bool HasOneContent(JsonElement part) =>
@@ -110,16 +82,10 @@ internal static class A2aParts
             _ => false,
         };
 
-    private static MessagePart ReadContent(JsonElement part, Uploads uploads)
+    private static MessagePart Read(JsonElement json, Uploads uploads)
     {
-        var (type, name) = (part.FindString("mediaType"), part.FindString("filename"));
-        return (part.FindString("text"), part.FindString("url"), part.FindString("raw")) switch
-        {
-            ({ } text, _, _) => MessagePart.FromText(text),
-            (_, { } url, _) => MessagePart.FromLink(new(url, type, name)),
-            (_, _, { } raw) => uploads.Add(raw, type, name),
-            _ => new(JsonSerializer.Serialize(part.FindMember("data"), JsonText.Plain)),
-        };
+        var part = A2aPart.Parse(json) ?? throw Uploads.CreateInvalidFileError();
+        return (part.Value ?? uploads.Add(part.File!)) with { Metadata = ReadMetadata(json) };
     }
 
     private static string? ReadMetadata(JsonElement owner, params string[] omitted)
@@ -127,24 +93,5 @@ internal static class A2aParts
         var metadata = JsonSerializer.SerializeToNode(owner.FindMember("metadata")) as JsonObject ?? [];
         Array.ForEach(omitted, name => metadata.Remove(name));
         return metadata.Count == 0 ? null : metadata.ToJsonString(JsonText.Plain);
-    }
-
-    // The URI of a file without a name is its hash (RFC 6920).
-    private static string? GetFileName(string? uri)
-    {
-        if (!Uri.TryCreate(uri, UriKind.Absolute, out var parsed) || parsed.Scheme == "ni")
-        {
-            return null;
-        }
-
-        return Uri.UnescapeDataString(parsed.AbsolutePath.Split('/')[^1]);
-    }
-
-    private static void AddIfPresent(JsonObject json, string name, string? value)
-    {
-        if (!string.IsNullOrEmpty(value))
-        {
-            json[name] = value;
-        }
     }
 }

@@ -141,14 +141,10 @@ internal static class A2aTaskMapper
         var blocks = task.Steps.FirstOrDefault(step => step.Id == question.StepId)?.Blocks ?? [];
 
         // The question's text already includes the text blocks.
-        foreach (var part in blocks.Select(A2aParts.FromBlock).Where(part => !part.ContainsKey("text")))
+        var attached = blocks.Select(A2aParts.FromBlock).Where(part => part.Value?.Text is null);
+        foreach (var part in attached.Concat(question.Data is { } data ? A2aParts.FromMessage(TaskMessage.FromValue(data)) : []))
         {
-            parts.Add((JsonNode)part);
-        }
-
-        foreach (var part in question.Data is { } data ? TaskMessage.FromValue(data).Parts : [])
-        {
-            parts.Add((JsonNode)A2aParts.FromPart(part));
+            parts.Add((JsonNode)part.ToJson());
         }
 
         return parts;

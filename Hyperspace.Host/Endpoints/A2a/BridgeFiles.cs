@@ -1,9 +1,11 @@
-using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Files;
+using Hyperspace.Actors.Tools.A2a;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Endpoints.Files;
 using Microsoft.AspNetCore.Http;
 
 namespace Hyperspace.Host.Endpoints.A2a;
@@ -12,32 +14,25 @@ namespace Hyperspace.Host.Endpoints.A2a;
 internal sealed class Uploads
 {
     /// <summary>The contents of the files.</summary>
-    public List<byte[]> Contents { get; } = [];
+    public List<ReadOnlyMemory<byte>> Contents { get; } = [];
+
+    public static A2aException CreateInvalidFileError() => new(A2aError.InvalidParams, "Invalid file in the message: expected its bytes in base64.");
 
     /// <summary>Adds a file, and returns its reference.</summary>
-    public MessagePart Add(byte[] bytes, string? mimeType, string? name)
+    public MessagePart Add(EmbeddedFile file)
     {
-        Contents.Add(bytes);
-        return MessagePart.FromFile(new(Convert.ToHexStringLower(SHA256.HashData(bytes)), bytes.Length, mimeType, name));
+        Contents.Add(file.Bytes);
+        return MessagePart.FromFile(file.Reference);
     }
 
-    /// <summary>Adds a file in base64 of either alphabet, with or without padding, and returns its reference.</summary>
+    /// <summary>Adds a file in base64, and returns its reference.</summary>
     /// <exception cref="A2aException">The text is not base64.</exception>
-    public MessagePart Add(string base64, string? mimeType, string? name)
-    {
-        var urlSafe = base64.Replace('+', '-').Replace('/', '_');
-        return System.Buffers.Text.Base64Url.IsValid(urlSafe)
-            ? Add(System.Buffers.Text.Base64Url.DecodeFromChars(urlSafe), mimeType, name)
-            : throw new A2aException(A2aError.InvalidParams, "Invalid file in the message: expected its bytes in base64.");
-    }
+    public MessagePart Add(string base64, string? mimeType, string? name) => Add(new(A2aPart.Decode(base64) ?? throw CreateInvalidFileError(), mimeType, name));
 }
 
 /// <summary>Moves the files of A2A and Agent Protocol clients into and out of the file store.</summary>
 internal sealed class BridgeFiles(PeerActors actors, FileStore store)
 {
-    /// <summary>The path from which a client downloads a file that is too large to embed.</summary>
-    public const string Path = "/a2a/files";
-
     private const int MaxJournaledContextLength = 64 * 1024;
 
     private static readonly AsyncLocal<string?> Origin = new();
@@ -46,16 +41,7 @@ internal sealed class BridgeFiles(PeerActors actors, FileStore store)
     public static void UseOrigin(HttpRequest request) => Origin.Value = $"{request.Scheme}://{request.Host}";
 
     /// <summary>Returns a file's download URL, which requires the client's token.</summary>
-    public static string GetUrl(FileRef file) => $"{Origin.Value}{Path}/{file.Hash}/{file.Size}";
-
-    /// <summary>Returns a file that the client may read. Its stated type is untrusted, so it is always an attachment.</summary>
-    public async Task<IResult> DownloadAsync(FileRef file)
-    {
-        var opened = store.Validate([file], actors.Scope) ?? await store.OpenAsync(file);
-        return opened.IsRefused
-            ? Results.Text(opened.Refusal.Message, statusCode: StatusCodes.Status404NotFound)
-            : Results.Stream(opened.Value, fileDownloadName: file.Hash, enableRangeProcessing: true);
-    }
+    public static string GetUrl(FileRef file) => $"{Origin.Value}{FileEndpoint.BasePath}/{file.Hash}";
 
     /// <summary>Stores a client's files.</summary>
     /// <exception cref="A2aException">A file exceeds a limit, or the disk failed.</exception>
@@ -69,7 +55,7 @@ internal sealed class BridgeFiles(PeerActors actors, FileStore store)
         var source = RequestScope.Caller.IsRemote ? FileSource.StrangersRequest : FileSource.Trusted;
         foreach (var bytes in uploads.Contents)
         {
-            using var content = new MemoryStream(bytes);
+            using var content = new MemoryStream(bytes.ToArray());
             if ((await store.AddAsync(content, name: null, mimeType: null, FileHolder.For(actors.Scope), source)).Refusal is { } refusal)
             {
                 throw A2aException.FromRefusal(refusal);
@@ -82,7 +68,7 @@ internal sealed class BridgeFiles(PeerActors actors, FileStore store)
     public async Task<TaskRequest> StoreAsync(A2aTaskSubmission sent)
     {
         var context = sent.Request.Context is { Length: > MaxJournaledContextLength } large
-            ? sent.Uploads.Add(Encoding.UTF8.GetBytes(large), mimeType: null, name: null).Content
+            ? sent.Uploads.Add(new(Encoding.UTF8.GetBytes(large), MimeType: null, Name: null)).Content
             : null;
         await StoreAsync(sent.Uploads);
         var scope = actors.Scope;

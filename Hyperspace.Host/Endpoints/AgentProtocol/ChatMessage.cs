@@ -89,7 +89,7 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
 
         return (block.FindString("text"), data, url) switch
         {
-            ({ } text, _, _) => uploads.Add(Encoding.UTF8.GetBytes(text), mimeType ?? "text/plain", name),
+            ({ } text, _, _) => uploads.Add(new(Encoding.UTF8.GetBytes(text), mimeType ?? "text/plain", name)),
             (_, not null, _) => uploads.Add(data, mimeType, name),
             (_, _, not null) => MessagePart.FromLink(new(url, mimeType, name)),
             _ => throw AgentProtocolException.Invalid($"A content block of type '{type}' has no contents. Pass its bytes in base64, or its URL."),

@@ -6,6 +6,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -157,7 +158,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         ToolResult result;
         try
         {
-            _invocation = new ToolInvoke(toolId, session, parameters, IdempotencyKey: key, Folder: Caller.Folder);
+            _invocation = new ToolInvoke(toolId, session, ShownFiles.ReadReferences(parameters), IdempotencyKey: key, Folder: Caller.Folder);
             result = await run.Api.CallAsync(_invocation, cancellationToken);
         }
         catch (HyperspaceException e)
@@ -194,7 +195,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     private IReadOnlyList<JsonElement> GetBlocks(string toolId, ToolResult result)
     {
         var content = new ResultContent(result.Content, HasReadableData(toolId) ? null : result.Structured, result.Blocks);
-        var blocks = content.ToBlocks();
+        var blocks = ShownFiles.Convert(content.ToBlocks(), [.. (result.Files ?? []).Select(FileRef.Parse).OfType<FileRef>()], defersLinks: true);
         if (result.LeftOut is { } note && !result.Content.EndsWith($"[{note}]", StringComparison.Ordinal))
         {
             blocks = [.. blocks, ResultContent.CreateText($"[{note}]")];

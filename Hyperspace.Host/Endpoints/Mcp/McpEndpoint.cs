@@ -2,6 +2,7 @@ using System.Globalization;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Client;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Builder;
@@ -110,7 +111,10 @@ internal static class McpEndpoint
             GetPromptHandler = (request, ct) => playbooks.GetAsync(request.Params!, ct),
             ListResourcesHandler = (_, _) => ValueTask.FromResult(traces.List()),
             ListResourceTemplatesHandler = (_, _) => ValueTask.FromResult(SessionTraceResources.ListTemplates()),
-            ReadResourceHandler = (request, ct) => traces.ReadAsync(request.Params!.Uri, ct),
+            ReadResourceHandler = (request, ct) =>
+                ShownFiles.IsLink(request.Params!.Uri)
+                    ? ShownFiles.ReadAsync(services.GetRequiredService<ClientFiles>(), request.Params.Uri, ct)
+                    : traces.ReadAsync(request.Params.Uri, ct),
         };
     }
 

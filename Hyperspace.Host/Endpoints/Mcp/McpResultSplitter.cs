@@ -60,6 +60,7 @@ internal static class McpResultSplitter
             return UnitsPerToken / 4;
         }
 
-        return UnitsPerToken;
+        // Codex counts bytes, and cuts a result at 48,000. Such a character has three.
+        return c >= '\u0800' && !char.IsSurrogate(c) ? 3 * UnitsPerToken / 2 : UnitsPerToken;
     }
 }

@@ -17,12 +17,10 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
     /// <summary>Returns the result as MCP content blocks, without repetition. The list is empty if the result is empty.</summary>
     public IReadOnlyList<JsonElement> ToBlocks()
     {
-        // The blocks already show a value with files or links. The model needs only the references, to pass the files on.
-        var parts =
-            Blocks.Count > 0 && Data is { } value && (Text.Length == 0 || Represents(Text, value)) ? TaskMessage.FromValue(value.GetRawText()).Parts : [];
-        if (parts.Any(part => part.File is not null || part.Link is not null))
+        // The blocks already show a value with files or links.
+        if (Blocks.Count > 0 && Data is { } value && (Text.Length == 0 || Represents(Text, value)) && HasAttachment(value.GetRawText()))
         {
-            return [.. Blocks, .. parts.Where(part => part.File is not null).Select(part => CreateText($"File reference: {part.Content}"))];
+            return Blocks;
         }
 
         List<JsonElement> blocks = [.. Blocks];
@@ -65,27 +63,21 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
             ? value.GetString()
             : null;
 
-    // MCP requires an object, so servers wrap their text or their blocks in one property, such as {"result": …}.
+    private static bool HasAttachment(string json) =>
+        TaskMessage.FromValue(json) is var message && (message.Files.Count > 0 || message.Parts.Any(part => part.Link is not null));
+
+    // MCP requires an object, so servers wrap their text in one property, such as {"result": …}.
     private bool IsRepeated(JsonElement data)
     {
         var isWrapper = data.ValueKind == JsonValueKind.Object && data.GetPropertyCount() == 1;
-        return IsCopy(data) || (isWrapper && IsCopy(data.EnumerateObject().First().Value));
+        var isSplitText = TaskMessage.FromValue(data.GetRawText()) is { Data: null } parts && parts.Text == Text;
+        return IsCopy(data) || isSplitText || (isWrapper && IsCopy(data.EnumerateObject().First().Value));
     }
 
     private bool IsCopy(JsonElement value)
     {
         var texts = Blocks.Select(GetText).OfType<string>().Prepend(Text);
-        return texts.Any(text => text.Length > 0 && Represents(text, value)) || EqualsBlocks(value);
-    }
-
-    private bool EqualsBlocks(JsonElement value)
-    {
-        if (Blocks.Count == 0 || value.ValueKind != JsonValueKind.Array || value.GetArrayLength() != Blocks.Count)
-        {
-            return false;
-        }
-
-        return value.EnumerateArray().Zip(Blocks).All(pair => JsonElement.DeepEquals(pair.First, pair.Second));
+        return texts.Any(text => text.Length > 0 && Represents(text, value));
     }
 
     private static bool Represents(string text, JsonElement value)

@@ -12,8 +12,8 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
-/// A result divided into parts that fit the size limit of MCP clients. Text and embedded text files continue in the next part. Binary files are never split,
-/// because clients do not pass their bytes to the model as text.
+/// A result divided into parts that fit the size limit of MCP clients. Text continues in the next part. Images are never split, because clients do not pass
+/// their bytes to the model as text.
 /// </summary>
 internal sealed class ResultParts
 {
@@ -26,9 +26,12 @@ internal sealed class ResultParts
     ];
     private readonly bool _isError;
     private readonly bool _isStranger;
+
+    // Beside a link, OpenAI Agents turns a whole result into text, with its images in base64. Such a result has its links as text.
+    private readonly bool _hasImage;
     private double _usedShare;
 
-    /// <param name="blocks">The result as MCP content blocks.</param>
+    /// <param name="blocks">The result as MCP content blocks, after <see cref="ShownFiles.Convert"/>.</param>
     /// <param name="isStranger">Whether a stranger wrote the result. A stranger's text is quoted and marked.</param>
     /// <param name="isError">Whether the result is a failure.</param>
     /// <param name="defersLinks">Whether the contents of links are left for <see cref="ReadLink"/>.</param>
@@ -36,6 +39,7 @@ internal sealed class ResultParts
     {
         _isError = isError;
         _isStranger = isStranger;
+        _hasImage = blocks.Any(block => block.FindString("type") == "image");
         string? GetLink(JsonElement block) => defersLinks ? block.FindMember("_meta")?.FindString(ContentBlocks.LinkKey) : null;
         Linked = blocks.Where(block => GetLink(block) is not null).ToLookup(block => GetLink(block)!);
         blocks = [.. blocks.Where(block => GetLink(block) is null)];
@@ -135,42 +139,17 @@ internal sealed class ResultParts
             _ => null,
         };
 
+    private bool IsSentWhole(ContentBlock block) => !_hasImage || block is not ResourceLinkBlock;
+
     private void Add(JsonElement block)
     {
-        switch (TryParse(block))
+        if (TryParse(block) is { } whole && IsSentWhole(whole))
         {
-            case EmbeddedResourceBlock { Resource: var file } embedded when GetText(file) is { } contents:
-                AddText(contents, text => new EmbeddedResourceBlock
-                {
-                    Resource = new TextResourceContents
-                    {
-                        Uri = file.Uri,
-                        MimeType = file.MimeType,
-                        Text = text,
-                    },
-                    Annotations = embedded.Annotations,
-                });
-                AddFileName(block);
-                break;
-            case ResourceLinkBlock link:
-                AddWhole(link, block);
-                break;
-            case { } binary:
-                AddWhole(binary, block);
-                AddFileName(block);
-                break;
-            default:
-                AddText(ReadableJson.Unescape(ResultContent.GetText(block) ?? block.GetRawText()), text => new TextContentBlock { Text = text });
-                break;
+            AddWhole(whole, block);
         }
-    }
-
-    // MCP has no field for the name of an embedded file.
-    private void AddFileName(JsonElement block)
-    {
-        if (ResultContent.GetString(block, "name") is { Length: > 0 } name)
+        else
         {
-            AddText($"File name: {name}", text => new TextContentBlock { Text = text });
+            AddText(ReadableJson.Unescape(ResultContent.GetText(block) ?? block.GetRawText()));
         }
     }
 
@@ -188,7 +167,7 @@ internal sealed class ResultParts
         Size += json.Length;
     }
 
-    private void AddText(string text, Func<string, ContentBlock> createBlock)
+    private void AddText(string text)
     {
         // A text that fits in one part stays whole, so that JSON can still be parsed.
         var share = McpResultSplitter.GetShare(text);
@@ -205,7 +184,7 @@ internal sealed class ResultParts
                 BeginPart();
             }
 
-            _parts[^1].Add(createBlock(pieces[i]));
+            _parts[^1].Add(new TextContentBlock { Text = pieces[i] });
         }
 
         _usedShare += pieces.Count == 1 ? share : McpResultSplitter.GetShare(pieces[^1]);
@@ -235,8 +214,8 @@ internal sealed class ResultParts
             }
             else if (StrangerTools.KeepMedia(block) is { } media && TryParse(media) is { } file)
             {
-                lines.Add(ContentBlocks.ToText([block]));
-                files.Add(file);
+                lines.Add(ContentBlocks.ToText([media]));
+                files.AddRange(IsSentWhole(file) ? [file] : []);
                 Size += media.GetRawText().Length;
             }
             else

@@ -64,14 +64,19 @@ internal static partial class StrangerTools
         );
 
     /// <summary>
-    /// Returns an image, audio or binary file block without its metadata. Returns null for any other block, because its text would not be marked as
+    /// Returns an image, a binary file or a file's link without its metadata. Returns null for any other block, because its text would not be marked as
     /// untrusted.
     /// </summary>
     public static JsonElement? KeepMedia(JsonElement block)
     {
         var type = GetString(block, "type");
         var resource = Get(block, "resource");
-        if (type is "image" or "audio" && GetString(block, "mimeType") is { } mimeType && MediaType().IsMatch(mimeType))
+        if (type == "resource_link" && GetString(block, "uri") is { } uri && ShownFiles.IsLink(uri))
+        {
+            return ShownFiles.CreateLink(uri);
+        }
+
+        if (type == "image" && GetString(block, "mimeType") is { } mimeType && MediaType().IsMatch(mimeType))
         {
             return JsonSerializer.SerializeToElement(
                 new JsonObject
@@ -201,7 +206,7 @@ internal static partial class StrangerTools
     [GeneratedRegex(@"^[A-Z_]{1,32}\z")]
     private static partial Regex ErrorCode();
 
-    [GeneratedRegex(@"^(?:image|audio)/[a-z0-9.+-]{1,24}\z")]
+    [GeneratedRegex(@"^image/[a-z0-9.+-]{1,24}\z")]
     private static partial Regex MediaType();
 
     [GeneratedRegex(@"^(?:(?:image|audio|video)/[a-z0-9.-]{1,24}|application/(?:pdf|zip|gzip))\z")]

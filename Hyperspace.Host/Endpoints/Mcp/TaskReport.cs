@@ -2,6 +2,7 @@ using System.Text.Json;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
@@ -108,7 +109,7 @@ internal static class TaskReport
         var content = task.Output is { ValueKind: JsonValueKind.String } text
             ? new ResultContent(text.GetString()!, null, task.Blocks)
             : new ResultContent(task.Text ?? "", task.Output, task.Blocks);
-        return content.ToBlocks();
+        return ShownFiles.Convert(content.ToBlocks(), FileRef.FindAll(task.Output?.GetRawText()));
     }
 
     private static IEnumerable<string> GetWorkerPeers(TaskResult task) => task.Steps.Select(step => step.Worker?.Split('/')[0]).OfType<string>().Distinct();

@@ -100,7 +100,12 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
         // The port opens before the peer's actors start, and the dispatcher needs them.
         var health = services.GetRequiredService<PeerHealth>();
         var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        var api = new Lazy<JsonRpcDispatcher>(services.GetRequiredService<JsonRpcDispatcher>);
+        var api = new Lazy<JsonRpcDispatcher>(() =>
+            new(
+                [.. services.GetRequiredService<JsonRpcDispatcher>().Methods, .. ActivatorUtilities.CreateInstance<FilePieceMethods>(services).All()],
+                services.GetRequiredService<ILogger<JsonRpcDispatcher>>()
+            )
+        );
         Func<bool> isServing = () => health.HasStarted && tokens.HasRecovered && !stopping.IsCancellationRequested;
         var peer = _system.ActorOf(ActorProps.Create(() => new RemoteApiActor(api, tokens, isServing)), FrameTransport.ActorName);
         var addresses = _system.ActorOf(ActorProps.Create(() => new RemoteAddressActor(peer, _logger)));

@@ -54,6 +54,16 @@ export function listen(listener: (events: PeerEvents) => void): () => void {
   return () => void listeners.delete(listener)
 }
 
+/** Returns the contents of a file. */
+export async function openFile(hash: string): Promise<ReadableStream<Uint8Array<ArrayBuffer>>> {
+  const token = await provenToken()
+  if (!token) throw new CallError('Not connected to the peer.', 'DISCONNECTED')
+  const response = await fetch(`/files/${hash}`, { headers: { Authorization: `Bearer ${token}` } })
+  if (response.ok) return response.body!
+  const { error, code = 'INTERNAL' } = (await response.json()) as { error: string; code?: string }
+  throw new CallError(error, code)
+}
+
 function call(method: string, params: unknown = {}): Promise<unknown> {
   if (socket?.readyState !== WebSocket.OPEN) return Promise.reject(new CallError('Not connected to the peer.', 'DISCONNECTED'))
   const id = ++lastId

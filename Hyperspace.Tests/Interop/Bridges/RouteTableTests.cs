@@ -84,7 +84,7 @@ public sealed class RouteTableTests : RealTimeTest
         bytes[0] = 1;
         foreach (var entry in new ITaskEntry[] { new A2aEntry(_http), new AgentProtocolEntry(_http) })
         {
-            var url = await ExpectAsync(entry, await entry.StartAsync(new(TaskType, "reverse") { File = bytes }), @"http://[^""]+/a2a/files/[^""]+");
+            var url = await ExpectAsync(entry, await entry.StartAsync(new(TaskType, "reverse") { File = bytes }), @"http://[^""]+/files/[^""]+");
             Assert.Equal(bytes.Length - 1, Array.IndexOf(await _http.GetByteArrayAsync(url), (byte)1));
             using var stranger = new HttpClient();
             Assert.Equal(HttpStatusCode.Unauthorized, (await stranger.GetAsync(url)).StatusCode);
@@ -228,7 +228,7 @@ public sealed class RouteTableTests : RealTimeTest
     }
 
     // The same behavior as probe.mjs. Returns null to keep the task running.
-    private async Task<object?> HandleAsync(IHyperspaceApi api, AssignedTask task, int canceled)
+    private async Task<object?> HandleAsync(HyperspaceClient api, AssignedTask task, int canceled)
     {
         var json = JsonSerializer.SerializeToNode(task, ApiJson.Options)!;
         Assert.DoesNotContain(AgentProtocolEntry.Setting, json.ToJsonString(), StringComparison.Ordinal);

@@ -41,11 +41,13 @@ internal interface ITaskEntry
 /// <summary>The SDK, over HTTP or Akka.Remote.</summary>
 internal sealed class ApiEntry(IHyperspaceApi api) : ITaskEntry
 {
+    private IHyperspaceFiles Files => (IHyperspaceFiles)api;
+
     public async Task<string> StartAsync(EntryRequest request)
     {
         var run = new RecursiveRun(ToJson(request.Data ?? request.Text), Budget: 0.01m, Wait: false, ConversationId: request.Conversation)
         {
-            Files = request.File is null ? null : [await api.UploadAsync(request.File)],
+            Files = request.File is null ? null : [await Files.UploadAsync(request.File)],
             Metadata = request.Metadata is null ? null : ToJson(request.Metadata),
         };
         return (await api.CallAsync(request.IsNamed ? run with { Worker = request.Worker } : run with { TaskType = request.Worker })).TaskId;
@@ -54,13 +56,13 @@ internal sealed class ApiEntry(IHyperspaceApi api) : ITaskEntry
     public async Task<string> ReadAsync(string id)
     {
         var task = await api.CallAsync(new RecursiveGet(id));
-        return task.Files is [var file] ? Convert.ToBase64String(await api.DownloadAsync(file)) : ToJson(task).ToString();
+        return task.Files is [var file] ? Convert.ToBase64String(await Files.DownloadAsync(file)) : ToJson(task).ToString();
     }
 
     public Task AnswerAsync(string id, string text) => api.CallAsync(new RecursiveAnswer(id, ToJson(text)));
 
     public async Task AnswerAsync(string id, string text, byte[] file) =>
-        await api.CallAsync(new RecursiveAnswer(id, ToJson(new object[] { text, await api.UploadAsync(file) })));
+        await api.CallAsync(new RecursiveAnswer(id, ToJson(new object[] { text, await Files.UploadAsync(file) })));
 
     public Task CancelAsync(string id) => api.CallAsync(new RecursiveCancel(id));
 
@@ -103,13 +105,13 @@ internal sealed class CommandEntry(string data, string folder) : ITaskEntry
 }
 
 /// <summary>MCP with the Tasks extension. A model passes on the reference of a file that the peer already has.</summary>
-internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry
+internal sealed class McpEntry(HttpClient http, IHyperspaceFiles files) : ITaskEntry
 {
     private const string Revision = "2026-07-28";
 
     public async Task<string> StartAsync(EntryRequest request)
     {
-        var data = request.File is null ? request.Data : await api.UploadAsync(request.File);
+        var data = request.File is null ? request.Data : await files.UploadAsync(request.File);
         var started = await DelegateAsync(
             new
             {
@@ -132,7 +134,7 @@ internal sealed class McpEntry(HttpClient http, IHyperspaceApi api) : ITaskEntry
             {
                 task = text,
                 task_id = id,
-                data = await api.UploadAsync(file),
+                data = await files.UploadAsync(file),
             }
         );
 

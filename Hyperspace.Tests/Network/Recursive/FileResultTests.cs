@@ -75,7 +75,7 @@ public sealed class FileResultTests : VirtualTimeTest
     [Fact]
     public async Task Result_for_an_http_buyer_is_whole_or_fails()
     {
-        var image = ContentBlocks.FromBytes([1], "image/png");
+        var image = FileBlocks.ToBlock(new byte[] { 1 }, "image/png");
         var small = await StoreAsync([2]);
 
         Assert.Equal([1, 2], (await EmbedAsync(small)).Blocks.Select(block => (int)block.Data[0]));

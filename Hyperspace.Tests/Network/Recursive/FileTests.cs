@@ -79,6 +79,21 @@ public sealed class FileTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Small_files_share_their_round_trips()
+    {
+        await StartAsync();
+        var files = await Network.RunAsync(Task.WhenAll(Enumerable.Range(0, 128).Select(i => _buyer.Api.UploadAsync(BitConverter.GetBytes(i)))));
+        await RunAsync("echo", ToJson("A first task opens the channel."));
+        Network.GetLink(_buyer, _seller).Delay = TimeSpan.FromSeconds(0.5);
+        var start = Network.Time.GetTimestamp();
+
+        Assert.Equal(128, (await RunAsync("echo", ToJson(files))).Files.Count);
+
+        // In virtual time, four files at once need 32 round trips.
+        Assert.InRange(Network.Time.GetElapsedTime(start).TotalSeconds, 1, 12);
+    }
+
+    [Fact]
     public async Task Call_waits_while_its_provider_cannot_store_the_payment()
     {
         var (buyer, seller, tool) = await Network.StartTradeAsync();
@@ -274,7 +289,7 @@ public sealed class FileTests : VirtualTimeTest
         var asking = await Network.RunAsync(rival.CallAsync(new RecursiveRun(ToJson(1), Plan: new([new("a", Approval: "Yes?")]))));
 
         Assert.Equal(new byte[10], await DownloadAsync(acme, file));
-        await AssertRefusedAsync(new FilesRead(file));
+        Assert.Equal(ErrorCodes.NotFound, await DownloadAsync(rival, file).ErrorCodeAsync());
         await AssertRefusedAsync(new RecursiveRun(file, "echo"));
         await AssertRefusedAsync(new RecursiveRun(ToJson(1), "echo", Metadata: ToJson(new { file })));
         await AssertRefusedAsync(new RecursiveRun(ToJson(1), Plan: new([new("a", "echo", Input: file)])));

@@ -490,7 +490,6 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     private static IRequest[] GetReads(Ids ids) =>
         [
             new AgentStep(Acme, "m", ["refund"], Topic),
-            new FilesRead(ids.File),
             new LearningBeginReflection(Acme, "m"),
             new LearningContext(Acme, ToJson(Topic)),
             new LearningRecall(Topic, Acme),
@@ -516,7 +515,6 @@ public sealed class TenantIsolationTests : VirtualTimeTest
     private static IRequest[] GetWrites(Ids ids) =>
         [
             new AgentStep(Acme, Run: new([], Order, RunId), Usage: new("meter", 9, 0.5m, SessionId: ids.Session)),
-            new FilesWrite([1], Key),
             new GuardCheck(ids.Session, "refund", 0),
             new LearningEndReflection(ids.Reflection, """{"lessons":[]}"""),
             new LearningFeedback(RunId, ToJson(true), Order, "reviewer"),
@@ -611,7 +609,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
         await ServeAsync(new ToolServe("quote", "Quotes a price.", ToJson(new { type = "object" })));
         var work = await ServeAsync(new RecursiveServe(Acme));
         return new(
-            (await CallAsync(_acme, new FilesWrite(Convert.FromBase64String(Marker)))).File!.Value,
+            await Network.RunAsync(_acme.UploadAsync(Convert.FromBase64String(Marker))),
             tool,
             session,
             Assert.Single(await _peer.ListChannelsAsync()).ChannelId!,

@@ -56,7 +56,6 @@ public sealed partial class DisclosureTests : RealTimeTest
         "circle.replaceRecoveryKey",
         "circle.revoke",
         "dashboard.link",
-        "files.read",
         "learning.endReflection",
         "matrix.unregister",
         "memory.get",

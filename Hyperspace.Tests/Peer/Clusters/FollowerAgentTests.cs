@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Tools.Inference.Providers;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -43,6 +44,19 @@ public sealed class FollowerAgentTests(PostgresServer server)
             await responses.AddAsync([(id, new(Audience.Private, "acme", runId, User: null, Tokens: 0))], userHash: null);
             Assert.Equal("recorded", (await agent.CallAsync(new LearningFeedback(id, JsonElement.Parse("true")))).Status);
         }
+    }
+
+    [ThoroughFact]
+    public async Task Follower_forwards_a_large_file()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server, [], pay: null, new(new IPEndPoint(IPAddress.Loopback, 0)) { IsBehindProxy = true });
+        var follower = await cluster.JoinAsync();
+        using var owner = await ConnectOwnerAsync(cluster.Leader.Process);
+        var token = await owner.CallAsync(new TokenCreate("acme", TaskTypes: ["acme"], Remote: true));
+        using var agent = new ApiClient(new HttpClient(), follower.Services.GetRequiredService<RemoteListener>().Url!, token.Secret);
+        var bytes = System.Security.Cryptography.RandomNumberGenerator.GetBytes(20_000_000);
+
+        Assert.Equal(bytes, await agent.DownloadAsync(await agent.UploadAsync(bytes)));
     }
 
     [ThoroughFact]

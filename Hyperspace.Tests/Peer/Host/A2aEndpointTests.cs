@@ -89,7 +89,7 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("""{"type":"resource","resource":{"uri":"file:///my%20notes.md","text":"hi"}}""", """{"raw":"aGk=","filename":"my notes.md"}""")]
     [InlineData("""{"type":"resource","resource":{"uri":"ni:///sha-256;x","blob":"AA=="}}""", """{"raw":"AA=="}""")]
     [InlineData("""{"type":"hologram"}""", """{"data":{"type":"hologram"}}""")]
-    public void Content_block_becomes_a_part(string block, string part) => Assert.Equal(part, A2aParts.FromBlock(block).ToJsonString());
+    public void Content_block_becomes_a_part(string block, string part) => Assert.Equal(part, A2aParts.FromBlock(block).ToJson().ToJsonString());
 
     [Fact]
     public void Question_is_the_status_of_a_live_task_and_a_message_answers_it()

@@ -1,10 +1,12 @@
 using System.Text.Json;
+using Akka.Event;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Tests.Clusters;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -14,8 +16,13 @@ namespace Hyperspace.Tests.Tools;
 public sealed class A2aRunnerTests : IDisposable
 {
     private readonly A2aHttpClients _http = new();
+    private readonly TemporaryDirectories _folder = new();
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http.Dispose();
+        _folder.Dispose();
+    }
 
     [Theory]
     [InlineData("""{"result":{"task":{"id":"1","status":{"state":"TASK_STATE_COMPLETED"},"artifacts":[{"parts":[{"text":"no context"}]}]}}}""", "no context")]
@@ -334,7 +341,8 @@ public sealed class A2aRunnerTests : IDisposable
         var tool = new ToolDefinition("agent", "", [], A2aRunner.InputSchema, Amount.MicroUsdc(0));
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(HangGuard.Timeout);
-        return await new A2aRunner(_http, time ?? TimeProvider.System).RunAsync(
+        using var tasks = new A2aTaskStore(new() { DataDirectory = _folder.Next() }, TimeProvider.System, NoLogger.Instance);
+        return await new A2aRunner(_http, tasks, time ?? TimeProvider.System).RunAsync(
             tool,
             new A2aConfiguration(where, headers, false).ToString(),
             parameters,

@@ -283,7 +283,7 @@ public class ToolRunResultTests
         return McpResultConverter.ToResult(document.RootElement);
     }
 
-    private static ContentBlock Picture(int bytes) => ContentBlocks.FromBytes(new byte[bytes], "image/png");
+    private static ContentBlock Picture(int bytes) => FileBlocks.ToBlock(new byte[bytes], "image/png");
 
     private static ToolOutcome OutcomeOf(ToolRunResult run) =>
         new()

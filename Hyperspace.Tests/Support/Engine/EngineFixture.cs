@@ -4,6 +4,7 @@ using Hyperspace.Actors;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Configuration;
+using Hyperspace.Actors.Runtime.Files;
 using Hyperspace.Actors.Runtime.Persistence;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Circles;
@@ -113,6 +114,7 @@ internal sealed class EngineFixture : IAsyncDisposable
         builder.Services.TryAddSingleton(TimeProvider.System);
         builder.Services.TryAddSingleton<IPeerDirectory>(new FakePeerDirectory());
         builder.Services.AddSingleton<DailyQuotas>();
+        builder.Services.TryAddSingleton<FileStore>();
         builder.Services.AddAkka("hyperspace", (akka, provider) =>
         {
             using var identity = KeyPair.FromSeed(new byte[32]);

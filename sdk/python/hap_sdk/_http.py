@@ -5,14 +5,15 @@ from __future__ import annotations
 import hashlib
 import hmac
 import io
+import json
 import secrets
 import socket
 import ssl
 from dataclasses import dataclass, field
 from functools import lru_cache
 from http.client import HTTPException, HTTPResponse
-from typing import Any, Optional, Tuple
-from urllib.parse import quote, urlsplit
+from typing import Any, List, Optional, Tuple
+from urllib.parse import quote, urlencode, urlsplit
 
 from .errors import HAPError
 
@@ -108,28 +109,41 @@ class Challenge:
 
 def call(address: Address, body: bytes) -> bytes:
     """Encode a request that expects a single JSON response."""
-    return _request(address, body, "1.1", "application/json")
+    return _post(address, body, "1.1", "application/json")
 
 
 def streamed_call(address: Address, body: bytes) -> bytes:
     """Encode a request that expects newline-delimited JSON. Uses HTTP/1.0 to avoid chunked encoding."""
-    return _request(address, body, "1.0", "application/x-ndjson")
+    return _post(address, body, "1.0", "application/x-ndjson")
 
 
-def _request(address: Address, body: bytes, version: str, accept: str) -> bytes:
+def upload(address: Address, name: Optional[str], mime_type: Optional[str], size: Optional[int]) -> bytes:
+    """Encode the head of an upload. Its body waits for the peer's consent, and is chunked if its size is unknown."""
+    query = urlencode({"name": name or "", "mimeType": mime_type or ""}, errors="replace")
+    return _head(address, "PUT", f"files?{query}", "1.1", ["Expect: 100-continue", "Transfer-Encoding: chunked" if size is None else f"Content-Length: {size}"])
+
+
+def download(address: Address, digest: str, offset: int) -> bytes:
+    """Encode a request for the rest of a file. Uses HTTP/1.0 to avoid chunked encoding."""
+    return _head(address, "GET", f"files/{quote(digest, safe='')}", "1.0", [f"Range: bytes={offset}-"] if offset else [])
+
+
+def _post(address: Address, body: bytes, version: str, accept: str) -> bytes:
+    return _head(address, "POST", "rpc", version, [f"Accept: {accept}", "Content-Type: application/json", f"Content-Length: {len(body)}"]) + body
+
+
+def _head(address: Address, method: str, path: str, version: str, headers: List[str]) -> bytes:
     host = f"[{address.host}]" if ":" in address.host else address.host
     lines = [
-        f"POST {address.path}/rpc HTTP/{version}",
+        f"{method} {address.path}/{path} HTTP/{version}",
         f"Host: {host}:{address.port}",
         f"Authorization: Bearer {address.token}",
         f"Hyperspace-Project: {quote(address.project, errors='replace')}",
         f"Hyperspace-Client: {address.client}",
-        f"Accept: {accept}",
-        "Content-Type: application/json",
-        f"Content-Length: {len(body)}",
+        *headers,
         "Connection: close",
     ]
-    return "\r\n".join([*lines, "", ""]).encode("latin-1") + body
+    return "\r\n".join([*lines, "", ""]).encode("latin-1")
 
 
 class _Received:
@@ -164,6 +178,9 @@ def check(address: Address, response: HTTPResponse, body: bytes) -> None:
         remedy = "Set HYPERSPACE_TOKEN to a remote token" if address.is_remote else "Pass its data directory, or a token"
         advice = f"The peer at {address} rejected the token. {remedy} from 'hyperspace token create'."
         raise NoResponse(advice, code="UNAUTHORIZED")
+    refusal = json.loads(body) if body.startswith(b'{"error":"') else {}
+    if "code" in refusal and response.status != 429:
+        raise HAPError(refusal["code"], refusal["error"])
     text = body.decode("utf-8", "replace").strip()[:500]
     advice = f"{address} returned HTTP {response.status}: {text or response.reason}"
     if response.status == 404:

@@ -1044,11 +1044,9 @@ class Fetched(Record):
     headers: Dict[str, str]
     """The response headers, keyed by lowercase name."""
     body: str
-    """The response body."""
-    is_base64: bool
-    """Whether the body is base64-encoded because it is binary."""
-    is_cut: bool
-    """Whether the body was truncated."""
+    """The response body if it is text of up to 6 MiB, and otherwise empty."""
+    file: Optional[StoredFile]
+    """The response body as a stored file, if it is binary, longer, or text in another charset than UTF-8. Otherwise null."""
     payment: Literal["none", "paid", "refused", "pending"]
     """The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment,
     and the amount stays reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not
@@ -1061,13 +1059,6 @@ class Fetched(Record):
     """The duration of the call, in milliseconds."""
     reason: Optional[str]
     """The server's code for a payment that failed or is delayed, such as "verification-failed". Absent if it gave none."""
-
-
-class FilePiece(Record):
-    """A piece of a file."""
-
-    data: str
-    """The bytes in base64. Empty only at the end of the file."""
 
 
 class Finding(Record):
@@ -2913,6 +2904,8 @@ class ToolResult(Record):
     """The session's budget after the call, or null for a retry of an earlier call."""
     tried: Optional[List[str]]
     """For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one."""
+    files: List[StoredFile]
+    """The result's files, from its blocks and its structured output, as references that you can pass on."""
 
 
 class ToolTokens(Record):
@@ -3048,13 +3041,6 @@ class WalletTransfer(Record):
     """The hash of the transaction, or null until the transfer is confirmed."""
     error: Optional[str]
     """The reason that the transfer failed or is delayed."""
-
-
-class WrittenFile(Record):
-    """The state of an upload."""
-
-    file: Any
-    """After the last piece, the reference: {"$file": HASH, "size": BYTES, "mime_type": TYPE, "name": NAME}. Otherwise null."""
 
 
 class _BudgetTermsInputRequired(TypedDict):
@@ -3227,8 +3213,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "circle.revoke",
         "circle.setDefault",
         "circle.tickets",
-        "files.read",
-        "files.write",
         "gossip.subscribe",
         "gossip.unsubscribe",
         "guard.check",

@@ -45,7 +45,7 @@ class StoredFile(Record):
         return self._transfers.read(self)
 
     def save(self, target: Union[str, "os.PathLike[str]", IO[bytes]]) -> Any:
-        """Write the contents to a binary stream, or to a path, replacing any file there."""
+        """Write the contents to a binary stream, or to a path. A file there is replaced only by the whole contents."""
         return self._transfers.save(self, target)
 
     def __deepcopy__(self, _: Any) -> StoredFile:

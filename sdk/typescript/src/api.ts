@@ -91,8 +91,6 @@ export const methods = {
   "circle.setDefault": true,
   "circle.tickets": true,
   "dashboard.link": false,
-  "files.read": true,
-  "files.write": true,
   "gossip.publish": false,
   "gossip.subscribe": true,
   "gossip.unsubscribe": true,
@@ -287,12 +285,6 @@ export interface Api {
   dashboard: {
     /** Creates a sign-in link that opens the dashboard in a browser on this machine. The link can be used once and expires after two minutes. The dashboard session lasts twelve hours. */
     link(params?: Record<string, never>, options?: CallOptions): Promise<DashboardAddress>
-  }
-  files: {
-    /** Reads a piece of a file that you have uploaded or received. Any other file is NOT_FOUND. */
-    read(params: FilesReadParams, options?: CallOptions): Promise<FilePiece>
-    /** Uploads a file to this peer, in pieces of up to 768 KiB. The last piece returns the file's reference, which can stand anywhere in the input or output of a task or tool. The SDKs call this method for you. */
-    write(params?: FilesWriteParams, options?: CallOptions): Promise<WrittenFile>
   }
   gossip: {
     /** Publishes a message to a gossip topic. */
@@ -856,30 +848,6 @@ export interface CircleSetDefaultParams {
 export interface CircleTicketsParams {
   /** The circle's name. */
   name: string
-}
-
-/** The parameters of files.read. */
-export interface FilesReadParams {
-  /** The file's reference: {"$file": HASH, "size": BYTES}. */
-  file: Record<string, unknown>
-  /** The position of the piece, in bytes. Default: 0. */
-  offset?: number | null | undefined
-}
-
-/** The parameters of files.write. */
-export interface FilesWriteParams {
-  /** The piece, in base64. */
-  data?: string | null | undefined
-  /** A random ID that the pieces of one file share. A file of one piece needs none. */
-  uploadId?: string | null | undefined
-  /** The position of the piece, in bytes. Send the pieces in order, less than a minute apart. Default: 0. */
-  offset?: number | null | undefined
-  /** Whether the piece ends the file. Default: true. */
-  last?: boolean | null | undefined
-  /** The file's name. */
-  name?: string | null | undefined
-  /** The file's media type. Defaults to the type of the name's extension. */
-  mimeType?: string | null | undefined
 }
 
 /** The parameters of gossip.publish. */
@@ -1450,7 +1418,7 @@ export interface MicropaymentsFetchParams {
   method?: string | null | undefined
   /** The HTTP request headers. Payment and connection headers are reserved for the peer. */
   headers?: Record<string, string> | null | undefined
-  /** The request body. A string is sent unchanged, and any other value is sent as JSON. */
+  /** The request body. A string or a file is sent unchanged, and any other value is sent as JSON. */
   body?: unknown
   /** The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment and never signs a new one. */
   idempotencyKey?: string | null | undefined
@@ -1672,7 +1640,7 @@ export interface RecursiveRunParams {
   handlerSessionId?: string | null | undefined
   /** Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session. Default: true. */
   reserve?: boolean | null | undefined
-  /** References from files.write to send with the task. A reference can also stand anywhere in the task's data. */
+  /** References from PUT /files to send with the task. A reference can also stand anywhere in the task's data. */
   files?: unknown[] | null | undefined
   /** An object that describes the task. Every worker that receives the whole input also receives it. */
   metadata?: Record<string, unknown> | null | undefined
@@ -3126,12 +3094,10 @@ export interface Fetched {
   status: number
   /** The response headers, keyed by lowercase name. */
   headers: Record<string, string>
-  /** The response body. */
+  /** The response body if it is text of up to 6 MiB, and otherwise empty. */
   body: string
-  /** Whether the body is base64-encoded because it is binary. */
-  isBase64: boolean
-  /** Whether the body was truncated. */
-  isCut: boolean
+  /** The response body as a stored file, if it is binary, longer, or text in another charset than UTF-8. Otherwise null. */
+  file: ReadableFile | null
   /** The payment status. "none": no payment was required. "paid": the payment succeeded. "refused": the server rejected the payment, and the amount stays reserved until the authorization expires; a retry with the same key resends it. "pending": the server has not collected the payment, but still can. */
   payment: "none" | "paid" | "refused" | "pending"
   /** The payment details, or null if the request was free. */
@@ -3142,12 +3108,6 @@ export interface Fetched {
   durationMs: number
   /** The server's code for a payment that failed or is delayed, such as "verification-failed". Absent if it gave none. */
   reason?: string
-}
-
-/** A piece of a file. */
-export interface FilePiece {
-  /** The bytes in base64. Empty only at the end of the file. */
-  data: string
 }
 
 /** A problem found by a diagnostic check. */
@@ -4862,6 +4822,8 @@ export interface ToolResult {
   budget?: Budget | null
   /** For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one. */
   tried?: string[] | null
+  /** The result's files, from its blocks and its structured output, as references that you can pass on. */
+  files?: ReadableFile[] | null
 }
 
 /** A batch of tokens from a streaming tool call. */
@@ -4988,10 +4950,4 @@ export interface WalletTransfer {
   transactionHash: string | null
   /** The reason that the transfer failed or is delayed. */
   error: string | null
-}
-
-/** The state of an upload. */
-export interface WrittenFile {
-  /** After the last piece, the reference: {"$file": HASH, "size": BYTES, "mimeType": TYPE, "name": NAME}. Otherwise null. */
-  file: unknown
 }

@@ -3,8 +3,8 @@ import { type CallOptions, type Method, type RecursiveRunParams, type TaskResult
 import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
-import { parseWithFiles, uploadAll } from './stored-files.js'
-import { HttpsTransport, NoAddressError, NoResponseError, type PeerOptions, ProofError, type Reply, type Transport } from './transport.js'
+import { parseWithFiles, uploadAll, withEncodedBody } from './stored-files.js'
+import { HttpsTransport, NoAddressError, NoResponseError, type PeerOptions, type PeerRequest, ProofError, type Reply, type Transport, rpcRequestOf } from './transport.js'
 
 const defaultConnectTimeoutMs = 60_000
 const staleAddressTimeoutMs = 5000
@@ -24,9 +24,9 @@ const maxUploads = 16
 // A connection that lasted this long had reached the peer, so its loss begins a new outage.
 const minStableConnectionMs = 5000
 
-const sendsFiles = /^(recursive\.(run|answer|complete)|tool\.(invoke|respond))$/
+const sendsFiles = /^(recursive\.(run|answer|complete)|tool\.(invoke|respond)|micropayments\.fetch)$/
 // Only these methods return references that the peer has checked.
-const returnsFiles = /^(recursive\.(?!plan)\w+|tool\.(invoke|recover|serve))$/
+const returnsFiles = /^(recursive\.(?!plan)\w+|tool\.(invoke|recover|serve)|micropayments\.fetch|bridge\.settleMPP)$/
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
 /** Returns a key for a tool call. The prefix tells the peer that the caller did not choose the key, so a lost result is refunded. */
@@ -61,6 +61,7 @@ export class Connection {
 
   /** Calls a method. */
   async call(method: Method, params: object = {}, options: CallOptions = {}): Promise<unknown> {
+    if (method === 'micropayments.fetch') params = await withEncodedBody(params)
     const uploaded = sendsFiles.test(method) && uploadAll(this, params, options)
     if (uploaded instanceof Promise) params = await uploaded
     const { toolId, taskType, sessionId, handlerSessionId, wait } = params as Partial<RecursiveRunParams> & { toolId?: string }
@@ -117,7 +118,7 @@ export class Connection {
     options.signal?.throwIfAborted()
     try {
       return await this.#withRetries(call, options, async () => {
-        const response = await this.#post(call, 'application/json', options)
+        const response = await this.#request(call, rpcRequestOf(call.body, 'application/json'), options)
         return call.resultOf(this.#parse(call, await readBody(response)))
       })
     } catch (error) {
@@ -143,7 +144,7 @@ export class Connection {
   /** Calls a method and yields every message: notifications and the response. For a subscription, notifications continue after the response. */
   async *messages(method: Method, params: object, options: CallOptions = {}): AsyncGenerator<Message, void> {
     const call = new Call(method, params)
-    const response = await this.#withRetries(call, options, () => this.#post(call, 'application/x-ndjson', options))
+    const response = await this.#withRetries(call, options, () => this.#request(call, rpcRequestOf(call.body, 'application/x-ndjson'), options))
     try {
       for await (const line of readLines(response)) {
         const message = this.#parse(call, line)
@@ -153,6 +154,12 @@ export class Connection {
     } catch (error) {
       throw error instanceof HyperspaceError || options.signal?.aborted ? error : call.connectionError(error, this.#transport.remedy)
     }
+  }
+
+  /** Uploads or downloads a file. `attempt` receives a function that sends its request, and runs again after an outage. */
+  transfer<T>(options: CallOptions, attempt: (send: (request: PeerRequest, signal: AbortSignal | undefined) => Promise<Reply>) => Promise<T>): Promise<T> {
+    const call = new Call('files', {})
+    return this.#withRetries(call, options, () => attempt((request, signal) => this.#request(call, request, signal ? { signal } : {})))
   }
 
   /** Closes idle connections, and stops the peer if this client started it. */
@@ -198,20 +205,21 @@ export class Connection {
     return error instanceof NoAddressError ? 0 : staleAddressTimeoutMs
   }
 
-  async #post(call: Call, accept: string, { signal }: CallOptions): Promise<Reply> {
-    const response = await this.#transport.post(call.body, accept, signal).catch((error: unknown) => {
+  async #request(call: Call, request: PeerRequest, { signal }: CallOptions): Promise<Reply> {
+    const response = await this.#transport.send(request, signal).catch((error: unknown) => {
       if (!(error instanceof ProofError)) throw error
       throw call.createError('UNAUTHORIZED', `${error.message} Check the URL, and run 'hyperspace token list'. A remote peer's URL starts with https.`)
     })
     const { status, isUnauthorized } = response
     this.#hasReachedPeer = true
-    if (status === 200) return response
+    if (status === 200 || status === 206) return response
     const text = await readBody(response)
     if (status === 503) throw new NoResponseError(false, 'The peer is starting.')
     if ([500, 502, 504].includes(status)) throw new NoResponseError(true, `the proxy returned HTTP ${status}`)
-    const advice = text.startsWith('{"error":"') ? (JSON.parse(text) as { error: string }).error : `The peer returned HTTP ${status}: ${text.slice(0, 500)}`
+    const refusal = (text.startsWith('{"error":"') ? JSON.parse(text) : {}) as { error?: string; code?: string }
+    const advice = refusal.error ?? `The peer returned HTTP ${status}: ${text.slice(0, 500)}`
     if (isUnauthorized) throw call.createError('UNAUTHORIZED', advice)
-    throw status === 429 ? new BusyError(advice) : call.createError('REFUSED', advice)
+    throw status === 429 ? new BusyError(advice) : call.createError(refusal.code ?? 'REFUSED', advice)
   }
 }
 
@@ -226,10 +234,10 @@ class Call {
   readonly key: string | undefined
 
   constructor(
-    readonly method: Method,
+    readonly method: Method | 'files',
     params: object,
   ) {
-    const retryPolicy = methods[method]
+    const retryPolicy = method === 'files' || methods[method]
     this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string'
     const isRun = method === 'selfImproving.recordTrajectory'
     const named: Record<string, unknown> = isRun ? fitRun({ ...params }) : { ...params }
@@ -270,7 +278,8 @@ async function* readText({ body }: Reply): AsyncGenerator<string> {
   }
 }
 
-async function readBody(response: Reply): Promise<string> {
+/** Returns the text of a response. Throws `NoResponseError` if the connection ends early. */
+export async function readBody(response: Reply): Promise<string> {
   let text = ''
   for await (const part of readText(response)) text += part
   return text

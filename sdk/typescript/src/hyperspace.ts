@@ -1,4 +1,4 @@
-import { AsyncLocalStorage, folderOf, hasAsyncContext, readStream } from '#node'
+import { AsyncLocalStorage, folderOf, hasAsyncContext } from '#node'
 import {
   type Api,
   type BudgetTerms,
@@ -177,7 +177,7 @@ export class Hyperspace implements AsyncDisposable {
     this.trust = api.trust
     this.wallet = api.wallet
     this.files = {
-      upload: (source, options) => upload(this.#connection, typeof source === 'string' ? readStream(source) : source, options),
+      upload: (source, options) => upload(this.#connection, source, options),
       open: reference => new StoredFile(this.#connection, reference),
     }
     this.gossip = { publish: api.gossip.publish, subscribe: (topic, options) => this.#subscribe(topic, options) }

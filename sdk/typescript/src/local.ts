@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto'
-import { type IncomingMessage, request } from 'node:http'
+import { once } from 'node:events'
+import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import { resolve as resolvePath } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { type Endpoint, LocalPeer } from './peer.js'
 import { PeerAgent } from './socket.js'
-import { NoResponseError, type PeerOptions, ProofError, type Reply, type Transport, rpcUrlOf } from './transport.js'
+import { NoResponseError, type PeerOptions, type PeerRequest, ProofError, type Reply, type Transport, isStreamed, rpcRequestOf, urlOf } from './transport.js'
 
 const healthCall = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'node.health' })
 
@@ -23,8 +24,8 @@ export class LocalTransport implements Transport {
     this.#peer = new LocalPeer(options, endpoint => this.#isAlive(endpoint))
   }
 
-  async post(body: string, accept: string, signal: AbortSignal | undefined): Promise<Reply> {
-    const response = await this.#send(await this.#peer.find(), body, accept, signal)
+  async send(sent: PeerRequest, signal: AbortSignal | undefined): Promise<Reply> {
+    const response = await this.#send(await this.#peer.find(), sent, signal)
     return { status: response.statusCode!, isUnauthorized: response.statusCode === 401, body: response }
   }
 
@@ -39,7 +40,7 @@ export class LocalTransport implements Transport {
 
   async #isAlive(endpoint: Endpoint): Promise<boolean> {
     try {
-      const response = await this.#send(endpoint, healthCall, 'application/json', undefined)
+      const response = await this.#send(endpoint, rpcRequestOf(healthCall, 'application/json'), undefined)
       await finished(response.resume())
       return response.statusCode === 200
     } catch {
@@ -48,18 +49,18 @@ export class LocalTransport implements Transport {
     }
   }
 
-  #send(endpoint: Endpoint, body: string, accept: string, signal: AbortSignal | undefined): Promise<IncomingMessage> {
+  #send(endpoint: Endpoint, { method, path, headers: given, body, size }: PeerRequest, signal: AbortSignal | undefined): Promise<IncomingMessage> {
+    const length = isStreamed(body) ? size : Buffer.byteLength(body ?? '')
     const headers = {
       authorization: `Bearer ${endpoint.token}`,
       'hyperspace-client': (this.#id ??= randomUUID()),
       'hyperspace-project': encodeURIComponent(resolvePath(this.#project)),
-      accept,
-      'content-type': 'application/json',
-      'content-length': Buffer.byteLength(body),
+      ...given,
+      ...(length === undefined ? {} : { 'content-length': length }),
     }
     return new Promise((resolve, reject) => {
-      const options = { method: 'POST', agent: this.#agent, endpoint, headers, ...(signal ? { signal, proofSignal: signal } : {}) }
-      const sending = request(new URL(rpcUrlOf(endpoint.url)), options, resolve)
+      const options = { method, agent: this.#agent, endpoint, headers, ...(signal ? { signal, proofSignal: signal } : {}) }
+      const sending = request(new URL(urlOf(endpoint.url, path)), options, resolve)
 
       // Node.js reports an abort only after the agent has supplied a connection.
       const abort = () => reject(signal!.reason)
@@ -68,7 +69,14 @@ export class LocalTransport implements Transport {
       sending.on('error', (error: NodeJS.ErrnoException) =>
         reject(error instanceof ProofError && !endpoint.data ? error : new NoResponseError(error.syscall !== 'connect', error)),
       )
-      sending.end(body)
+      if (isStreamed(body)) write(body, sending, signal).catch((error: Error) => sending.destroy(error))
+      else sending.end(body)
     })
   }
+}
+
+// Unlike a pipeline, this reads no piece ahead, so a stream is still whole if the connection fails.
+async function write(body: AsyncIterable<Uint8Array>, sending: ClientRequest, signal: AbortSignal | undefined): Promise<void> {
+  for await (const piece of body) if (!sending.write(piece)) await once(sending, 'drain', signal ? { signal } : {})
+  sending.end()
 }

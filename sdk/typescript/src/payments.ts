@@ -1,6 +1,11 @@
 import type { BudgetTerms, Channel, ChannelPayment, FetchReceipt, Fetched } from './api.js'
 import { HyperspaceError } from './errors.js'
 import type { Hyperspace } from './hyperspace.js'
+import { StoredFile } from './stored-files.js'
+import { toReadableStream } from './transport.js'
+
+// A longer body is sent as a file. In UTF-8, a character can take three bytes.
+const maxTextLength = 256 * 1024
 
 /** A payment channel to a peer. Its budget and its `close` do not affect other channels that are open to that peer. */
 export interface PaymentChannel extends Channel {
@@ -38,7 +43,7 @@ export interface ClientOptions {
 }
 
 /** An HTTP response with its payment details. */
-export type PaidResponse = Response & Pick<Fetched, 'payment' | 'receipt' | 'isCut' | 'idempotencyKey'>
+export type PaidResponse = Response & Pick<Fetched, 'payment' | 'receipt' | 'idempotencyKey'>
 
 /** An HTTP client that pays when a server requires payment (402). */
 export class MicropaymentsClient implements AsyncDisposable {
@@ -53,8 +58,10 @@ export class MicropaymentsClient implements AsyncDisposable {
 
   /** Works like the global `fetch`, but does not follow redirects. To retry without paying twice, pass the error's `idempotencyKey`. */
   async fetch(input: string | URL | Request, init: RequestInit & { maxPrice?: number | string; idempotencyKey?: string } = {}): Promise<PaidResponse> {
-    const request = new Request(input, init)
-    const body = new TextDecoder('utf-8', { fatal: true }).decode(await request.arrayBuffer())
+    const isStored = (init.body as unknown) instanceof StoredFile
+    const request = new Request(input, isStored ? { ...init, body: null } : init)
+    const isShortText = typeof init.body === 'string' && init.body.length <= maxTextLength
+    const body = isShortText || isStored ? init.body : request.body && (await this.#hyperspace.files.upload(request.body, { signal: request.signal }))
     const fetched = await this.#hyperspace.call(
       'micropayments.fetch',
       {
@@ -97,8 +104,8 @@ export class MicropaymentsClient implements AsyncDisposable {
   }
 }
 
-function responseOf({ status, headers, body, isBase64, payment, receipt, isCut, idempotencyKey }: Fetched): PaidResponse {
+function responseOf({ status, headers, body, file, payment, receipt, idempotencyKey }: Fetched): PaidResponse {
   // The Response constructor rejects a body for these status codes.
-  const content = [204, 205, 304].includes(status) ? null : isBase64 ? Buffer.from(body, 'base64') : body
-  return Object.assign(new Response(content, { status, headers }), { payment, receipt: receipt as FetchReceipt | null, isCut, idempotencyKey })
+  const content = [204, 205, 304].includes(status) ? null : file ? toReadableStream(file.stream()) : body
+  return Object.assign(new Response(content, { status, headers }), { payment, receipt: receipt as FetchReceipt | null, idempotencyKey })
 }

@@ -1,9 +1,12 @@
-import { writeStream } from '#node'
-import type { CallOptions, FilePiece, WrittenFile } from './api.js'
-import type { Connection } from './connection.js'
+import { readStream, sizeOf, writeStream } from '#node'
+import type { CallOptions } from './api.js'
+import { type Connection, readBody } from './connection.js'
+import { HyperspaceError } from './errors.js'
+import { NoResponseError, type PeerRequest } from './transport.js'
 
-const pieceBytes = 360 * 1024
-const maxUploadRetries = 2
+// A stream of up to this size is held in memory, so that its upload can be repeated.
+const maxHeldBytes = 1 << 20
+const maxStalledDownloads = 3
 const maxDepth = 64
 const readStreams = new WeakSet<object>()
 const connections = new WeakMap<StoredFile, Connection>()
@@ -53,11 +56,13 @@ export class StoredFile implements FileReference {
 
   /** Yields the contents in pieces. */
   async *stream(options?: CallOptions): AsyncGenerator<Uint8Array, void> {
-    for (let offset = 0; offset < this.size; ) {
-      const piece = fromBase64(((await connections.get(this)!.call('files.read', { file: this, offset }, options)) as FilePiece).data)
-      offset += piece.length
+    const mismatch = () => new HyperspaceError('NOT_FOUND', `The file does not have the ${this.size} bytes that its reference states. Pass the reference unchanged.`)
+    let offset = 0
+    for await (const piece of download(connections.get(this)!, this.$file, options ?? {})) {
+      if ((offset += piece.length) > this.size) throw mismatch()
       yield piece
     }
+    if (offset < this.size) throw mismatch()
   }
 
   /** Returns the contents. */
@@ -76,43 +81,135 @@ export class StoredFile implements FileReference {
     return new TextDecoder().decode(await this.bytes(options))
   }
 
-  /** Writes the contents to a path, and replaces any file there. */
+  /** Writes the contents to a path. A file there is replaced only by the whole contents. */
   save(path: string, options?: CallOptions): Promise<void> {
     return writeStream(path, this.stream(options))
   }
 }
 
-/** Uploads one file. A restarted peer has lost the earlier pieces, so the upload then starts again, unless it reads a stream. */
-export function upload(connection: Connection, source: FileSource, options: FileOptions = {}): Promise<StoredFile> {
-  const send = (retries: number): Promise<StoredFile> =>
-    sendPieces(connection, source, options).catch(error => (error?.code === 'CONFLICT' && retries && !readStreams.has(source) ? send(retries - 1) : Promise.reject(error)))
-  // A stream that fails before its turn must not end the process.
-  Object(source).on?.('error', () => {})
-  return connection.uploads.run('', options.signal, () => send(maxUploadRetries))
-}
-
-async function sendPieces(connection: Connection, source: FileSource, options: FileOptions): Promise<StoredFile> {
-  const { name, path, type } = source as { name?: string; path?: unknown; type?: string }
-  const described = { name: options.name ?? name ?? path?.toString().split(/[/\\]/).at(-1), mimeType: options.mimeType ?? (type || undefined) }
-  const [uploadId, piece] = [crypto.randomUUID(), new Uint8Array(pieceBytes)]
-  let [offset, length] = [0, 0]
-  const send = (last: boolean) => connection.call('files.write', { ...described, uploadId, offset, last, data: toBase64(piece.subarray(0, length)) }, options)
-  for await (let rest of chunksOf(source)) {
-    if (!(rest instanceof Uint8Array)) throw new TypeError("A file's stream must yield bytes. Open it without an encoding.")
-    while (rest.length > 0) {
-      if (length === pieceBytes) {
-        await send(false)
-        offset += length
-        length = 0
+/** Yields a file's contents. After a lost connection, it continues where it stopped. */
+async function* download(connection: Connection, hash: string, options: CallOptions): AsyncGenerator<Uint8Array, void> {
+  for (let [offset, stalls] = [0, 0]; ; ) {
+    const request: PeerRequest = { method: 'GET', path: `files/${encodeURIComponent(hash)}`, headers: offset ? { range: `bytes=${offset}-` } : {} }
+    const { status, body } = await connection.transfer(options, send => send(request, options.signal))
+    // A proxy may ignore the range.
+    let position = status === 206 ? offset : 0
+    try {
+      for await (const piece of body) {
+        const fresh = piece.subarray(offset - position)
+        position += piece.length
+        if (fresh.length === 0) continue
+        ;[offset, stalls] = [position, 0]
+        yield fresh
       }
-      const taken = rest.subarray(0, pieceBytes - length)
-      piece.set(taken, length)
-      length += taken.length
-      rest = rest.subarray(taken.length)
+      return
+    } catch (cause) {
+      options.signal?.throwIfAborted()
+      if (++stalls > maxStalledDownloads) throw new HyperspaceError('CONNECTION_LOST', 'The download keeps failing. Check the peer and any proxy.', { cause })
     }
   }
-  return new StoredFile(connection, ((await send(true)) as WrittenFile).file as FileReference)
 }
+
+/** The contents of an upload. Each attempt calls `open`, which throws if they cannot be read again. */
+interface Contents {
+  size: number | undefined
+  open(): Uint8Array | AsyncIterable<Uint8Array>
+}
+
+/** Uploads one file. After a lost connection the upload starts again, unless it reads a long stream. */
+export function upload(connection: Connection, source: string | FileSource, options: FileOptions = {}): Promise<StoredFile> {
+  const { name, path = source, type } = Object(source) as { name?: string; path?: unknown; type?: string }
+  const fileName = options.name ?? name ?? (typeof path === 'string' ? path.split(/[/\\]/).at(-1) : undefined)
+  const target = `files?${new URLSearchParams({ name: fileName ?? '', mimeType: options.mimeType ?? type ?? '' })}`
+  // A stream that fails before its turn must not end the process.
+  Object(source).on?.('error', () => {})
+  return connection.uploads.run('', options.signal, async () => {
+    const { size, open } = await untilAborted(contentsOf(source), options.signal)
+    return connection.transfer(options, async send => {
+      options.signal?.throwIfAborted()
+      const sending = new AbortController()
+      const abort = () => sending.abort(options.signal?.reason)
+      const opened = open()
+      let failure: { error: unknown } | undefined
+      const body = opened instanceof Uint8Array ? opened : checked(opened, size, error => (failure = { error }))
+      options.signal?.addEventListener('abort', abort)
+      try {
+        return new StoredFile(connection, JSON.parse(await readBody(await send({ method: 'PUT', path: target, headers: {}, body, size }, sending.signal))))
+      } catch (error) {
+        // A refusal can arrive while the body is still being sent. The source's own error would look like a lost connection.
+        abort()
+        // A caller that waits for its peer without a limit, as a worker does, also waits for a full disk.
+        if (Object(error).code === 'JOURNAL_FAILED' && options.connectTimeoutMs === Infinity) throw new NoResponseError(false, error)
+        throw failure ? failure.error : error
+      } finally {
+        options.signal?.removeEventListener('abort', abort)
+      }
+    })
+  })
+}
+
+async function contentsOf(source: string | FileSource): Promise<Contents> {
+  if (source instanceof Uint8Array) return { size: source.length, open: () => source }
+  if (source instanceof Blob) return source.size > maxHeldBytes ? { size: source.size, open: () => source.stream() } : contentsOf(await bytesOf([source]))
+  if (typeof source === 'string') {
+    // A pipe and a file of the kernel state a small size that is false.
+    const size = await sizeOf(source)
+    return size <= maxHeldBytes ? contentsOf(readStream(source)) : { size, open: () => readStream(source) }
+  }
+  if (!(Symbol.asyncIterator in Object(source))) throw new TypeError('Expected a path, a Uint8Array, a Blob or a stream as a file.')
+  const { path, start, end, bytesRead, readableEnded } = source as { path?: unknown; start?: number; end?: number; bytesRead?: number; readableEnded?: boolean }
+  const wholeFile = typeof path === 'string' && bytesRead === 0 && !start && end === Infinity ? path : undefined
+  if (readStreams.has(source) || readableEnded) throw new TypeError('The stream was already read. To send a file several times, pass the result of files.upload.')
+  readStreams.add(source)
+  const rest = checked(source)
+  const held: Blob[] = []
+  for (let length = 0; length <= maxHeldBytes; length += held.at(-1)!.size) {
+    const piece = await rest.next()
+    if (piece.done) return contentsOf(await bytesOf(held))
+    held.push(new Blob([piece.value as Uint8Array<ArrayBuffer>]))
+  }
+  let isSpent = false
+  async function* read() {
+    yield await bytesOf(held)
+    isSpent = true
+    // The source may reuse its buffer while the piece is still being sent.
+    for await (const piece of rest) yield new Uint8Array(piece)
+  }
+  const size = wholeFile === undefined ? 0 : await sizeOf(wholeFile).catch(() => 0)
+  const open = () => {
+    if (isSpent && size > maxHeldBytes) return readStream(wholeFile!)
+    if (isSpent) throw new HyperspaceError('CONNECTION_LOST', 'The upload of a stream was interrupted. Upload it again. A path or a Blob is repeated for you.')
+    return read()
+  }
+  return { size: size > maxHeldBytes ? size : undefined, open }
+}
+
+function untilAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal!.reason)
+    signal?.addEventListener('abort', abort)
+    work.then(resolve, reject).finally(() => signal?.removeEventListener('abort', abort))
+    signal?.throwIfAborted()
+  })
+}
+
+async function* checked(pieces: AsyncIterable<Uint8Array>, size?: number, onError?: (error: unknown) => void): AsyncGenerator<Uint8Array, void> {
+  const changed = () => new Error('The file changed during its upload. Upload it again.')
+  let length = 0
+  try {
+    for await (const piece of pieces) {
+      if (!(piece instanceof Uint8Array)) throw new TypeError("A file's stream must yield bytes. Open it without an encoding.")
+      if ((length += piece.length) > (size ?? Infinity)) throw changed()
+      yield piece
+    }
+    if (length < (size ?? 0)) throw changed()
+  } catch (error) {
+    onError?.(error)
+    throw error
+  }
+}
+
+const bytesOf = async (parts: Blob[]): Promise<Uint8Array> => new Uint8Array(await new Blob(parts).arrayBuffer())
 
 /** Returns a value whose files are all on the peer. A value without files is returned immediately. */
 export function uploadAll(connection: Connection, value: unknown, options: CallOptions): unknown {
@@ -120,15 +217,20 @@ export function uploadAll(connection: Connection, value: unknown, options: CallO
   const isLocal = (file: FileSource | StoredFile) => file instanceof StoredFile && connections.get(file) === connection
   mapFiles(value, file => isLocal(file) || sources.set(file, undefined))
   if (sources.size === 0) return value
-  // A stream that fails before its turn must not end the process. Reading it throws the error.
-  for (const source of sources.keys()) Object(source).on?.('error', () => {})
-  return (async () => {
-    for (const source of sources.keys()) {
-      const sent = source instanceof StoredFile ? upload(connection, source.stream(options), { ...source, ...options }) : upload(connection, source, options)
-      sources.set(source, await sent)
-    }
-    return mapFiles(value, file => sources.get(file) ?? file)
-  })()
+  const send = (source: FileSource | StoredFile) =>
+    source instanceof StoredFile ? upload(connection, source.stream(options), { ...source, ...options }) : upload(connection, source, options)
+  const uploads = [...sources.keys()].map(async source => sources.set(source, await send(source)))
+  return Promise.all(uploads).then(() => mapFiles(value, file => sources.get(file) ?? file))
+}
+
+/** Encodes the kinds of request body that the global `fetch` knows, and that would otherwise be sent as JSON. */
+export async function withEncodedBody(params: { body?: unknown; headers?: Record<string, string> }): Promise<object> {
+  const { body } = params
+  const isBytes = body instanceof ArrayBuffer || (ArrayBuffer.isView(body) && !(body instanceof Uint8Array))
+  if (!(isBytes || body instanceof FormData || body instanceof URLSearchParams)) return params
+  const encoded = new Response(body as FormData)
+  const headers = Object.fromEntries([...encoded.headers, ...new Headers(params.headers)])
+  return { ...params, headers, body: await encoded.blob() }
 }
 
 /** Converts the URLs in a function's result to links, if the result has no data. Beside data, a URL is a string. */
@@ -155,20 +257,7 @@ function mapFiles(value: unknown, replace: (file: FileSource | StoredFile) => un
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, mapFiles(member, replace, depth + 1)]))
 }
 
-function chunksOf(source: FileSource): Iterable<Uint8Array> | AsyncIterable<Uint8Array> {
-  if (source instanceof Uint8Array) return [source]
-  if (source instanceof Blob) return source.stream()
-  if (readStreams.has(source)) throw new TypeError('The stream was already read. To send a file several times, pass the result of files.upload.')
-  readStreams.add(source)
-  return source
-}
-
 const isFile = (value: unknown): value is FileSource | StoredFile =>
   value instanceof StoredFile || value instanceof Blob || value instanceof Uint8Array || Symbol.asyncIterator in Object(value)
 
 const isReference = (value: unknown): value is FileReference => typeof Object(value).$file === 'string' && /^[0-9a-f]{64}$/.test(Object(value).$file)
-
-const toBase64 = (bytes: Uint8Array): string =>
-  globalThis.Buffer?.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64') ?? btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(''))
-
-const fromBase64 = (text: string): Uint8Array => globalThis.Buffer?.from(text, 'base64') ?? Uint8Array.from(atob(text), letter => letter.charCodeAt(0))

@@ -32,12 +32,23 @@ export interface Reply {
   body: AsyncIterable<Uint8Array>
 }
 
+/** An HTTP request to a peer's API. */
+export interface PeerRequest {
+  method: 'GET' | 'POST' | 'PUT'
+  /** The path and query, without a leading slash. */
+  path: string
+  headers: Record<string, string>
+  body?: string | Uint8Array | AsyncIterable<Uint8Array>
+  /** The size of a streamed body in bytes, if it is known. */
+  size?: number | undefined
+}
+
 /** Sends requests to a peer. */
 export interface Transport {
   /** The remedy for a peer that cannot be reached. */
   readonly remedy: string
-  /** Posts a JSON-RPC request. Throws `NoResponseError` if a retry may succeed. */
-  post(body: string, accept: string, signal: AbortSignal | undefined): Promise<Reply>
+  /** Sends a request. Throws `NoResponseError` if a retry may succeed. */
+  send(request: PeerRequest, signal: AbortSignal | undefined): Promise<Reply>
   /** Clears the peer's cached address before a retry. */
   forget?(): void
   close?(): Promise<void>
@@ -67,9 +78,34 @@ export function withEnvironment<Options extends PeerOptions>(options: Options): 
   return url ? { ...options, url, ...(token ? { token } : {}) } : options
 }
 
-/** Returns the URL for calls. A proxy can serve the peer below a path. */
-export function rpcUrlOf(url: string): string {
-  return url.replace(/\/rpc\/?$|\/?$/, '/rpc')
+/** Returns the URL of a path in the API. A proxy can serve the peer below a path. */
+export function urlOf(api: string, path: string): string {
+  return api.replace(/\/rpc\/?$|\/?$/, '/') + path
+}
+
+/** Returns the request that posts a JSON-RPC call. */
+export const rpcRequestOf = (body: string, accept: string): PeerRequest =>
+  ({ method: 'POST', path: 'rpc', headers: { accept, 'content-type': 'application/json' }, body })
+
+/** Returns whether a body is sent in pieces. */
+export const isStreamed = (body: PeerRequest['body']): body is AsyncIterable<Uint8Array> => Symbol.asyncIterator in Object(body)
+
+/** Returns a web stream that reads nothing ahead. */
+export function toReadableStream(source: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
+  const pieces = source[Symbol.asyncIterator]()
+  const pull = async (stream: ReadableStreamDefaultController<Uint8Array>) => {
+    const piece = await pieces.next()
+    if (piece.done) stream.close()
+    else stream.enqueue(piece.value)
+  }
+  return new ReadableStream({ pull, cancel: async () => void (await pieces.return?.()) }, { highWaterMark: 0 })
+}
+
+function toFetchBody(body: PeerRequest['body']): object {
+  if (!isStreamed(body)) return { body: body ?? null, redirect: 'manual' }
+  // Node.js keeps a copy of the whole body unless redirects are errors. Other runtimes lack that mode.
+  const redirects = globalThis.process?.versions?.undici ? { redirect: 'error', window: null } : { redirect: 'manual' }
+  return { body: toReadableStream(body), duplex: 'half', ...redirects }
 }
 
 /** Reaches a remote peer with web APIs only. The certificate authenticates the peer, so no proof is needed, and the data directory is never read. */
@@ -79,18 +115,18 @@ export class HttpsTransport implements Transport {
   readonly #token: string | undefined
 
   constructor(url: string, token: string | undefined) {
-    this.#url = rpcUrlOf(url)
+    this.#url = url
     this.#token = token
   }
 
-  async post(body: string, accept: string, signal: AbortSignal | undefined): Promise<Reply> {
+  async send({ method, path, headers: given, body }: PeerRequest, signal: AbortSignal | undefined): Promise<Reply> {
     // The error that fetch throws for an invalid header would quote the token.
     if (!this.#token || /[^!-~]/.test(this.#token)) {
       throw new HyperspaceError('UNAUTHORIZED', "A remote peer needs a token. Set HYPERSPACE_TOKEN to one from 'hyperspace token create NAME --remote'.")
     }
-    const headers = { authorization: `Bearer ${this.#token}`, accept, 'content-type': 'application/json' }
+    const headers = { authorization: `Bearer ${this.#token}`, ...given }
     try {
-      const response = await fetch(this.#url, { method: 'POST', headers, body, redirect: 'manual', signal: signal ?? null })
+      const response = await fetch(urlOf(this.#url, path), { method, headers, ...toFetchBody(body), signal: signal ?? null })
       return { status: response.status, isUnauthorized: response.headers.has('www-authenticate'), body: response.body ?? new Blob([]).stream() }
     } catch (error) {
       // Only Node.js reports that a request failed before it was sent.

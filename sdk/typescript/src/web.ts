@@ -14,6 +14,8 @@ export function readStream(): never {
 
 export const writeStream = readStream
 
+export const sizeOf = readStream
+
 export class AsyncLocalStorage {
   constructor() {
     const remedy = 'Rate a run that throws with reward: false, and limit other models with a token of the gateway.'
@@ -24,7 +26,7 @@ export class AsyncLocalStorage {
 export class LocalTransport implements Transport {
   readonly remedy = 'This runtime can use only a remote peer. Set HYPERSPACE_URL to its https URL, or pass new Hyperspace({ url, token }) as the client.'
 
-  async post(): Promise<never> {
+  async send(): Promise<never> {
     throw new HyperspaceError('NO_PEER', this.remedy)
   }
 }

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { bytes } from '../format'
-import { peer } from '../peer'
+import { openFile } from '../peer'
 
 type Reference = {
   $file: string
@@ -36,9 +36,11 @@ function Download({ file }: { file: Reference }) {
   const download = async () => {
     const pieces: Blob[] = []
     setError('')
-    for (let offset = 0; offset < file.size; offset += pieces.at(-1)!.size) {
-      setReceived(offset)
-      pieces.push(new Blob([Uint8Array.from(atob((await peer.files.read({ file, offset })).data), letter => letter.charCodeAt(0))]))
+    setReceived(0)
+    const reader = (await openFile(file.$file)).getReader()
+    for (let size = 0, piece = await reader.read(); !piece.done; piece = await reader.read()) {
+      pieces.push(new Blob([piece.value]))
+      setReceived((size += piece.value.length))
     }
     // With the sender's media type, a page could run in the dashboard's origin.
     const href = URL.createObjectURL(new Blob(pieces, { type: 'application/octet-stream' }))

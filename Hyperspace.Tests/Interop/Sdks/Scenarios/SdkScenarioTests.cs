@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 
@@ -104,6 +106,40 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         await EachAsync(sdk => InvokeAsync(sdk, "echo"));
         await EachAsync(sdk => sdk.ReleaseAsync());
         await work;
+    }
+
+    [ThoroughFact]
+    public async Task Delivery_that_arrives_after_its_result_was_acknowledged_runs_nothing()
+    {
+        await EachAsync(sdk => sdk.ServeAsync());
+        var tasks = EachAsync(async sdk => AssertEchoed(await RunAsync(sdk, "wait")));
+        await EachAsync(sdk => Eventually.PollAsync(sdk.CountStartedAsync, count => count == 1));
+        using (var held = bed.HoldDeliveries())
+        {
+            bed.ResetConnections();
+            await Eventually.TrueAsync(() => held.Count == SdkTestbed.LocalDrivers);
+            await EachAsync(sdk => sdk.ReleaseAsync());
+            await tasks;
+        }
+
+        await EachAsync(sdk => RunAsync(sdk, "echo"));
+        await EachAsync(async sdk => Assert.Equal(2, await sdk.CountStartedAsync()));
+    }
+
+    [ThoroughFact]
+    public async Task Transfer_of_a_file_survives_lost_connections()
+    {
+        var text = Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(3_000_000, lowercase: true));
+        var shout = new ScriptInput("shout", File: await Owner.UploadAsync(text));
+        await EachAsync(sdk => sdk.ServeAsync());
+        foreach (var sdk in bed.Drivers)
+        {
+            // The connections end once in the download, and once in the upload.
+            using var cuts = bed.CutTransfers(afterBytes: 2_000_000);
+            var task = await Owner.RunTaskAsync(sdk.Name, shout).WaitAsync(HangGuard.Program);
+            Assert.Equal(Encoding.ASCII.GetString(text).ToUpperInvariant(), Encoding.ASCII.GetString(await Owner.DownloadAsync(task.Files[0])));
+            Assert.Equal((sdk.Name, 1, 2), (sdk.Name, await sdk.CountStartedAsync(), cuts.Count));
+        }
     }
 
     [ThoroughFact]
@@ -226,6 +262,8 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         bed.Package.SkipIfUnavailable();
         var errors = await Task.WhenAll(bed.Drivers.Select(sdk => Record.ExceptionAsync(() => scenario(sdk).WaitAsync(HangGuard.Program))));
         var failures = bed.Drivers.Zip(errors).Where(pair => pair.Second is not null).Select(pair => $"{pair.First.Name}: {pair.Second.Message}").ToList();
-        Assert.True(failures.Count == 0, string.Join('\n', [.. failures, bed.Peer.Log]));
+
+        // The failures come last, because a long message is shown by its end.
+        Assert.True(failures.Count == 0, string.Join('\n', [bed.Peer.Log, .. failures]));
     }
 }

@@ -16,8 +16,12 @@ namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 /// <summary>A peer process, and each SDK on each of its transports. All connections pass a relay, which a test can reset.</summary>
 public sealed class SdkTestbed : IAsyncLifetime
 {
+    /// <summary>The number of drivers whose connections are not encrypted.</summary>
+    internal const int LocalDrivers = 3;
+
     private readonly List<Socket> _listeners = [];
     private readonly ConcurrentDictionary<Socket, bool> _connections = new();
+    private volatile RelayFault? _fault;
 
     internal static string Program => Path.ChangeExtension(typeof(PeerProcess).Assembly.Location, OperatingSystem.IsWindows() ? ".exe" : null);
 
@@ -110,6 +114,12 @@ public sealed class SdkTestbed : IAsyncLifetime
 
     internal void ResetConnections() => _connections.Keys.ToList().ForEach(connection => connection.Dispose());
 
+    /// <summary>Delays the tasks that the peer sends to the local drivers, until the result is disposed.</summary>
+    internal RelayFault HoldDeliveries() => _fault = new HeldDeliveries();
+
+    /// <summary>Ends a connection once in each direction, when it has carried a number of further bytes.</summary>
+    internal RelayFault CutTransfers(int afterBytes) => _fault = new CutTransfers(afterBytes);
+
     private async Task<string> CreateTokenAsync(string name) =>
         (await Peer.Client.CallAsync(new TokenCreate(name, "provider", TaskTypes: [name], Remote: true))).Secret;
 
@@ -156,10 +166,19 @@ public sealed class SdkTestbed : IAsyncLifetime
         if (await EndsWellAsync(() => server.ConnectAsync(back)))
         {
             using var inner = new NetworkStream(server);
-            await Task.WhenAny(EndsWellAsync(() => outer.CopyToAsync(inner)), EndsWellAsync(() => inner.CopyToAsync(outer)));
+            await Task.WhenAny(EndsWellAsync(() => CopyAsync(outer, inner, isUpload: true)), EndsWellAsync(() => CopyAsync(inner, outer, isUpload: false)));
         }
 
         _connections.TryRemove(client, out _);
+    }
+
+    private async Task CopyAsync(Stream source, Stream target, bool isUpload)
+    {
+        var buffer = new byte[80_000];
+        while (await source.ReadAsync(buffer) is > 0 and var length && await (_fault?.PassAsync(buffer.AsMemory(0, length), isUpload) ?? Task.FromResult(true)))
+        {
+            await target.WriteAsync(buffer.AsMemory(0, length));
+        }
     }
 
     private static async Task<bool> EndsWellAsync(Func<Task> transfer) => await Record.ExceptionAsync(transfer) is null;

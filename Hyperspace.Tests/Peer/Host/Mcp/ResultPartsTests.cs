@@ -42,12 +42,12 @@ public class ResultPartsTests
         else
         {
             Assert.Equal("Caption", Assert.IsType<TextContentBlock>(received[0]).Text);
-            Assert.Equal(Lines, string.Concat(received.Skip(1).Select(block => GetText(Assert.IsType<EmbeddedResourceBlock>(block)))));
+            Assert.Equal(Lines, string.Concat(received.Skip(1).Select(GetText)));
         }
     }
 
     [Theory]
-    [InlineData("""{"type":"video","data":"AAAA"}""")]
+    [InlineData("""{"type":"video","url":"https://a/b"}""")]
     [InlineData("""{"type":"image","data":"not base64!","mimeType":"image/png"}""")]
     [InlineData("""{"type":"resource_link"}""")]
     [InlineData("""{"type":"resource","resource":7}""")]
@@ -74,13 +74,12 @@ public class ResultPartsTests
         Assert.Null(cache.Find("third", "peer/tool", arguments));
     }
 
-    private static string GetText(ContentBlock block) =>
-        (block as TextContentBlock)?.Text ?? ((TextResourceContents)((EmbeddedResourceBlock)block).Resource).Text;
+    private static string GetText(ContentBlock block) => Assert.IsType<TextContentBlock>(block).Text;
 
     // Returns the blocks of each part, without the instruction for the next part.
     private static List<List<ContentBlock>> ReadAll(ResultContent content, bool isStranger)
     {
-        var parts = new ResultParts(content.ToBlocks(), isStranger, isError: false);
+        var parts = new ResultParts(ShownFiles.Convert(content.ToBlocks(), []), isStranger, isError: false);
         return [.. Enumerable.Range(1, parts.Count).Select(part => parts.Get(part, _ => "").Content.SkipLast(part < parts.Count ? 1 : 0).ToList())];
     }
 }

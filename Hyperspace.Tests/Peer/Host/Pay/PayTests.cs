@@ -46,7 +46,7 @@ public sealed class PayTests : IAsyncLifetime
     public async Task Image_result_is_returned_in_full_and_replayed_for_the_same_payment()
     {
         var picture = new byte[2 * 1024 * 1024];
-        _shop.Echo.Result = ToolRunResult.Success("[image]", blocks: [ContentBlocks.FromBytes(picture, "image/png")]);
+        _shop.Echo.Result = ToolRunResult.Success("[image]", blocks: [FileBlocks.ToBlock(picture, "image/png")]);
         using var unpaid = await _shop.PostAsync();
         var credential = _payer.Mpp(unpaid.Challenge());
         using var first = await _shop.PostAsync(mpp: credential, key: "picture");

@@ -357,6 +357,26 @@ public sealed class FetchActorTests : IAsyncLifetime
         Assert.All(_server.Requests, r => Assert.Equal(("POST /thing HTTP/1.1", "{\"q\":1}", "application/json"), (r.Line, r.Body, r.Headers["content-type"])));
     }
 
+    [Fact]
+    public async Task Refusal_of_an_x402_seller_names_its_version()
+    {
+        _server.Handler = _ => PayServer.Response("402 Payment Required", """{"x402Version":1,"accepts":[{"scheme":"exact"}]}""");
+        Assert.Matches("x402 version 1.*Nothing was signed", (await RefusedAsync("old")).Message);
+    }
+
+    [Fact]
+    public async Task Paid_response_beyond_the_limit_of_files_is_an_error_that_states_the_payment()
+    {
+        var head = $"HTTP/1.1 200 OK\r\nContent-Length: 3000000000\r\n{PayServer.Receipt()}\r\n\r\n";
+        _server.Handler = request => request.Pays ? head + new string('a', 7_000_000) : Challenge();
+
+        var refusal = await RefusedAsync("huge");
+
+        Assert.Equal(ErrorCodes.TooLarge, refusal.Code);
+        Assert.Contains("0.001 USDC was paid", refusal.Message, StringComparison.Ordinal);
+        await AssertBudgetAsync(spent: 1000, reserved: 0);
+    }
+
     private IActorRef Sessions => _engine.Get<ActorKeys.Sessions>();
 
     private IActorRef Fetches => _engine.Get<ActorKeys.Fetches>();

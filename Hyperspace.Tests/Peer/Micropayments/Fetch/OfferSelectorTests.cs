@@ -198,8 +198,8 @@ public class OfferSelectorTests
         }
 
         return OfferSelector.Choose(
-            new BufferedHttpResponse(402, headers, challenges, [], false),
-            System.Text.Encoding.UTF8.GetBytes(body),
+            new BufferedHttpResponse(402, headers, challenges, ""),
+            System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(body)),
             maxPrice ?? Amount.MicroUsdc(hasStripe ? 500_000UL : 5000),
             [Chain],
             hasStripe,

@@ -59,8 +59,7 @@ public class UnpaidFetchesTests
 
     private string? Found(string session) => (_unpaid.Find(new SessionId(session), Guid.NewGuid().ToString()) as FetchCommands.Fetch)?.IdempotencyKey;
 
-    private static FetchResponse Response(FetchPayment payment) =>
-        new(200, new Dictionary<string, string>(), "", false, false, payment, null, "", TimeSpan.Zero);
+    private static FetchResponse Response(FetchPayment payment) => new(200, new Dictionary<string, string>(), "", null, payment, null, "", TimeSpan.Zero);
 
     private static FetchCommands.Fetch Fetch(string session, string key) =>
         new(new SessionId(session), "https://a", "GET", new Dictionary<string, string>(), null, Amount.MicroUsdc(1), key, TimeSpan.FromSeconds(1));

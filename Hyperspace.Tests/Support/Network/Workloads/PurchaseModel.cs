@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Recursive;
@@ -61,7 +62,9 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         {
             var bytes = new byte[FileBytes];
             random.NextBytes(bytes);
-            order.File = (await workload.TryAsync(buyer, new FilesWrite(bytes, Name: "scan.bin"), order.Marker))?.File;
+            order.File = (
+                await workload.TryAsync($"{buyer} upload {order.Marker}", () => workload.Network.RunAsync(buyer.Api.UploadAsync(bytes, "scan.bin")))
+            )?.ToJsonElement();
         }
 
         await SendAsync(order);

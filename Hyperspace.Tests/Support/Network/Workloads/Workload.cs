@@ -84,14 +84,17 @@ internal sealed class Workload
     }
 
     /// <summary>Calls a peer and records the call in the history. Returns null if the call failed, in which case it may or may not have taken effect.</summary>
-    public async Task<T?> TryAsync<T>(TestPeer peer, IRequest<T> request, string subject)
+    public Task<T?> TryAsync<T>(TestPeer peer, IRequest<T> request, string subject)
+        where T : class => TryAsync($"{peer} {request.GetType().Name} {subject}", () => peer.CallAsync(request));
+
+    /// <summary>Like the other overload, for a request that is no API method.</summary>
+    public async Task<T?> TryAsync<T>(string call, Func<Task<T>> send)
         where T : class
     {
-        var call = $"{peer} {request.GetType().Name} {subject}";
         Network.History.Add(call);
         try
         {
-            var result = await peer.CallAsync(request);
+            var result = await send();
             Network.History.Add($"{call}: acknowledged");
             _acknowledged++;
             return result;

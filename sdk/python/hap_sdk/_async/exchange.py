@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import ssl
-from typing import Optional
+from typing import Any, Callable, Iterator, Optional
 
 from .. import _http as http
 from ..errors import HAPError
 from .._http import Address, NoResponse
 from .._peer import connect_unix
-from .io import Connection
+from .io import Connection, run_handler
 
 _MAX_RESPONSE_BYTES = 256 << 20
 _MAX_PROOF_BYTES = 4096
@@ -32,12 +32,47 @@ async def send_request(address: Address, body: bytes, timeout: float) -> bytes:
     except TimeoutError:
         raise HAPError("CONNECTION_LOST", f"The call timed out after {timeout:g} s. It may have been executed.") from None
     except OSError as error:
-        raise NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True) from error
+        raise _lost(error) from error
     finally:
         connection.close()
     response, content = http.parse_response(bytes(received))
     http.check(address, response, content)
     return content
+
+
+async def send_file(address: Address, name: Optional[str], mime_type: Optional[str], size: Optional[int], pieces: Iterator[bytes]) -> bytes:
+    """Upload a file and return the response body. The pieces are read only once the peer has consented."""
+    response = Lines(await _connect(address, _YEAR))
+    try:
+        await response._write(http.upload(address, name, mime_type, size))
+        head = await response._read_until(b"\r\n\r\n")
+        if head.startswith(b"HTTP/1.1 100"):
+            # A stream of unknown size can be a pipe, which would block an event loop.
+            while piece := next(pieces, b"") if size is not None else await run_handler(next, pieces, b""):
+                await response._write(piece if size is not None else b"%x\r\n%b\r\n" % (len(piece), piece))
+            if size is None:
+                await response._write(b"0\r\n\r\n")
+            head = b""
+        parsed, content = http.parse_response(head + await response._read_until(None))
+    finally:
+        response.close()
+    http.check(address, parsed, content)
+    return content
+
+
+async def receive_file(address: Address, digest: str, offset: int, write: Callable[[bytes], Any]) -> None:
+    """Pass a file's contents from an offset to a function. Raises NoResponse if they end early."""
+    response = await Lines._send(address, http.download(address, digest, offset))
+    try:
+        # A proxy may ignore the range.
+        known, missing = 0 if response._status == 206 else offset, response._length
+        while piece := await response._read():
+            write(piece[known:])
+            known, missing = max(0, known - len(piece)), missing - len(piece)
+    finally:
+        response.close()
+    if missing > 0:
+        raise NoResponse("The connection to the peer was lost during a download.", was_sent=True)
 
 
 class Lines:
@@ -46,21 +81,24 @@ class Lines:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._received = bytearray()
+        self._status = self._length = 0
 
     @classmethod
     async def open(cls, address: Address, body: bytes) -> Lines:
         """Send a request and return once the response headers have arrived."""
+        return await cls._send(address, http.streamed_call(address, body))
+
+    @classmethod
+    async def _send(cls, address: Address, request: bytes) -> Lines:
         lines = cls(await _connect(address, _YEAR))
         try:
-            await lines._connection.write(http.streamed_call(address, body))
+            await lines._write(request)
             head = await lines._read_until(b"\r\n\r\n")
             response, _ = http.parse_response(head, has_body=False)
-            if response.status != 200:
+            if response.status not in (200, 206):
                 http.check(address, *http.parse_response(head + await lines._read_until(None)))
+            lines._status, lines._length = response.status, response.length or 0
             return lines
-        except OSError as error:
-            lines.close()
-            raise NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True) from error
         except BaseException:
             lines.close()
             raise
@@ -72,6 +110,23 @@ class Lines:
     def close(self) -> None:
         self._connection.close()
 
+    async def _write(self, data: bytes) -> None:
+        try:
+            await self._connection.write(data)
+        except OSError as error:
+            raise _lost(error) from error
+
+    async def _read(self) -> bytes:
+        """Return the next bytes, or empty bytes at the end of the stream."""
+        buffered, self._received = self._received, bytearray()
+        return bytes(buffered) or await self._receive()
+
+    async def _receive(self) -> bytes:
+        try:
+            return await self._connection.read()
+        except OSError as error:
+            raise _lost(error) from error
+
     async def _read_until(self, end: Optional[bytes]) -> bytes:
         """Read up to and including ``end``. Returns b"" if the connection closes first. If ``end`` is None, reads until it closes."""
         searched = 0
@@ -82,12 +137,16 @@ class Lines:
                 del self._received[: at + len(end)]
                 return found
             searched = max(0, len(self._received) - 3)
-            part = await self._connection.read()
+            part = await self._receive()
             if not part:
                 return bytes(self._received) if end is None else b""
             self._received += part
             if len(self._received) > _MAX_RESPONSE_BYTES:
                 raise HAPError("REFUSED", f"A response line exceeds {_MAX_RESPONSE_BYTES} bytes.")
+
+
+def _lost(error: OSError) -> NoResponse:
+    return NoResponse(f"The connection to the peer was lost ({error}).", was_sent=True)
 
 
 async def _connect(address: Address, timeout: float) -> Connection:

@@ -15,6 +15,8 @@ sleep = asyncio.sleep
 CancelledError = asyncio.CancelledError
 Semaphore = asyncio.Semaphore
 
+_READ_BYTES = 1 << 18
+
 S = TypeVar("S", bound="Startable")
 
 # Set while a plain function runs in a thread: the client's event loop and that thread.
@@ -141,7 +143,7 @@ class Connection:
     async def read(self) -> bytes:
         """Return the next received bytes, or empty bytes at the end of the stream."""
         try:
-            data = await self._reader.read(1 << 16)
+            data = await self._reader.read(_READ_BYTES)
         except OSError:
             self._raise_if_timed_out()
             raise

@@ -462,38 +462,6 @@ class DashboardMethods(Methods):
 class FilesMethods(FilesMixin, Methods):
     """files.*"""
 
-    async def read(self, file: Mapping[str, Any], *, offset: Optional[int] = None) -> api.FilePiece:
-        """Reads a piece of a file that you have uploaded or received. Any other file is NOT_FOUND.
-
-        file: The file's reference: {"$file": HASH, "size": BYTES}.
-        offset: The position of the piece, in bytes. Default: 0.
-        """
-        params = {"file": file, "offset": offset}
-        return await self._caller.call("files.read", params, api.FilePiece)
-
-    async def write(
-        self,
-        *,
-        data: Optional[Union[bytes, str]] = None,
-        upload_id: Optional[str] = None,
-        offset: Optional[int] = None,
-        last: Optional[bool] = None,
-        name: Optional[str] = None,
-        mime_type: Optional[str] = None,
-    ) -> api.WrittenFile:
-        """Uploads a file to this peer, in pieces of up to 768 KiB. The last piece returns the file's reference, which can stand anywhere
-        in the input or output of a task or tool. The SDKs call this method for you.
-
-        data: The piece, in base64.
-        upload_id: A random ID that the pieces of one file share. A file of one piece needs none.
-        offset: The position of the piece, in bytes. Send the pieces in order, less than a minute apart. Default: 0.
-        last: Whether the piece ends the file. Default: True.
-        name: The file's name.
-        mime_type: The file's media type. Defaults to the type of the name's extension.
-        """
-        params = {"data": data, "uploadId": upload_id, "offset": offset, "last": last, "name": name, "mimeType": mime_type}
-        return await self._caller.call("files.write", params, api.WrittenFile)
-
 
 class GossipMethods(Methods):
     """gossip.*"""
@@ -1366,7 +1334,7 @@ class MicropaymentsMethods(PayingClientMixin, Methods):
         currency: The currency of max_price. Default: USDC.
         method: The HTTP method. Default: GET.
         headers: The HTTP request headers. Payment and connection headers are reserved for the peer.
-        body: The request body. A string is sent unchanged, and any other value is sent as JSON.
+        body: The request body. A string or a file is sent unchanged, and any other value is sent as JSON.
         idempotency_key: The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the
             same key. The retry resends the same payment and never signs a new one.
         timeout_ms: The deadline for each HTTP request, in milliseconds. Defaults to 10 minutes.
@@ -1830,7 +1798,7 @@ class RecursiveMethods(ServeMixin, Methods):
             meanwhile, and that session pays if the call names neither a session nor a budget.
         reserve: Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.
             Default: True.
-        files: References from files.write to send with the task. A reference can also stand anywhere in the task's data.
+        files: References from PUT /files to send with the task. A reference can also stand anywhere in the task's data.
         metadata: An object that describes the task. Every worker that receives the whole input also receives it.
         conversation_id: Any ID that the turns of a conversation share. Later turns go to the worker that answered the first. Other
             tenants and peers cannot join it.

@@ -1,33 +1,39 @@
-"""Uploads and downloads files in pieces, so that no file is held in memory."""
+"""Streams files to and from the peer, so that no file is held in memory."""
 
 from __future__ import annotations
 
-import base64
 import io
+import json
 import os
 import re
+import shutil
 import threading
-from contextlib import nullcontext
-from typing import IO, TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Union, cast
+from contextlib import contextmanager, nullcontext, suppress
+from typing import IO, TYPE_CHECKING, Any, Awaitable, Callable, Dict, Iterator, List, Mapping, Optional, TypeVar, Union, cast
 from weakref import WeakSet
 
 from .. import _rpc as rpc
+from .._http import Address, NoResponse
 from ..errors import HAPError
 from ..files import File, StoredFile
+from .exchange import receive_file, send_file
 from .io import result_for_handler
 
 if TYPE_CHECKING:
     from .calls import Caller
 
+T = TypeVar("T")
 Source = Union[str, "os.PathLike[str]", bytes, IO[bytes]]
 
-_PIECE_BYTES = 360 * 1024
+_PIECE_BYTES = 1 << 18
+# The peer stops reading beyond this size, which would look like an outage.
+_MAX_BYTES = 2_000_000_000
+_MAX_FALSE_SIZE = 1 << 16
 _MAX_UPLOADS = 16
-_MAX_UPLOAD_RETRIES = 2
 _MAX_DEPTH = 64
-_SENDS_FILES = ("recursive.run", "recursive.answer", "tool.invoke")
+_SENDS_FILES = ("recursive.run", "recursive.answer", "tool.invoke", "micropayments.fetch")
 # Only these methods return references that the peer has checked.
-_RETURNS_FILES = re.compile(r"recursive\.(?!plan)\w+|tool\.(invoke|recover|serve)")
+_RETURNS_FILES = re.compile(r"recursive\.(?!plan)\w+|tool\.(invoke|recover|serve)|micropayments\.fetch|bridge\.settleMPP")
 
 
 class FilesMixin:
@@ -66,9 +72,11 @@ class Transfers:
         return self._bind_all(value) if _RETURNS_FILES.fullmatch(method) else value
 
     async def send(self, method: str, params: Dict[str, Any]) -> Dict[str, Any]:
-        """Upload the files in a method's parameters. Paths and bytes are files only in ``files``."""
+        """Upload the files in a method's parameters. Paths and bytes are files only in ``files``, and bytes or a Path also as a ``body``."""
         if method not in _SENDS_FILES:
             return params
+        if isinstance(params.get("body"), (bytes, bytearray, os.PathLike)):
+            params["body"] = await self.upload(params["body"])
         if isinstance(params.get("files"), (list, tuple)):
             params["files"] = [await self.upload(file) if _is_path_or_bytes(file) else file for file in cast(List[Any], params["files"])]
         return await self._upload_all(params, {})
@@ -84,35 +92,56 @@ class Transfers:
         return uploaded
 
     async def upload(self, source: Any, name: Optional[str] = None, mime_type: Optional[str] = None) -> StoredFile:
-        """The peer keeps only a few uploads open. After a restart it has lost the earlier pieces, so the upload starts again."""
+        """After a lost connection the upload starts again, unless its stream cannot seek."""
+        # The peer keeps only a few uploads open.
         async with self._caller._line("uploads", _MAX_UPLOADS):
-            for _ in range(_MAX_UPLOAD_RETRIES):
-                try:
-                    return await self._send_pieces(source, name, mime_type)
-                except HAPError as error:
-                    if error.code != "CONFLICT" or not (_is_path_or_bytes(source) or source.seekable()):
-                        raise
-            return await self._send_pieces(source, name, mime_type)
+            if not _is_path_or_bytes(source):
+                return await self._upload_stream(source, name, mime_type)
+            with io.BytesIO(source) if isinstance(source, (bytes, bytearray)) else open(source, "rb") as stream:
+                return await self._upload_stream(stream, name, mime_type)
 
-    async def _send_pieces(self, source: Any, name: Optional[str], mime_type: Optional[str]) -> StoredFile:
-        if _is_path_or_bytes(source):
-            with io.BytesIO(source) if isinstance(source, bytes) else open(source, "rb") as stream:
-                return await self._send_pieces(stream, name, mime_type)
+    async def _upload_stream(self, source: Any, name: Optional[str], mime_type: Optional[str]) -> StoredFile:
         path = getattr(source, "name", None)
-        upload = {"uploadId": rpc.new_id(), "name": name or (os.path.basename(path) if isinstance(path, str) else None), "mimeType": mime_type}
+        name = name or (os.path.basename(path) if isinstance(path, str) else None)
         if source in self._read_streams:
-            raise ValueError("The stream was already read. To send a file several times, pass the result of files.upload.")
+            raise ValueError("The stream was already read. To send a file several times, pass the result of files.upload, or a stream that can seek.")
+        size = self._measure(source)
+
+        async def send(address: Address) -> bytes:
+            if source in self._read_streams:
+                raise HAPError("CONNECTION_LOST", "The upload of a stream that cannot seek was interrupted. Upload it again.")
+            return await send_file(address, name, mime_type, size, self._read_pieces(source, size))
+
+        return self.bind(json.loads(await self._transfer(send)))
+
+    def _measure(self, source: Any) -> Optional[int]:
+        """Return a stream's size, or None if it is unknown. The files of a kernel state a small size that is false."""
+        with self._seeking, suppress(OSError):
+            size = source.seek(0, os.SEEK_END) if source.seekable() else 0
+            return size if size > _MAX_FALSE_SIZE or isinstance(source, io.BytesIO) else None
+        return None
+
+    def _read_pieces(self, source: Any, size: Optional[int]) -> Iterator[bytes]:
         if not source.seekable():
             self._read_streams.add(source)
-        offset, piece = 0, self._read_at(source, 0)
-        if not isinstance(piece, bytes):
-            raise TypeError("A file's stream must return bytes. Open it with the mode 'rb'.")
-        while True:
-            following = self._read_at(source, offset + len(piece))
-            written = await self._caller.call("files.write", {**upload, "offset": offset, "data": piece, "last": not following})
-            if not following:
-                return self.bind(written["file"])
-            offset, piece = offset + len(piece), following
+        offset = 0
+        while (piece := self._read_at(source, offset)) != b"":
+            if not isinstance(piece, bytes):
+                raise TypeError("A file's stream must return bytes. Open it with the mode 'rb'.")
+            offset += len(piece)
+            if offset > _MAX_BYTES:
+                raise HAPError("TOO_LARGE", f"A file can have at most {_MAX_BYTES} bytes. Send a link.")
+            if size is not None and offset > size:
+                break
+            yield piece
+        if size not in (None, offset):
+            raise ValueError("The file changed during its upload. Upload it again.")
+
+    async def _transfer(self, attempt: Callable[[Address], Awaitable[T]]) -> T:
+        try:
+            return await self._caller.with_retries(attempt, is_retryable=True)
+        except NoResponse as error:
+            raise HAPError(error.code, error.advice) from error.__cause__
 
     def read(self, file: StoredFile) -> Any:
         return result_for_handler(self._read(file))
@@ -134,13 +163,20 @@ class Transfers:
 
     async def _save(self, file: StoredFile, target: Any) -> None:
         if _is_path_or_bytes(target):
-            with open(target, "wb") as stream:
+            with _replace(os.fsdecode(target)) as stream:
                 return await self._save(file, stream)
         offset = 0
-        while offset < file.size:
-            piece = base64.b64decode((await self._caller.call("files.read", {"file": file, "offset": offset}))["data"])
-            target.write(piece)
+
+        def write(piece: bytes) -> None:
+            nonlocal offset
             offset += len(piece)
+            # An unbuffered stream may take only a part.
+            while isinstance(written := target.write(piece), int) and isinstance(target, io.RawIOBase) and written < len(piece):
+                piece = piece[written:]
+
+        await self._transfer(lambda address: receive_file(address, file["$file"], offset, write))
+        if offset != file.size:
+            raise HAPError("NOT_FOUND", f"The file has {offset} bytes, but its reference states {file.size}. Pass the reference unchanged.")
 
     def _bind_all(self, value: Any) -> Any:
         if isinstance(value, list):
@@ -172,8 +208,25 @@ class Transfers:
         return {name: await self._upload_all(member, streams, depth + 1) for name, member in members.items()}
 
 
+@contextmanager
+def _replace(path: str) -> Iterator[IO[bytes]]:
+    """Open a file for writing, so that a failure leaves the earlier one. A link, a pipe or a device is written in place."""
+    is_special = os.path.islink(path) or (os.path.exists(path) and not os.path.isfile(path))
+    partial = path if is_special else os.path.join(os.path.dirname(path), f".{rpc.new_id()}.partial")
+    try:
+        with open(partial, "wb") as stream:
+            if not is_special and os.path.exists(path):
+                shutil.copymode(path, partial)
+            yield stream
+        if not is_special:
+            os.replace(partial, path)
+    finally:
+        if not is_special and os.path.exists(partial):
+            os.remove(partial)
+
+
 def _is_path_or_bytes(value: Any) -> bool:
-    return isinstance(value, (str, bytes, os.PathLike))
+    return isinstance(value, (str, bytes, bytearray, os.PathLike))
 
 
 def _is_reference(members: Mapping[str, Any]) -> bool:

@@ -13,6 +13,8 @@ from typing import Any, Callable, Iterable, Optional, TypeVar
 sleep = time.sleep
 Semaphore = threading.Semaphore
 
+_READ_BYTES = 1 << 18
+
 S = TypeVar("S", bound="Startable")
 
 
@@ -127,7 +129,7 @@ class Connection:
         """Return the next received bytes, or empty bytes at the end of the stream."""
         try:
             self._apply_deadline()
-            return self._socket.recv(1 << 16)
+            return self._socket.recv(_READ_BYTES)
         except socket.timeout:
             raise TimeoutError from None
 

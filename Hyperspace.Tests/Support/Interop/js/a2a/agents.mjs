@@ -9,18 +9,22 @@ import * as legacyExpress from '@a2a-js/sdk-0.3/server/express'
 const port = Number(process.env.PORT)
 const url = `http://127.0.0.1:${port}`
 const skills = [{ id: 'report', name: 'Reports', description: 'Writes reports about zeppelins.', tags: ['Zeppelin history'] }]
-const common = { name: 'Zeppelin Researcher', description: 'Knows airships.', version: '1', skills, defaultInputModes: ['text'], defaultOutputModes: ['text'] }
+const common = { name: 'Zeppelin Researcher', description: 'Knows airships.', version: '1', skills, defaultInputModes: ['text', 'application/json'], defaultOutputModes: ['text'] }
 const pixel = 'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=='
 const waiting = new Map()
 const cancelled = []
+const started = []
 
 /** Yields the response to a message in A2A 1.0 terms: a sequence of task states, or a message. */
 function* work(text, data, isAnswer, given) {
-  const [verb, ...rest] = text.split(' ')
+  const [verb, ...rest] = (text ?? 'echo').split(' ')
   const said = (state, words) => ({ status: { state: `TASK_STATE_${state}`, ...(words ? { message: words } : {}) } })
   if (isAnswer) yield { ...said('COMPLETED'), parts: [{ text: `${text} it is.` }] }
   else if (verb === 'hello') yield { message: [{ text: `Hello, ${rest.join(' ')}.` }, ...(data ? [{ data }] : [])] }
   else if (verb === 'cancelled') yield { message: [{ data: { cancelled: cancelled.length } }] }
+  else if (verb === 'started') yield { message: [{ data: started.filter(first => first === rest.join(' ')).length }] }
+  else if (verb === 'proceed') yield { message: [{ text: `${waiting.get('slow')?.()}` }] }
+  else if (verb.startsWith('{')) yield { message: [{ text: JSON.stringify(given) }] }
   else if (verb === 'echo') yield { message: given }
   else if (verb === 'ask') yield said('INPUT_REQUIRED', 'Which city?')
   else if (verb === 'fail') yield said('FAILED', 'The archive is closed.')
@@ -46,6 +50,7 @@ const agent = {
   async execute({ taskId, contextId, userMessage, task }, events) {
     const given = Message.toJSON(userMessage).parts
     let [isNew, append] = [!task, false]
+    started.push(given[0].text ?? 'a file')
 
     // The SDK requires a stream to start with the task, so an answer's stream starts with the question.
     if (task) events.publish(AgentEvent.task(task))
@@ -66,6 +71,12 @@ const agent = {
         }
         isNew = false
       }
+    }
+    if (given[0].text === 'slow') {
+      await new Promise((proceed) => waiting.set('slow', proceed))
+      for (const [name, text] of [['remark', 'I have counted.'], ['total', '1250']])
+        events.publish(AgentEvent.artifactUpdate(TaskArtifactUpdateEvent.fromJSON({ taskId, contextId, artifact: { artifactId: name, name, parts: [{ text }] } })))
+      events.publish(AgentEvent.statusUpdate(TaskStatusUpdateEvent.fromJSON({ taskId, contextId, status: { state: 'TASK_STATE_COMPLETED' } })))
     }
     if (given[0].text === 'wait') await new Promise((stop) => waiting.set(taskId, stop))
     events.finished()
@@ -113,7 +124,10 @@ const requestHandler = new DefaultRequestHandler(card, new InMemoryTaskStore(), 
 const legacyHandler = new legacy.DefaultRequestHandler(legacyCard, new legacy.InMemoryTaskStore(), legacyAgent)
 const userBuilder = UserBuilder.noAuthentication
 
+let refusals = 0
 express()
+  .use((_, response, next) => (response.on('finish', () => (refusals += response.statusCode === 413)), next()))
+  .get('/refusals', (_, response) => response.json(refusals))
   .use('/.well-known/agent-card.json', agentCardHandler({ agentCardProvider: requestHandler }))
   .use('/rpc', jsonRpcHandler({ requestHandler, userBuilder }))
   .use('/http', restHandler({ requestHandler, userBuilder }))

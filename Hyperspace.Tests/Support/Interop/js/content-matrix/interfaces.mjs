@@ -58,13 +58,15 @@ async function connectMcp({ url, token }) {
       next = undefined
       for (const block of content) {
         const [, taskId, part] = /^Part \d+ of \d+\. .*?(?:"task_id": "(\w+)" and )?"part": (\d+)/.exec(block.text) ?? []
-        const last = blocks.at(-1)
         if (part) next = taskId ? { name: 'status', arguments: { task_id: taskId, part: +part } } : { name, arguments: { ...args, part: +part } }
-        else if (/^(Cost: |File (name|reference): |The task (went to|is waiting))/.test(block.text)) notes.push(block.text)
-        else if (block.resource?.text && last?.resource?.uri === block.resource.uri) last.resource.text += block.resource.text
+        else if (/^(Cost: |File reference: |The task (went to|is waiting))/.test(block.text)) notes.push(block.text)
+        else if (block.uri?.startsWith('hyperspace://file/')) blocks.push({ resource: (await client.readResource({ uri: block.uri })).contents[0] })
         else blocks.push(block)
       }
     }
+    // A text file is shown as text, and its reference tells its type.
+    const textFile = notes.map((note) => parseObject(note.replace('File reference: ', ''))).find((file) => file?.mimeType?.startsWith('text/'))
+    if (textFile) blocks.splice(0, Infinity, { resource: { mimeType: textFile.mimeType, text: blocks.map((block) => block.text).join('') } })
     return { notes, content: merge(blocks.map((block) => (parseObject(block.text) ? { data: parseObject(block.text) } : fromBlock(block)))) }
   }
 }

@@ -176,7 +176,8 @@ try {
     const { id } = await until(`the tool ${name}`, async () => (await sell('tool.discover', { query: `${name} step` })).find(t => t.name === name))
     steps.push({ id: name, tool: id, input: { $from: steps.at(-1).id }, tries: 1 })
   }
-  const { file } = await sell('files.write', { data: btoa('%PDF'), name: '../ticket.pdf' })
+  const upload = { method: 'PUT', headers: { authorization: `Bearer ${sellerToken}` }, body: '%PDF' }
+  const file = await (await fetch(new URL('files?name=../ticket.pdf', link), upload)).json()
   await sell('recursive.run', { task: { file, text: 'Answer ticket 4711' }, plan: { steps }, budget: 1 })
   await page.getByRole('link', { name: 'Overview' }).click()
   await page.getByRole('link', { name: '1 task waiting for your answer' }).click()

@@ -15,17 +15,17 @@ const resources = new x402ResourceServer({
 }).register(network, new ExactEvmScheme())
 const paymentFlow = process.argv.at(-1).startsWith('upfront') ? { paymentFlow: 'upfront' } : {}
 const app = express()
+const accepts = {
+  scheme: 'exact', network, payTo: terms.recipient, maxTimeoutSeconds: 120, extra: paymentFlow,
+  price: { amount: '1000', asset: terms.token, extra: { name: terms.name, version: terms.version } },
+}
 app.use(paymentMiddleware({
-  'GET /paid': {
-    accepts: {
-      scheme: 'exact', network, payTo: terms.recipient, maxTimeoutSeconds: 120, extra: paymentFlow,
-      price: { amount: '1000', asset: terms.token, extra: { name: terms.name, version: terms.version } },
-    },
-    description: 'forty-two',
-  },
+  'GET /paid': { accepts, description: 'forty-two' },
+  'POST /reversed': { accepts },
   'GET /members': { accepts: [], extensions: declareSIWxExtension({ network }) },
 }, resources.registerExtension(createSIWxResourceServerExtension({ origin: 'http://127.0.0.1', storage: new InMemorySIWxStorage() }))))
 app.get('/paid', (req, res) => 'fail' in req.query ? res.status(400).send('No such report.') : res.send('42'))
+app.post('/reversed', express.raw({ type: '*/*', limit: '20mb' }), (req, res) => res.type(req.get('content-type')).send(req.body.reverse()))
 const server = createServer(app)
 listening(server)
 server.listen(0, '127.0.0.1')
