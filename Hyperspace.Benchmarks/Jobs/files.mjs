@@ -9,7 +9,7 @@ const megabyte = 1_000_000
 const rounds = 5
 
 const median = values => values.toSorted((a, b) => a - b)[values.length >> 1]
-const residentMiB = ({ child }) => readFileSync(`/proc/${child.pid}/status`, 'utf8').match(/VmRSS:\s*(\d+)/)[1] / 1024
+export const residentMiB = ({ child }) => readFileSync(`/proc/${child.pid}/status`, 'utf8').match(/VmRSS:\s*(\d+)/)[1] / 1024
 
 async function* generate(megabytes) {
   for (let sent = 0; sent < megabytes; sent++) yield randomBytes(megabyte)

@@ -11,7 +11,7 @@ const usage = `Time jobs with more work than workers, at default settings. Requi
 Usage: bench jobs --build FOLDER [options]
 
   --build FOLDER     Run the peers from this packed build or bin folder.
-  --baseline FOLDER  Compare the cost, notes, sync and slow-start scenarios with this older build, and upgrade from it.
+  --baseline FOLDER  Compare the cost, notes, path, sync and slow-start scenarios with this older build, and upgrade from it.
   --data FOLDER      Import the lessons of this retrieval data set in the notes scenario (see docs/benchmarks.md).
   --tasks COUNT      Run this many tasks in the cost scenarios (default: 5000, and 20000 before a restart).
   --sdk FOLDER       Use this TypeScript SDK for the baseline, or else for the build (default: sdk/typescript).
@@ -39,7 +39,7 @@ function readOptions() {
 
 const { values, positionals } = readOptions()
 if (values.help || !values.build) exit(usage, values.help ? 0 : 2)
-const runsByDefault = name => !name.startsWith('power-') && (values.data || name !== 'notes-import') && (values.baseline || !/^(upgrade$|slow-start$|sync-)/.test(name))
+const runsByDefault = name => !name.startsWith('power-') && (values.data || name !== 'notes-import') && (values.baseline || !/^(upgrade$|slow-start$|sync-|path-)/.test(name))
 const names = positionals.length > 0 ? positionals : Object.keys(scenarios).filter(runsByDefault)
 for (const name of names) if (!Object.hasOwn(scenarios, name)) exit(`Unknown scenario '${name}'.\n\n${usage}`)
 const program = resolve(values.build, 'hyperspace')

@@ -8,6 +8,7 @@ import { costScenarios } from './cost.mjs'
 import { fileScenarios } from './files.mjs'
 import { funded } from './funded.mjs'
 import { noteScenarios } from './notes.mjs'
+import { pathScenarios } from './paths.mjs'
 import { powerScenarios } from './power.mjs'
 import { strangerScenarios } from './strangers.mjs'
 import { cpuMs, freePort, kill, now, until } from './testbed.mjs'
@@ -248,6 +249,7 @@ export const scenarios = {
   },
 
   ...fileScenarios({ batch, connect, runTask }),
+  ...pathScenarios({ connect, runTask }),
   funded: bed => funded(bed, { batch, connect, runTask }),
 
   ...costScenarios({ batch, planOf, runTask, setUp }),
