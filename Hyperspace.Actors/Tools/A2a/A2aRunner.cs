@@ -196,12 +196,12 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
         foreach (var variant in preferred.GetVariants())
         {
             var client = new A2aClient(GetHttpClient(agent), variant, agent.Headers);
-            var task = new A2aTaskTracker(call.OnProgress) { OnStarted = answeredId is null ? id => tasks.Add(call.Key, new(call.Tool, id)) : null };
+            var task = new A2aTaskTracker(call.OnProgress);
             if (answeredId is not null)
             {
                 var asking = await client.GetTaskAsync(answeredId, cancellationToken).ConfigureAwait(false);
                 task.BeginAnswer(asking);
-                tasks.Add(call.Key, new(call.Tool, answeredId, HashStatus(asking)));
+                await tasks.AddAsync(call.Key, new(call.Tool, answeredId, HashStatus(asking))).ConfigureAwait(false);
                 message = message with { ConversationId = asking.ContextId ?? message.ConversationId };
             }
 
@@ -212,7 +212,7 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
 
             async Task<A2aAgentResponse?> SendAsync()
             {
-                var sending = SendAndStreamAsync(client, message, call.Files, task, cancellationToken);
+                var sending = SendAndStreamAsync(client, call with { Message = message }, task, cancellationToken);
                 if (answeredId is not null && !variant.Streams)
                 {
                     await PollProgressAsync(client, answeredId, task, sending).ConfigureAwait(false);
@@ -284,24 +284,25 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
     }
 
     /// <summary>Sends the message and reads any task updates that the agent streams.</summary>
-    private static async Task<A2aAgentResponse> SendAndStreamAsync(
-        A2aClient client,
-        TaskMessage message,
-        IReadOnlyDictionary<string, byte[]> files,
-        A2aTaskTracker task,
-        CancellationToken cancellationToken
-    )
+    private async Task<A2aAgentResponse> SendAndStreamAsync(A2aClient client, AgentCall call, A2aTaskTracker task, CancellationToken cancellationToken)
     {
         var last = A2aAgentResponse.Unreadable("The agent returned an empty response.");
         var messages = new List<JsonElement>();
         try
         {
-            await foreach (var response in client.SendAsync(message, files, cancellationToken).ConfigureAwait(false))
+            await foreach (var response in client.SendAsync(call.Message, call.Files, cancellationToken).ConfigureAwait(false))
             {
                 if (response.Error is not null && task.Id is not null)
                 {
                     // Only the stream failed; the task may still be running.
                     break;
+                }
+
+                // Store a new task before its progress is reported, so that a restart finds every task that a caller has seen running.
+                var isNewTask = task.Id is null && call.Message.ReplyTo is null;
+                if (isNewTask && response is { IsFinal: false, TaskId: { } id })
+                {
+                    await tasks.AddAsync(call.Key, new(call.Tool, id)).ConfigureAwait(false);
                 }
 
                 last = response;

@@ -89,17 +89,18 @@ internal sealed class A2aTaskStore(PeerOptions options, TimeProvider time, ILogg
         }
     }
 
-    /// <summary>Records a running task. If the disk fails, only a restart's repeat is affected.</summary>
-    public void Add(string call, AgentTask task)
+    /// <summary>Records a running task, and waits until it is on disk. A failure is only logged, because it affects only a repeat after a restart.</summary>
+    public async Task AddAsync(string call, AgentTask task)
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        _database
-            .WriteAsync(file =>
-            {
-                file.Execute("INSERT OR REPLACE INTO tasks VALUES ($0, $1, $2, $3, $4)", call, task.Tool, task.Id, task.Question, now);
-                file.Execute("DELETE FROM tasks WHERE used_ms < $0", now - (long)ToolLimits.MaxAgentRunDuration.TotalMilliseconds);
-            })
-            .LogFailure(log, "store an agent's task");
+        var writing = _database.WriteAsync(file =>
+        {
+            file.Execute("INSERT OR REPLACE INTO tasks VALUES ($0, $1, $2, $3, $4)", call, task.Tool, task.Id, task.Question, now);
+            file.Execute("DELETE FROM tasks WHERE used_ms < $0", now - (long)ToolLimits.MaxAgentRunDuration.TotalMilliseconds);
+            _database.SyncAfterCommit();
+        });
+        writing.LogFailure(log, "store an agent's task");
+        await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public void Remove(string call, string id) =>

@@ -18,9 +18,6 @@ internal sealed class A2aTaskTracker(Action<string>? onProgress)
     /// <summary>The task's id, or null until the agent has accepted the message.</summary>
     public string? Id { get; private set; }
 
-    /// <summary>Receives the task's id as soon as it is known, or null.</summary>
-    public Action<string>? OnStarted { get; init; }
-
     /// <summary>
     /// Whether the agent still reports the question that was answered. An agent's first response to an answer is often a snapshot of the unchanged task.
     /// </summary>
@@ -67,12 +64,7 @@ internal sealed class A2aTaskTracker(Action<string>? onProgress)
             Report(response);
         }
 
-        if (Id is null && response.TaskId is { } started)
-        {
-            Id = started;
-            OnStarted?.Invoke(started);
-        }
-
+        Id ??= response.TaskId;
         if (response.Body.GetPropertyOrDefault("artifact") is { ValueKind: JsonValueKind.Object } artifact)
         {
             var id = artifact.GetStringOrNull("artifactId") ?? "";

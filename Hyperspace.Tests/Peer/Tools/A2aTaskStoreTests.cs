@@ -16,8 +16,8 @@ public sealed class A2aTaskStoreTests
         using (var earlier = new A2aTaskStore(options, time, NoLogger.Instance))
         {
             Assert.Null(earlier.TakeInterrupted("repeated"));
-            earlier.Add("repeated", new("agent", "1"));
-            earlier.Add("canceled", new("agent", "2"));
+            await earlier.AddAsync("repeated", new("agent", "1"));
+            await earlier.AddAsync("canceled", new("agent", "2"));
             Assert.Null(earlier.TakeInterrupted("repeated"));
         }
 
