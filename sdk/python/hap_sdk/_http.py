@@ -12,7 +12,7 @@ import ssl
 from dataclasses import dataclass, field
 from functools import lru_cache
 from http.client import HTTPException, HTTPResponse
-from typing import Any, List, Optional, Tuple
+from typing import Any, Dict, List, Optional, Tuple
 from urllib.parse import quote, urlencode, urlsplit
 
 from .errors import HAPError
@@ -178,7 +178,7 @@ def check(address: Address, response: HTTPResponse, body: bytes) -> None:
         remedy = "Set HYPERSPACE_TOKEN to a remote token" if address.is_remote else "Pass its data directory, or a token"
         advice = f"The peer at {address} rejected the token. {remedy} from 'hyperspace token create'."
         raise NoResponse(advice, code="UNAUTHORIZED")
-    refusal = json.loads(body) if body.startswith(b'{"error":"') else {}
+    refusal: Dict[str, str] = json.loads(body) if body.startswith(b'{"error":"') else {}
     if "code" in refusal and response.status != 429:
         raise HAPError(refusal["code"], refusal["error"])
     text = body.decode("utf-8", "replace").strip()[:500]

@@ -9,7 +9,7 @@ import re
 import shutil
 import threading
 from contextlib import contextmanager, nullcontext, suppress
-from typing import IO, TYPE_CHECKING, Any, Awaitable, Callable, Dict, Iterator, List, Mapping, Optional, TypeVar, Union, cast
+from typing import IO, TYPE_CHECKING, Any, Awaitable, Callable, Dict, Generator, Iterator, List, Mapping, Optional, TypeVar, Union, cast
 from weakref import WeakSet
 
 from .. import _rpc as rpc
@@ -209,7 +209,7 @@ class Transfers:
 
 
 @contextmanager
-def _replace(path: str) -> Iterator[IO[bytes]]:
+def _replace(path: str) -> Generator[IO[bytes], None, None]:
     """Open a file for writing, so that a failure leaves the earlier one. A link, a pipe or a device is written in place."""
     is_special = os.path.islink(path) or (os.path.exists(path) and not os.path.isfile(path))
     partial = path if is_special else os.path.join(os.path.dirname(path), f".{rpc.new_id()}.partial")
