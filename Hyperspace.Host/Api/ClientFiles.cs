@@ -19,14 +19,14 @@ internal sealed class ClientFiles(PeerActors actors, FileStore store)
     /// <summary>The holder of the caller's uploads.</summary>
     public FileHolder Holder => FileHolder.For(actors.Scope);
 
-    /// <summary>Begins an upload.</summary>
-    public FileWriter BeginWrite(string? name, string? mimeType, long expectedBytes = 0)
+    /// <summary>Begins an upload. While too many are open, it waits until <paramref name="wait"/> is canceled.</summary>
+    public async Task<FileWriter> BeginWriteAsync(string? name, string? mimeType, long expectedBytes, CancellationToken wait)
     {
         Require(Allow.Agent);
         _ = Holder;
         return name?.Length > MaxLabelLength || mimeType?.Length > MaxLabelLength
             ? throw JsonRpcException.BadParams($"A file's name and media type can have at most {MaxLabelLength} characters.")
-            : GetValue(store.BeginWrite(FileSource.Trusted, expectedBytes, RequestScope.Caller.TokenId));
+            : GetValue(await store.BeginUploadAsync(expectedBytes, RequestScope.Caller.TokenId, wait));
     }
 
     /// <summary>Ends an upload, and returns the file's reference. A missing media type is derived from the name.</summary>

@@ -35,6 +35,7 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _pins = [];
     private readonly List<string> _writingTokens = [];
+    private TaskCompletionSource? _writeEnded;
     private readonly Usage _trusted = new();
     private readonly Usage _strangers = new();
     private readonly PostgresFiles? _database = options.Database is { } database ? new(database.Url, database.Term) : null;
@@ -106,6 +107,27 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
         catch (Exception e) when (IsStorageFailure(e))
         {
             return Explain(e);
+        }
+    }
+
+    /// <summary>Begins a client's upload like <see cref="BeginWrite"/>, but waits while too many are open, until the wait is canceled.</summary>
+    public async Task<Reply<FileWriter>> BeginUploadAsync(long expectedBytes, string? tokenId, CancellationToken wait)
+    {
+        while (true)
+        {
+            Task ended;
+            lock (_gate)
+            {
+                var begun = BeginWrite(FileSource.Trusted, expectedBytes, tokenId);
+                if (begun.Refusal?.Code != ErrorCodes.RateLimited || wait.IsCancellationRequested)
+                {
+                    return begun;
+                }
+
+                ended = (_writeEnded ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+
+            await ended.WaitAsync(wait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -349,6 +371,8 @@ public sealed partial class FileStore(PeerOptions options, TimeProvider time, IL
             GetUsage(source).Bytes -= bytes;
             GetSenders(source).Writes--;
             _writingTokens.Remove(tokenId ?? "");
+            _writeEnded?.SetResult();
+            _writeEnded = null;
         }
     }
 

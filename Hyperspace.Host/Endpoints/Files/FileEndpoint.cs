@@ -89,7 +89,10 @@ internal sealed class FileEndpoint(ClientFiles files, TimeProvider time)
     private async Task UploadAsync(HttpContext context)
     {
         var (name, mimeType) = (GetParameter("name"), GetParameter("mimeType"));
-        using var writer = files.BeginWrite(name, mimeType, context.Request.ContentLength ?? 0);
+
+        // A client cannot send a stream again after a refusal. The wait ends before a proxy's usual timeout of one minute.
+        using var wait = new TimedCancellation(FileLimits.IdleTimeout / 2, time, context.RequestAborted);
+        using var writer = await files.BeginWriteAsync(name, mimeType, context.Request.ContentLength ?? 0, wait.Token);
         LiftBodyLimits(context);
         try
         {

@@ -35,7 +35,7 @@ internal sealed class FilePieceMethods(ClientFiles files, TimeProvider time)
     private async Task<WrittenFile> WriteAsync(FilesWrite request)
     {
         var key = (files.Holder, request.UploadId);
-        var writer = Take(key) ?? files.BeginWrite(request.Name, request.MimeType);
+        var writer = Take(key) ?? await files.BeginWriteAsync(request.Name, request.MimeType, 0, wait: new(canceled: true));
         var isKept = false;
         try
         {

@@ -101,7 +101,7 @@ public sealed class FileEndpointTests(RemoteListenerTests.Listener listener) : I
     }
 
     [Fact]
-    public async Task Tenant_with_stalled_uploads_locks_out_only_itself()
+    public async Task Tenant_with_stalled_uploads_delays_only_itself()
     {
         var secret = (await listener.Owner.CallAsync(new TokenCreate("slow"))).Secret;
         using var http = listener.Connect(secret);
@@ -109,12 +109,13 @@ public sealed class FileEndpointTests(RemoteListenerTests.Listener listener) : I
         var head = $"PUT /files HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {secret}\r\nContent-Length: 10\r\nExpect: 100-continue\r\n\r\n";
         List<TcpClient> clients = [.. Enumerable.Range(0, FileLimits.MaxOpenWrites).Select(_ => new TcpClient("127.0.0.1", listener.Peer.Api.Port))];
         clients.ForEach(client => client.Client.Send(Encoding.UTF8.GetBytes(head)));
-        await Task.WhenAll(clients.Select(client => client.Client.ReceiveAsync(new byte[100])));
+        await Eventually.TrueAsync(() => clients.Count(client => client.Available > 0) == FileLimits.MaxOpenWritesPerToken);
 
-        Assert.Equal(HttpStatusCode.TooManyRequests, (await http.PutAsync("files", new StringContent("a"))).StatusCode);
+        var waiting = http.PutAsync("files", new StringContent("a"));
         Assert.Equal(1, (await listener.Owner.UploadAsync([1]).WaitAsync(HangGuard.Timeout)).Size);
+        Assert.False(waiting.IsCompleted);
         clients.ForEach(client => client.Dispose());
-        await Eventually.PollAsync(() => http.PutAsync("files", new StringContent("a")), response => response.IsSuccessStatusCode);
+        Assert.Equal(HttpStatusCode.OK, (await waiting).StatusCode);
         await Eventually.TrueAsync(() => Directory.GetFiles(Partial).Length == 0);
     }
 
