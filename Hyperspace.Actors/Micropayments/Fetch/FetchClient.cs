@@ -185,11 +185,8 @@ internal sealed class FetchClient(FileStore files) : IDisposable
 
         var stored = await StoreAsync(head.Written, body, described.ContentLength ?? 0, cancellationToken).ConfigureAwait(false);
         var name = described.ContentDisposition?.FileNameStar ?? described.ContentDisposition?.FileName?.Trim('"');
-        return result with
-        {
-            File = stored.Value is { } file ? file with { MimeType = described.ContentType?.MediaType, Name = name } : null,
-            Loss = stored.Refusal,
-        };
+        var type = described.ContentType is { CharSet: { } charset } stated ? $"{stated.MediaType}; charset={charset}" : described.ContentType?.MediaType;
+        return result with { File = stored.Value is { } file ? file with { MimeType = type, Name = name } : null, Loss = stored.Refusal };
     }
 
     private async Task<Reply<FileRef>> StoreAsync(ReadOnlyMemory<byte> head, Stream rest, long expectedBytes, CancellationToken cancellationToken)

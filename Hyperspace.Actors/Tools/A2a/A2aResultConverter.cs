@@ -160,6 +160,10 @@ internal static class A2aResultConverter
             {
                 blocks.Add(block);
             }
+            else if (part.IsBrokenFile)
+            {
+                return ToolRunResult.Failure(ErrorCodes.ToolFailed, "The agent returned a file whose contents are not valid base64.");
+            }
             else
             {
                 unreadableParts++;
@@ -210,6 +214,8 @@ internal static class A2aResultConverter
 
         public bool IsQuestion { get; private init; }
 
+        public bool IsBrokenFile { get; private init; }
+
         /// <summary>The position and the name of the part's artifact.</summary>
         public (int Index, string? Name) Artifact { get; init; }
 
@@ -236,6 +242,7 @@ internal static class A2aResultConverter
             {
                 Metadata = part?.Metadata,
                 IsQuestion = data is not null && A2aAgentResponse.IsQuestion(json),
+                IsBrokenFile = part is null && (json.GetStringOrNull("raw") ?? json.GetPropertyOrDefault("file").GetStringOrNull("bytes")) is not null,
                 TextName = json.GetStringOrNull("filename"),
             };
         }
@@ -245,6 +252,7 @@ internal static class A2aResultConverter
             (this, next) switch
             {
                 ({ Text: not null }, { Text: not null }) => next.TextName is null or "" || next.TextName == TextName,
+                (_, { File.StartsImageOrPdf: true }) => false,
                 ({ File: { } file }, { File.Name: { } name }) => name == file.Name,
                 ({ File: { } file }, { File: { } chunk }) => chunk.MimeType is null && file.MimeType is not null,
                 _ => false,

@@ -83,9 +83,16 @@ internal sealed class ToolInput(FileStore store, IToolRunner runner, StringFiles
         }
 
         Contents[file.Hash] = read.Value;
+        var embedded = new EmbeddedFile(read.Value, file.MimeType, file.Name);
+        if (form == StringForm.Contents && embedded is { HasTextType: true, ReadableText: null })
+        {
+            var advice = $"Convert it, or state its charset in its type, as in '{embedded.PlainType}; charset=windows-1252'.";
+            return new(ErrorCodes.InvalidParams, $"The tool wants text, but the file '{file.Label}' is not UTF-8. {advice}");
+        }
+
         if (form is { } wanted)
         {
-            reference.ReplaceWith(ToString(new(read.Value, file.MimeType, file.Name), wanted));
+            reference.ReplaceWith(ToString(embedded, wanted));
         }
         else if (!runner.AttachesFiles)
         {

@@ -54,7 +54,7 @@ internal sealed class StringFiles
             "uri" or "uri-reference" or "iri" or "url" => StringForm.DataUrl,
             "base64" or "byte" or "binary" => StringForm.Base64,
             _ when IsNamed("url", "uri") => StringForm.DataUrl,
-            _ when IsNamed("base64") => StringForm.Base64,
+            _ when name.Contains("base64", StringComparison.OrdinalIgnoreCase) || name.Contains("b64", StringComparison.OrdinalIgnoreCase) => StringForm.Base64,
             _ => StringForm.Contents,
         };
         _found.Add((path, form));

@@ -20,7 +20,7 @@ internal static partial class ShownFiles
 {
     private const string UriPrefix = "hyperspace://file/";
     private const string DefaultType = "application/octet-stream";
-    private const string Remedy = "Pass a reference to a tool or a task unchanged. 'hyperspace task get' saves a task's files.";
+    private const string Remedy = "Pass a reference to a tool or a task unchanged. 'hyperspace task get' saves a task's files, and GET /files/HASH serves any.";
     private const int MaxReadBytes = 10_000_000;
 
     /// <summary>Replaces the blocks that embed a file, and adds the references with which a model passes the files on.</summary>
@@ -68,23 +68,10 @@ internal static partial class ShownFiles
     }
 
     /// <summary>Turns each string that is exactly a reference into that reference. A model writes it so if the tool's schema wants a string.</summary>
-    public static JsonElement ReadReferences(JsonElement arguments)
-    {
-        if (!FileRef.MayContain(arguments.GetRawText()) || StrictJson.ParseNode(arguments.GetRawText()) is not JsonObject members)
-        {
-            return arguments;
-        }
-
-        foreach (var member in arguments.EnumerateObject().Where(member => member.Value.ValueKind == JsonValueKind.String))
-        {
-            if (Reference().IsMatch(member.Value.GetString()!) && TryParse(member.Value.GetString()!) is { } reference)
-            {
-                members[member.Name] = reference;
-            }
-        }
-
-        return JsonSerializer.SerializeToElement(members, JsonText.Plain);
-    }
+    public static JsonElement ReadReferences(JsonElement arguments) =>
+        FileRef.MayContain(arguments.GetRawText()) && StrictJson.ParseNode(arguments.GetRawText()) is JsonObject members
+            ? JsonSerializer.SerializeToElement(ReadReferences(members), JsonText.Plain)
+            : arguments;
 
     /// <summary>Returns whether a URI is a file's link, which contains no text of the file's sender.</summary>
     public static bool IsLink(string? uri) => uri is not null && Link().IsMatch(uri);
@@ -142,6 +129,15 @@ internal static partial class ShownFiles
     private static JsonElement Describe(FileRef file) => ResultContent.CreateText($"File reference: {MessagePart.FromFile(file).Content}");
 
     private static JsonElement CreateLink(FileRef file) => CreateLink(ToUri(file.Hash, file.MimeType?.Split(';')[0].ToLowerInvariant()), file.Label);
+
+    private static JsonNode? ReadReferences(JsonNode? node) =>
+        node switch
+        {
+            JsonObject members => new JsonObject(members.Select(member => KeyValuePair.Create(member.Key, ReadReferences(member.Value)))),
+            JsonArray items => new JsonArray([.. items.Select(ReadReferences)]),
+            JsonValue value when value.TryGetValue(out string? text) && Reference().IsMatch(text) && TryParse(text) is { } reference => reference,
+            _ => node?.DeepClone(),
+        };
 
     private static JsonNode? TryParse(string json)
     {

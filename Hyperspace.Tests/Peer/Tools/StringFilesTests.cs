@@ -12,6 +12,8 @@ public sealed class StringFilesTests
     [InlineData("blob", """{"type":"string","contentEncoding":"base64"}""", "Base64")]
     [InlineData("page", """{"anyOf":[{"type":"null"},{"type":"string"}]}""", "Contents")]
     [InlineData("page", """{"anyOf":[{"type":"string"},{"type":"object"}]}""", "")]
+    [InlineData("base64_content", """{"type":"string"}""", "Base64")]
+    [InlineData("content_b64", """{"type":"string"}""", "Base64")]
     [InlineData("page", "{}", "")]
     public void Schema_chooses_the_form(string name, string schema, string form)
     {

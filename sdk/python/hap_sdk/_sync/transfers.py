@@ -195,7 +195,8 @@ class Transfers:
         if isinstance(value, File):
             link = {"$link": value.link, "mimeType": value.mime_type, "name": value.name}
             return link if value.data is None else self.upload(bytes(value.data), value.name, value.mime_type)
-        if isinstance(value, io.IOBase):
+        # A NamedTemporaryFile only wraps its stream.
+        if isinstance(value, io.IOBase) or (hasattr(value, "readinto") and hasattr(value, "seekable")):
             streams[value] = streams.get(value) or self.upload(value)
             return streams[value]
         if isinstance(value, (list, tuple)):
