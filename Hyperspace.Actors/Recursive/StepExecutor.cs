@@ -322,8 +322,9 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var reply = await services
             .AskAsync<ActorKeys.Tools, InvocationResult>(Observe(invoke, state.Begun.Id, step.Step.Id), timeout + GracePeriod)
             .ConfigureAwait(false);
-        reply = IsAgent(worker) ? StepRetryPolicy.ExcuseRestart(reply, step, isLocal: GetRemotePeer(worker) is null) : reply;
-        var (outcome, error) = StepRetryPolicy.GetTurnOutcome(reply, step);
+        var excused = StepRetryPolicy.ExcuseRestart(reply, step, isLocal: GetRemotePeer(worker) is null);
+        reply = excused.Refusal != reply.Refusal && await HasAgentAsync(state, step, worker).ConfigureAwait(false) ? excused : reply;
+        var (outcome, error) = StepRetryPolicy.GetTurnOutcome(reply, step, IsStranger(worker));
         var report = StepRetryPolicy.GetReport(reply, outcome, isOver: attempt.IsCancellationRequested);
 
         // A question is paid and instant, so a stranger that only asks would otherwise take most of a job.
@@ -432,8 +433,13 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     // A named agent is retried like a selected one. Any other named tool may have side effects, and gets one attempt.
     private async ValueTask<bool> HasNamedToolFailedAsync(TaskState state, StepState step, CancellationToken cancellationToken) =>
-        step is { Question: null, Failures: > 0 }
-        && (await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false))?.Capabilities.Contains(WorkerTags.Agent) != true;
+        step is { Question: null, Failures: > 0 } && !await NamesAgentAsync(state, step, cancellationToken).ConfigureAwait(false);
+
+    private async ValueTask<bool> NamesAgentAsync(TaskState state, StepState step, CancellationToken cancellationToken) =>
+        (await messages.FindNamedAsync(state, step, cancellationToken).ConfigureAwait(false))?.Capabilities.Contains(WorkerTags.Agent) == true;
+
+    private async ValueTask<bool> HasAgentAsync(TaskState state, StepState step, ToolId worker) =>
+        IsAgent(worker) || step.Step.Kind == StepKind.TaskType || await NamesAgentAsync(state, step, CancellationToken.None).ConfigureAwait(false);
 
     // The lost worker keeps its step if it responds again before another worker has a slot.
     private async Task<Reply<QueueTurn>> WaitForReplacementAsync(TaskId task, WorkerQuery query, CancellationToken cancellationToken)

@@ -22,6 +22,11 @@ internal static class StepRetryPolicy
     /// <summary>The maximum delay between retries.</summary>
     public static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
 
+    private static readonly Refusal Restarted = new(ErrorCodes.PeerUnreachable, "The worker's peer restarted during the step. Nothing was paid.")
+    {
+        IsUnsent = true,
+    };
+
     // Any other worker would fail with the same error.
     private static readonly FrozenSet<string> FatalCodes = FrozenSet.ToFrozenSet(
         [
@@ -72,10 +77,11 @@ internal static class StepRetryPolicy
         var isLost = isLocal
             ? reply.Refusal?.Code == ErrorCodes.AlreadyServed
             : reply.Value is { Cost.IsZero: true, Error: { } error } && error.StartsWith(ToolRunResult.LostError, StringComparison.Ordinal);
-        return isLost && step.Step.Tries > 1
-            ? new Refusal(ErrorCodes.PeerUnreachable, "The worker's peer restarted during the step. Nothing was paid.") { IsUnsent = true }
-            : reply;
+        return isLost && step.Step.Tries > 1 ? Restarted : reply;
     }
+
+    /// <summary>Returns the worker that may still be running a step, because only its peer restarted, or null.</summary>
+    public static ToolId? FindInterruptedWorker(StepState step) => step.Error?.Message == Restarted.Message ? step.Worker : null;
 
     /// <summary>Returns whether a step may wait for a worker that has not run it.</summary>
     public static bool MayWait(StepState step, string code) =>
@@ -87,9 +93,11 @@ internal static class StepRetryPolicy
         };
 
     /// <summary>Returns the outcome of a step's turn after a call, and the error that pauses the worker if it recurs.</summary>
-    public static (TurnOutcome Outcome, string? Error) GetTurnOutcome(Reply<InvocationResult> reply, StepState step) =>
+    public static (TurnOutcome Outcome, string? Error) GetTurnOutcome(Reply<InvocationResult> reply, StepState step, bool isStranger) =>
         reply switch
         {
+            // A peer that reports its restart is present. A stranger is believed once, or it could keep a step for good.
+            _ when reply.Refusal == Restarted && (!isStranger || step.DeclinedCalls == 0) => (TurnOutcome.Unused, null),
             { Refusal.Code: ErrorCodes.InvalidParams or ErrorCodes.TooLarge } => (TurnOutcome.Rejected, null),
             { Refusal: { IsFromProvider: true } refusal } when FatalCodes.Contains(refusal.Code) => (TurnOutcome.Rejected, null),
             { Refusal: { } refusal } => (

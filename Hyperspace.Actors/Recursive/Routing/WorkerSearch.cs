@@ -69,6 +69,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             Request.Audience,
             Request.Owner,
             query.Only,
+            Interrupted,
             Scope.ToKey(),
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
             _approvedPriceMicro,
@@ -99,6 +100,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     private PlanStep Step => query.Step.Step;
     private bool IsUntyped => Step.Work.Length == 0 && query.Only is null;
+    private ToolId? Interrupted => query.Step.Status == WorkStatus.Waiting ? StepRetryPolicy.FindInterruptedWorker(query.Step) : null;
     private TaskRequest Request => query.Request;
     private ProjectScope Scope => Request.Scope with { TokenId = Request.TokenId };
     private List<DiscoveredTool> Allowed => [.. _listed.Concat(_bidders).DistinctBy(tool => tool.Id).Where(MayReceive)];
@@ -132,7 +134,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         _hasFoundWorkers = true;
         usable.RemoveAll(tool => IsUntyped && (!IsTrusted(tool) || tool.Definition.Name != (_kind ?? tool.Definition.Name)));
         var hasWaited = services.Time.GetElapsedTime(query.ReadyAt) >= QueueLimits.MinLateAge;
-        var terms = new SelectionTerms(_approvedPriceMicro.Value, hasWaited, query.IsBackup, query.RefusedPrice?.MicroUnits);
+        var terms = new SelectionTerms(_approvedPriceMicro.Value, hasWaited, query.IsBackup, query.RefusedPrice?.MicroUnits) { Interrupted = Interrupted };
         var selected = WorkerSelection.Select(await GatherAsync(usable).ConfigureAwait(false), terms);
         HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
         return HasOnlyOverpriced && query.Excluded.Count > 0 ? ExplainUnusable(allowed) : selected;

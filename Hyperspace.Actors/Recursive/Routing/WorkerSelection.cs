@@ -43,7 +43,11 @@ internal sealed record WorkerRecord(DiscoveredTool Tool, bool IsTrusted, WorkerR
 /// <param name="HasWaited">Whether the step has waited for <see cref="QueueLimits.MinLateAge"/>.</param>
 /// <param name="IsBackup">Whether another worker is already running the step.</param>
 /// <param name="RefusedPrice">The lowest price that the budget could not pay to all waiting steps, or null.</param>
-internal readonly record struct SelectionTerms(decimal ApprovedPrice = 0, bool HasWaited = false, bool IsBackup = false, decimal? RefusedPrice = null);
+internal readonly record struct SelectionTerms(decimal ApprovedPrice = 0, bool HasWaited = false, bool IsBackup = false, decimal? RefusedPrice = null)
+{
+    /// <summary>The worker that may still be running the step after its peer's restart, or null. Any other would start it again.</summary>
+    public ToolId? Interrupted { get; init; }
+}
 
 /// <summary>A worker that can run a step.</summary>
 internal sealed record WorkerCandidate(DiscoveredTool Tool, Preference Preference)
@@ -99,7 +103,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         var ordered = workers.OrderBy(worker => (!ready.Contains(worker), !worker.IsTrusted, -GetOptimisticScore(worker), worker.Price, -worker.Track.Window));
         var first = ordered.First();
         var onTrial = workers.Where(worker => !best.Contains(worker) && !worker.IsOut).ToLookup(GetTrialShare);
-        return [.. ordered.Select(ToCandidate)];
+        return ReturnToInterrupted([.. ordered.Select(ToCandidate)]);
 
         WorkerCandidate ToCandidate(WorkerRecord worker)
         {
@@ -129,6 +133,19 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         bool IsExpensive(WorkerRecord worker) =>
             !worker.IsTrusted
             && (Exceeds(worker, prices.FirstOrDefault()) || (!worker.Ratings.IsGood && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice)));
+    }
+
+    private List<WorkerCandidate> ReturnToInterrupted(List<WorkerCandidate> ranked)
+    {
+        if (ranked.Find(worker => worker.Tool.Id == terms.Interrupted) is not { } holder)
+        {
+            return ranked;
+        }
+
+        var others = ranked.Except([holder]).Select(other => other with { Preference = Demote(other.Preference), TrialShare = 0 });
+        return [holder with { Preference = Preference.Preferred }, .. others];
+
+        static Preference Demote(Preference preference) => preference > Preference.Standby ? preference : Preference.Standby;
     }
 
     /// <summary>Returns the prices that count against other workers, lowest first. A free worker says nothing about prices.</summary>

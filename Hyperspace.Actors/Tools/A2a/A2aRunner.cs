@@ -97,7 +97,7 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
             var message = sent with { Parts = [.. sent.Parts.Where(part => attached.Count == 0 || part.Text != ""), .. attached] };
             var mask = new CredentialMask(agent.Headers);
             var report = ProgressReports.ForMessages(call?.OnProgress);
-            var key = A2aTaskStore.Hash(call?.ConversationOwner ?? "", agent.Interface!.Url, agent.Interface.Tenant, definition.Name, parameters);
+            var key = A2aTaskStore.Hash(IdentifyCaller(call, sent), agent.Interface!.Url, agent.Interface.Tenant, definition.Name, parameters);
             var request = new AgentCall(key, definition.Name, agent, message, files, text => report?.Invoke(mask.Apply(text)), () => wasSent = true);
             var response = await FollowInterruptedAsync(request, cancellationToken).ConfigureAwait(false)
                 ?? await CallAgentAsync(request, cancellationToken).ConfigureAwait(false);
@@ -152,6 +152,10 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
             ? file.GetStringOrNull("uri") is null && A2aPart.Decode(data) is not null
             : file.GetStringOrNull("uri") is not null;
 
+    // A peer or a wallet can stand for many users. Unless a tag or a conversation separates them, no other request may take over the task.
+    private static string IdentifyCaller(PricedCall? call, TaskMessage message) =>
+        call is { ConversationTag: "" } && message.ConversationId is null ? $"{call.Key}" : call?.ConversationOwner ?? "";
+
     private static string HashStatus(A2aAgentResponse task) => A2aTaskStore.Hash($"{task.Body.GetPropertyOrDefault("status")}");
 
     /// <summary>Follows the task that the same call started before a restart. Returns null if there is none, or the agent has lost or canceled it.</summary>
@@ -163,26 +167,36 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
         }
 
         var client = new A2aClient(GetHttpClient(call.Agent), call.Agent.Interface!, call.Agent.Headers);
-        var task = new A2aTaskTracker(call.OnProgress) { WasPolled = true };
-        return await FollowAsync(
-                call,
-                client,
-                () => known.Id,
-                async () =>
-                {
-                    var current = await client.GetTaskAsync(known.Id, cancellationToken).ConfigureAwait(false);
-                    if (current is { Error: not null } or { State: "canceled" or "cancelled" } || HashStatus(current) == known.Question)
-                    {
-                        return null;
-                    }
+        A2aAgentResponse? current = null;
+        try
+        {
+            current = await PollAsync(client, known.Id, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            // The task may still be running at an agent that is down.
+            if (current is null or { Error.IsTransient: true })
+            {
+                tasks.PutBack(call.Key, known);
+            }
+        }
 
-                    call.OnSent();
-                    task.Apply(current);
-                    return await FinishAsync(client, current, task, cancellationToken).ConfigureAwait(false);
-                },
-                cancellationToken
-            )
-            .ConfigureAwait(false);
+        return current.Error is { IsTransient: true }
+            ? current
+            : await FollowAsync(call, client, () => known.Id, ContinueAsync, cancellationToken).ConfigureAwait(false);
+
+        async Task<A2aAgentResponse?> ContinueAsync()
+        {
+            if (current is { Error: not null } or { State: "canceled" or "cancelled" } || HashStatus(current) == known.Question)
+            {
+                return null;
+            }
+
+            call.OnSent();
+            var task = new A2aTaskTracker(call.OnProgress) { WasPolled = true };
+            task.Apply(current);
+            return await FinishAsync(client, current, task, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private async Task<A2aAgentResponse> CallAgentAsync(AgentCall call, CancellationToken cancellationToken)
@@ -339,7 +353,6 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
     )
     {
         var wait = InitialPollInterval;
-        var failedPolls = 0;
         while (!(response.IsFinal && response.IsComplete) || IsStale())
         {
             if (task.Id is null)
@@ -353,30 +366,36 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
                 wait = wait * 1.3 < MaxPollInterval ? wait * 1.3 : MaxPollInterval;
             }
 
-            try
-            {
-                var latest = await client.GetTaskAsync(task.Id, cancellationToken).ConfigureAwait(false);
-                if (latest.Error is { IsTransient: true } && failedPolls + 1 < MaxFailedPolls)
-                {
-                    failedPolls++;
-                    continue;
-                }
-
-                response = latest;
-                failedPolls = 0;
-                task.WasPolled = true;
-                task.Apply(latest);
-            }
-            catch (Exception e) when (IsTransportFailure(e, cancellationToken) && failedPolls + 1 < MaxFailedPolls)
-            {
-                failedPolls++;
-                await Task.Delay(MaxPollInterval, time, cancellationToken).ConfigureAwait(false);
-            }
+            response = await PollAsync(client, task.Id, cancellationToken).ConfigureAwait(false);
+            task.WasPolled = true;
+            task.Apply(response);
         }
 
         return response;
 
         bool IsStale() => task.IsRepeatingQuestion && task.CanIdentifyQuestion;
+    }
+
+    /// <summary>Requests a task, and repeats the request a few times after a temporary failure.</summary>
+    private async Task<A2aAgentResponse> PollAsync(A2aClient client, string id, CancellationToken cancellationToken)
+    {
+        for (var polls = 1; ; polls++)
+        {
+            try
+            {
+                var response = await client.GetTaskAsync(id, cancellationToken).ConfigureAwait(false);
+                if (response.Error is not { IsTransient: true } || polls == MaxFailedPolls)
+                {
+                    return response;
+                }
+            }
+            catch (Exception e) when (IsTransportFailure(e, cancellationToken) && polls < MaxFailedPolls)
+            {
+                // The last poll reports the failure.
+            }
+
+            await Task.Delay(MaxPollInterval, time, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>

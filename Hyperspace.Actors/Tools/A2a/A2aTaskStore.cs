@@ -65,6 +65,15 @@ internal sealed class A2aTaskStore(PeerOptions options, TimeProvider time, ILogg
         }
     }
 
+    /// <summary>Leaves a task that was taken, but could not be followed, to the next repeat.</summary>
+    public void PutBack(string call, AgentTask task)
+    {
+        lock (_gate)
+        {
+            Interrupted.Add((call, task));
+        }
+    }
+
     /// <summary>Passes the interrupted tasks that nobody repeats in time to a function, because their callers have canceled them or gone elsewhere.</summary>
     public void ExpireInterrupted(Func<AgentTask, Task> abandon)
     {

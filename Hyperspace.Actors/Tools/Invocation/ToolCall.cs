@@ -103,9 +103,9 @@ internal abstract class ToolCall : IDisposable
     protected ByteString ResultTag =>
         Reservation.ServesEndUsers ? field ??= ResultTags.Compute(LocalKey.Caller, Command.Scope, Command.IdempotencyKey ?? Reservation.Id) : ByteString.Empty;
 
-    /// <summary>Ties the call's <c>contextId</c> to its tenant. Empty without one, and for a task's step, whose ID is already tied.</summary>
+    /// <summary>Ties an agent's call to its tenant. Empty for any other tool, and for a step's <c>contextId</c>, which is already tied.</summary>
     protected string ConversationTag =>
-        field ??= FindContextId() is { } id ? Services.Peer.Identity.DeriveConversationId(Command.Scope.Audience, Command.Scope.Tenant, id) : "";
+        field ??= FindConversation() is { } id ? Services.Peer.Identity.DeriveConversationId(Command.Scope.Audience, Command.Scope.Tenant, id) : "";
 
     private TimeSpan Elapsed => Services.Peer.Time.GetElapsedTime(_started);
 
@@ -321,9 +321,21 @@ internal abstract class ToolCall : IDisposable
     private static Refusal ExplainExpired(Amount cost) =>
         new(ErrorCodes.AlreadyServed, $"This call was already made and cost {cost}, but its result is no longer stored. Make a new call to run it again.");
 
+    // A message without a contextId is a conversation of its own, which only the same session can repeat after the agent's peer has restarted.
+    private string? FindConversation()
+    {
+        var mayCallA2aAgent =
+            !Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) && Command.Params.Contains("\"message\"", StringComparison.Ordinal);
+        return FindContextId() switch
+        {
+            { Length: > 0 } id => Command.IsTaskStep ? null : id,
+            _ => mayCallA2aAgent ? $"{Command.SessionId.Value}\n{_fingerprint}" : null,
+        };
+    }
+
     private string? FindContextId()
     {
-        if (Command.IsTaskStep || !Command.Params.Contains("contextId", StringComparison.Ordinal))
+        if (!Command.Params.Contains("contextId", StringComparison.Ordinal))
         {
             return null;
         }

@@ -93,6 +93,26 @@ public sealed class FileEdgeTests(McpServersFixture servers, A2aAgentsFixture ag
     }
 
     [ThoroughTheory]
+    [InlineData("utf-16", "text/csv", "größe")]
+    [InlineData("latin1", "text/csv; charset=iso-8859-1", "größe")]
+    [InlineData("latin1", "text/csv", "unchanged")]
+    public async Task Text_in_another_charset_reaches_a_nested_string_decoded_or_is_refused(string charset, string type, string expected)
+    {
+        using var folders = new TemporaryDirectories();
+        var path = Path.Combine(folders.Next(), "copy.csv");
+        await File.WriteAllTextAsync(path, "unchanged");
+        var peer = await Network.StartAsync("peer");
+        var edit = await RegisterAsync(peer, servers.Filesystem(Path.GetDirectoryName(path)!), "edit_file");
+        var encoding = Encoding.GetEncoding(charset);
+        var text = await peer.Api.UploadAsync([.. encoding.Preamble, .. encoding.GetBytes("größe")], mimeType: type);
+        var edits = new[] { new { oldText = "unchanged", newText = $"{text.ToJsonElement()}" } };
+
+        var shown = await new TestCaller(peer, "agent").McpAsync("call_tool", new { tool = edit, arguments = new { path, edits } });
+
+        Assert.Equal((expected, expected == "unchanged"), (await File.ReadAllTextAsync(path), shown.Contains("is not UTF-8", StringComparison.Ordinal)));
+    }
+
+    [ThoroughTheory]
     [InlineData(false, "text data raw")]
     [InlineData(true, "text raw")]
     public async Task File_inside_data_reaches_an_a2a_agent_as_a_file_part(bool listsOnlyText, string kinds)
@@ -143,8 +163,9 @@ public sealed class FileEdgeTests(McpServersFixture servers, A2aAgentsFixture ag
     {
         var peer = await Network.StartAsync("peer");
         var agent = await AnnounceAsync(peer);
+        await AnnounceAsync(peer, name: "Idle Colleague");
         var before = await CountAsync();
-        var id = (await RunAsync(peer, agent, "slow", waits: false)).TaskId;
+        var id = (await peer.CallAsync(new RecursiveRun(ApiJson.From("slow"), "report", Wait: false))).TaskId;
         await WaitForProgressAsync();
 
         await (crashes ? peer.KillAsync() : peer.StopAsync());
@@ -155,23 +176,48 @@ public sealed class FileEdgeTests(McpServersFixture servers, A2aAgentsFixture ag
 
         const string Parts = """[{"content":"I have counted.","metadata":{"name":"remark"}},{"content":"1250","metadata":{"name":"total"}}]""";
         Assert.Equal((null, Parts), (task.Error, task.Output?.GetProperty("$parts").GetRawText()));
-        Assert.Equal(before + 1, await CountAsync());
+        Assert.Equal((before + 1, 1), (await CountAsync(), task.Steps[0].Attempts));
 
         async Task<int> CountAsync() => (await RunAsync(peer, agent, "started slow")).GetOutput<int>();
         Task WaitForProgressAsync() =>
             Network.PollAsync(() => peer.CallAsync(new RecursiveGet(id)), running => running.Steps is [{ Progress: "I am reading." }]);
     }
 
-    private static Task<TaskResult> RunAsync(TestPeer peer, string agent, object input, bool waits = true) =>
-        peer.CallAsync(new RecursiveRun(ApiJson.From(input), Worker: agent, Wait: waits));
+    [ThoroughFact]
+    public async Task Restarted_peer_gives_no_tenant_the_task_of_another()
+    {
+        var peer = await Network.StartAsync("peer");
+        var agent = await AnnounceAsync(peer);
+        var first = new TestCaller(peer, "first") { Token = (await peer.CallAsync(new TokenCreate("first"))).Secret };
+        var second = new TestCaller(peer, "second") { Token = (await peer.CallAsync(new TokenCreate("second"))).Secret };
+        var before = await CountAsync();
+
+        // A step with one try is not repeated, so its task stays unclaimed.
+        var plan = new TaskPlan([new("a", "report", Input: ApiJson.From("slow"), Tries: 1)]);
+        var id = (await first.CallAsync(new RecursiveRun(ApiJson.From("Count."), Plan: plan, Wait: false))).TaskId;
+        await WaitForProgressAsync(first, id);
+        await peer.KillAsync();
+        await peer.StartAsync();
+        id = (await second.CallAsync(new RecursiveRun(ApiJson.From("slow"), "report", Wait: false))).TaskId;
+        await WaitForProgressAsync(second, id);
+
+        Assert.Equal(before + 2, await CountAsync());
+
+        async Task<int> CountAsync() => (await RunAsync(peer, agent, "started slow")).GetOutput<int>();
+        Task WaitForProgressAsync(TestCaller tenant, string task) =>
+            Network.PollAsync(() => tenant.CallAsync(new RecursiveGet(task)), running => running.Steps is [{ Progress: "I am reading." }]);
+    }
+
+    private static Task<TaskResult> RunAsync(TestPeer peer, string agent, object input) => peer.CallAsync(new RecursiveRun(ApiJson.From(input), Worker: agent));
 
     private static async Task<string> RegisterAsync(TestPeer peer, McpServerSpec server, string tool) =>
         (await peer.CallAsync(new BridgeRegisterMcpServer(server.Url, server.Args, Tools: [tool], NoSandbox: true, Name: tool))).ToolIds.Single();
 
-    private async Task<string> AnnounceAsync(TestPeer peer, bool listsOnlyText = false)
+    private async Task<string> AnnounceAsync(TestPeer peer, bool listsOnlyText = false, string? name = null)
     {
         using var http = new HttpClient();
         var card = JsonNode.Parse(await http.GetStringAsync($"{agents.Url}/.well-known/agent-card.json"))!;
+        card["name"] = name ?? (string?)card["name"];
         card["defaultInputModes"] = listsOnlyText ? new JsonArray("text/plain") : card["defaultInputModes"]!.DeepClone();
         return (await peer.CallAsync(new BridgeAnnounceA2AAgent(ApiJson.From(card)))).ToolId;
     }

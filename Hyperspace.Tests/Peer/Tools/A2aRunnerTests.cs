@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Akka.Event;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
@@ -49,6 +50,14 @@ public sealed class A2aRunnerTests : IDisposable
             {"role":"agent","messageId":"m","parts":[{"text":"Boo"}]},{"role":"agent","messageId":"m","parts":[{"text":"ked."}]}]}
             """,
         "Booked."
+    )]
+    [InlineData(
+        """{"id":"1","status":{"state":"completed"},"artifacts":[{"parts":[{"raw":"JVBERi0x","filename":"f"},{"raw":"JVBERi0y","filename":"f"}]}]}""",
+        "%PDF-1\n%PDF-2"
+    )]
+    [InlineData(
+        """{"role":"agent","parts":[{"text":"Here."},{"raw":"not base64!"}]}""",
+        "TOOL_FAILED: The agent returned a file whose contents are not valid base64."
     )]
     [InlineData("""{"result":{}}""", "BRIDGE_FAILED: The agent's response contains neither a message nor a task.")]
     [InlineData("<html>", "BRIDGE_FAILED: The agent's response is not valid JSON.")]
@@ -314,6 +323,45 @@ public sealed class A2aRunnerTests : IDisposable
             new AgentCardReader(_http).ReadAsync(
                 new ToolCommands.AnnounceAgent(url, Amount.MicroUsdc(0), [], new Dictionary<string, string> { ["Authorization"] = "Bearer token" })
             );
+    }
+
+    [Theory]
+    [InlineData("tag", 0, "old")]
+    [InlineData("tag", 1, "old")]
+    [InlineData("tag", 7, "old")]
+    [InlineData("", 0, "new")]
+    public async Task Interrupted_task_outlasts_failed_polls_and_goes_only_to_a_tagged_repeat(string tag, int failedPolls, string expected)
+    {
+        using var stop = new CancellationTokenSource(HangGuard.Timeout);
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", RespondAsync));
+        var options = new PeerOptions { DataDirectory = _folder.Next() };
+        var agent = new A2aConfiguration(new(site.Urls.Single(), IsRest: false, IsLegacy: false, "", Streams: false), new Dictionary<string, string>(), false);
+        var tool = new ToolDefinition("agent", "", [], A2aRunner.InputSchema, Amount.MicroUsdc(0));
+        using (var earlier = new A2aTaskStore(options, TimeProvider.System, NoLogger.Instance))
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => RunAsync(earlier, "first", stop.Token));
+        }
+
+        using var tasks = new A2aTaskStore(options, TimeProvider.System, NoLogger.Instance);
+        var staysDown = failedPolls >= 5;
+        var run = await RunAsync(tasks, "second", CancellationToken.None);
+        Assert.NotEqual(staysDown, run.Ok);
+        Assert.Equal(expected, (run.Ok ? run : await RunAsync(tasks, "third", CancellationToken.None)).Content);
+
+        Task<ToolRunResult> RunAsync(A2aTaskStore store, string request, CancellationToken cancellationToken)
+        {
+            var call = new PricedCall(new("buyer", request), new(tool.Price)) { ConversationTag = tag, OnProgress = _ => stop.Cancel() };
+            var runner = new A2aRunner(_http, store, new ShortDelays()) { IsStopping = () => true };
+            return runner.RunAsync(tool, agent.ToString(), """{"message":"go"}""", call, cancellationToken);
+        }
+
+        async Task<IResult> RespondAsync(HttpRequest request)
+        {
+            var isPoll = (await request.ReadFromJsonAsync<JsonElement>()).GetProperty("method").GetString() == "GetTask";
+            var (state, text) = (stop.IsCancellationRequested ? "completed" : "working", isPoll ? "old" : "new");
+            var status = new { state, message = new { parts = new[] { new { text } } } };
+            return isPoll && failedPolls-- > 0 ? Results.StatusCode(503) : Results.Json(new { id = "1", status });
+        }
     }
 
     private Task<ToolRunResult> CallAsync(
