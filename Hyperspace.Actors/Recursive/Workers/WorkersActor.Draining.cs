@@ -125,10 +125,10 @@ internal sealed partial class WorkersActor
         var taskTypes = OnAgentDisconnected(ended.Worker.Agent);
         if (waiters.Count > 0)
         {
-            taskTypes.ForEach(WithdrawTaskType);
+            // A program that has closed its offer must no longer find the tool.
+            var withdrawn = Task.WhenAll(taskTypes.Select(WithdrawAsync));
+            waiters.ForEach(waiter => withdrawn.PipeTo(waiter, Self, () => new WorkerDrained(unfinished.Count)));
         }
-
-        waiters.ForEach(waiter => waiter.Tell(new WorkerDrained(unfinished.Count)));
     }
 
     private IEnumerable<Work> GetWork(Worker worker) => _state.WorkItems.Values.Where(work => worker.Agent.Equals(work.Agent));

@@ -495,24 +495,24 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    private void WithdrawTaskType(string taskType)
+    private void WithdrawTaskType(string taskType) => WithdrawAsync(taskType).PipeTo(Self, success: () => new IgnoredReply());
+
+    /// <summary>Withdraws a type that no agent serves. The returned task ends when the registry has replied.</summary>
+    private Task WithdrawAsync(string taskType)
     {
         if (!IsOrphaned(taskType))
         {
-            return;
+            return Task.CompletedTask;
         }
 
         var name = WorkerQueues.GetToolName(taskType);
         _log.Info("Withdrawing '{0}', because no connected program serves it.", name);
         Timers.StartSingleTimer(taskType, new ReconnectTimedOut(taskType), DepartureTimeout);
 
-        _services
-            .AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(name, Connected), RegisterTimeout)
-            .PipeTo(Self, success: _ => new IgnoredReply());
         _prices.Remove(taskType);
-
         _publicTypes.Remove(taskType);
         UpdateSubscriptions([taskType]);
+        return _services.AskAsync<ActorKeys.Tools, ToolRegistered>(new ToolCommands.Unregister(name, Connected), RegisterTimeout);
     }
 
     // Until now, calls have waited for a new program, even if the last one withdrew the tool.

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Workers;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -15,14 +16,8 @@ public class WorkersActorTests : LongTimeoutTestKit
     [Fact]
     public async Task Task_type_is_not_withdrawn_during_its_registration()
     {
-        var (registry, tools) = (new ActorRegistry(), CreateTestProbe());
-        registry.Register<ActorKeys.Tools>(tools);
-        registry.Register<ActorKeys.Gossip>(CreateTestProbe());
-        var workers = Sys.ActorOf(
-            ActorProps.Create(() =>
-                new WorkersActor(new TaskServices(registry, null!, TimeProvider.System, null!), null!, () => new(TimeProvider.System, null), new Random(1))
-            )
-        );
+        var tools = CreateTestProbe();
+        var workers = StartWorkers(tools);
         workers.Tell(new WorkerCommands.Serve("review", "Reviews code.", Amount.MicroUsdc(0), 1), TestActor);
         var definition = (await tools.ExpectMsgAsync<ToolCommands.Register>()).Definition;
 
@@ -32,5 +27,38 @@ public class WorkersActorTests : LongTimeoutTestKit
         workers.Tell(new WorkersActor.ReconnectTimedOut("orphan"));
 
         Assert.Equal(WorkerTags.TypePrefix + "orphan", (await tools.ExpectMsgAsync<ToolCommands.Unregister>()).Name);
+    }
+
+    [Fact]
+    public async Task Drain_ends_only_after_the_tool_is_withdrawn()
+    {
+        var tools = CreateTestProbe();
+        var workers = StartWorkers(tools);
+        var (serve, registered) = (
+            new WorkerCommands.Serve("review", "Reviews code.", Amount.MicroUsdc(0), 1),
+            new ToolRegistered("p/review", Audience.Private)
+        );
+        workers.Tell(serve, TestActor);
+        await tools.ExpectMsgAsync<ToolCommands.Register>();
+        tools.Reply(registered);
+        await ExpectMsgAsync<WorkerRegistered>();
+
+        workers.Tell(new WorkerCommands.Drain(serve.ConnectionId, TimeSpan.FromMinutes(1), TokenId: null), TestActor);
+        await tools.ExpectMsgAsync<ToolCommands.Unregister>();
+
+        // A premature reply would precede this one.
+        workers.Tell(new WorkerCommands.ListSessions("token"), TestActor);
+        await ExpectMsgAsync<LentSessions>();
+        tools.Reply(registered);
+        await ExpectMsgAsync<WorkerDrained>();
+    }
+
+    private IActorRef StartWorkers(IActorRef tools)
+    {
+        var registry = new ActorRegistry();
+        registry.Register<ActorKeys.Tools>(tools);
+        registry.Register<ActorKeys.Gossip>(CreateTestProbe());
+        var services = new TaskServices(registry, null!, TimeProvider.System, null!);
+        return Sys.ActorOf(ActorProps.Create(() => new WorkersActor(services, null!, () => new(TimeProvider.System, null), new Random(1))));
     }
 }
