@@ -124,6 +124,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var query = new WorkerQuery(search.Step, state.Begun.Request.ForStep(search.Step.Step), available < limit ? available : limit, search.Excluded)
         {
             Only = messages.FindWorker(state, search.Step),
+            LostPeer = GetRemotePeer(search.Step.Worker!.Value)?.ToString(),
             OwnBudgetMicro = GetOwnBudget(state, search.Step),
         };
         var turn = await WaitForReplacementAsync(state.Begun.Id, query, cancellationToken).ConfigureAwait(false);

@@ -27,6 +27,9 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
     /// <summary>The worker that the task's conversation must stay with, or null.</summary>
     public ToolId? Only { get; init; }
 
+    /// <summary>The peer of the worker to replace, or null. If that peer responds again, the worker is back, so its other agents are no replacement.</summary>
+    public string? LostPeer { get; init; }
+
     /// <summary>The step's part of a budget that the caller set for its task, in micro-units. Such a budget also approves an unusual price.</summary>
     public ulong OwnBudgetMicro { get; init; }
 
@@ -69,6 +72,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             Request.Audience,
             Request.Owner,
             query.Only,
+            query.LostPeer,
             Interrupted,
             Scope.ToKey(),
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
@@ -180,7 +184,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     private static SlotTarget GetTarget(DiscoveredTool tool) => new(tool.PeerId, tool.Definition.Name);
 
-    private bool IsUsable(DiscoveredTool tool) => (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id);
+    private bool IsUsable(DiscoveredTool tool) =>
+        (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id) && tool.PeerId != query.LostPeer;
 
     private async Task<Refusal?> DiscoverAsync()
     {

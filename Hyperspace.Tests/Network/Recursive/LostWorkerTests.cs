@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 
@@ -47,6 +48,27 @@ public sealed class LostWorkerTests : VirtualTimeTest
 
         // Otherwise free identities could make the agent work without limit.
         Assert.Equal(isCircle ? 0m : 0.01m, (await first.CallAsync("ledger.today"))!["strangerCreditUsed"]!.GetValue<decimal>());
+    }
+
+    [Fact]
+    public async Task Lost_worker_is_not_replaced_by_an_agent_of_its_own_peer()
+    {
+        var peers = await Network.StartCircleAsync(2);
+        var (caller, host) = (peers[0], peers[1]);
+        await using var lost = await TaskAgent.ServeAsync(host, "sum", (_, _) => Task.FromResult<JsonNode?>(null));
+        var task = await caller.CallAsync(new RecursiveRun(ApiJson.From("x"), "sum", Wait: false));
+        await Network.UntilAsync(() => !lost.Tasks.IsEmpty);
+        var schema = ApiJson.From(new { type = "object", properties = new { message = new { type = "string" } } });
+        var colleague = await host.CallAsync(new ToolRegister("colleague", "Adds.", schema, new("http", "http://127.0.0.1:9"), ["agent", "task.sum"]));
+        await Network.PollAsync(() => caller.CallAsync(new ToolDiscover("colleague")), found => found.List!.Any(tool => tool.Id == colleague.ToolId));
+
+        Network.Partition(host);
+        await Network.PassAsync(TimeSpan.FromSeconds(15));
+        Network.Heal();
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+
+        task = await caller.CallAsync(new RecursiveGet(task.TaskId));
+        Assert.Equal((null, 1), (task.Error, task.Steps[0].Attempts));
     }
 
     [Fact]
