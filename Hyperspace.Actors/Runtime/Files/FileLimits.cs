@@ -24,7 +24,7 @@ public static class FileLimits
     /// <summary>The maximum number of files that are being received from strangers. All other senders together get the same number.</summary>
     public const int MaxOpenWrites = 256;
 
-    /// <summary>The maximum number of uploads that one scoped token can have open, so that a tenant cannot lock out the others.</summary>
+    /// <summary>The maximum number of uploads that one scoped token can have open, so that it cannot lock out the other tokens.</summary>
     public const int MaxOpenWritesPerToken = 32;
 
     /// <summary>How long a transfer or an upload can go without progress.</summary>
