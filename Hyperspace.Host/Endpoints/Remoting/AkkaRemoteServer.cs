@@ -100,12 +100,7 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
         // The port opens before the peer's actors start, and the dispatcher needs them.
         var health = services.GetRequiredService<PeerHealth>();
         var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        var api = new Lazy<JsonRpcDispatcher>(() =>
-            new(
-                [.. services.GetRequiredService<JsonRpcDispatcher>().Methods, .. ActivatorUtilities.CreateInstance<FilePieceMethods>(services).All()],
-                services.GetRequiredService<ILogger<JsonRpcDispatcher>>()
-            )
-        );
+        var api = new Lazy<JsonRpcDispatcher>(() => CreateDispatcher(services));
         Func<bool> isServing = () => health.HasStarted && tokens.HasRecovered && !stopping.IsCancellationRequested;
         var peer = _system.ActorOf(ActorProps.Create(() => new RemoteApiActor(api, tokens, isServing)), FrameTransport.ActorName);
         var addresses = _system.ActorOf(ActorProps.Create(() => new RemoteAddressActor(peer, _logger)));
@@ -114,6 +109,13 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
         _system.EventStream.Subscribe(addresses, typeof(Akka.Event.Error));
         return new(FrameTransport.GetActorPath(((ExtendedActorSystem)_system).Provider.DefaultAddress).ToString(), ClientKey.GetFingerprint(certificate));
     }
+
+    /// <summary>Returns a dispatcher of the API's methods, and of the methods that carry files in pieces.</summary>
+    internal static JsonRpcDispatcher CreateDispatcher(IServiceProvider services) =>
+        new(
+            [.. services.GetRequiredService<JsonRpcDispatcher>().Methods, .. ActivatorUtilities.CreateInstance<FilePieceMethods>(services).All()],
+            services.GetRequiredService<ILogger<JsonRpcDispatcher>>()
+        );
 
     private bool IsAllowed(X509Certificate2 client, ScopedTokens tokens)
     {

@@ -94,9 +94,8 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         var key = ClientKey.Parse(await CreateKeyAsync(peer));
         using var system = ActorSystem.Create("frames");
         var isServing = false;
-        var actor = system.ActorOf(
-            Props.Create<RemoteApiActor>(new Lazy<JsonRpcDispatcher>(peer.Get<JsonRpcDispatcher>()), peer.Get<ScopedTokens>(), () => isServing)
-        );
+        var api = new Lazy<JsonRpcDispatcher>(AkkaRemoteServer.CreateDispatcher(peer.Get<IServiceProvider>()));
+        var actor = system.ActorOf(Props.Create<RemoteApiActor>(api, peer.Get<ScopedTokens>(), () => isServing));
         Assert.Equal(FrameKind.Unavailable, (await AskAsync(new(FrameKind.Call, secret: key.Secret))).Kind);
         Assert.Equal(FrameKind.Lost, (await AskAsync(Frame.CreatePing([Guid.NewGuid()]))).Kind);
         isServing = true;
