@@ -120,6 +120,9 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
             return null;
         });
         var done = await RunAsync("""{"id":"outer","plan":{"steps":[{"id":"inner","taskType":"report"}]}}""");
+
+        // The peer stores the file, and gives its block a name and a type.
+        (file["name"], file["resource"]!["mimeType"]) = ("report.pdf", "application/octet-stream");
         Assert.True(JsonNode.DeepEquals(new JsonArray(new JsonObject { ["type"] = "text", ["text"] = "Here." }, file.DeepClone()), done["blocks"]));
         Assert.Empty(done["steps"]![0]!["blocks"]!.AsArray());
     }

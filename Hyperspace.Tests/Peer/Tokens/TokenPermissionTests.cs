@@ -139,8 +139,8 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         }
 
         Assert.Equal(
-            "Models:v1 Agent:a2a Agent:agent-protocol Agent:mcp Agent:rpc Agent:ws Metrics:metrics Search:rpc Dashboard:ws Remote:rpc Remote:v1 "
-                + "Provider:a2a Provider:agent-protocol Provider:mcp Provider:rpc Provider:ws Review:rpc",
+            "Models:v1 Agent:a2a Agent:agent-protocol Agent:files Agent:mcp Agent:rpc Agent:ws Metrics:metrics Search:rpc Dashboard:files Dashboard:ws "
+                + "Remote:rpc Remote:v1 Provider:a2a Provider:agent-protocol Provider:files Provider:mcp Provider:rpc Provider:ws Review:rpc",
             string.Join(' ', open)
         );
     }
