@@ -142,7 +142,11 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
             return ranked;
         }
 
-        var others = ranked.Except([holder]).Select(other => other with { Preference = Demote(other.Preference), TrialShare = 0 });
+        // After an outage, the queue may learn of the return of the holder's colleagues first.
+        var others = ranked
+            .Except([holder])
+            .Where(other => terms.HasWaited || other.Tool.PeerId != holder.Tool.PeerId)
+            .Select(other => other with { Preference = Demote(other.Preference), TrialShare = 0 });
         return [holder with { Preference = Preference.Preferred }, .. others];
 
         static Preference Demote(Preference preference) => preference > Preference.Standby ? preference : Preference.Standby;

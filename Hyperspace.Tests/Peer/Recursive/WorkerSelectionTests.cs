@@ -22,6 +22,7 @@ public class WorkerSelectionTests
         ["offline"] = worker => worker with { IsUnresponsive = true },
         ["left"] = worker => worker with { HasLeft = true },
         ["failed-step"] = worker => worker with { HasFailedStep = true },
+        ["at-peer0"] = worker => worker with { Tool = worker.Tool with { PeerId = "peer0" } },
         ["slow"] = worker => worker with { IsSlow = true },
         ["good"] = worker => worker with { Ratings = new(new(10, 0), new(10, 0), HasPraise: true) },
         ["fair"] = worker => worker with { Ratings = new(new(6, 4), new(6, 4), HasPraise: true) },
@@ -76,6 +77,12 @@ public class WorkerSelectionTests
     public void Price_that_the_budget_has_refused_is_paid_only_if_it_is_usual(string market, string expected) =>
         Assert.Equal(expected, Describe(market, new(RefusedPrice: 15)));
 
+    [Theory]
+    [InlineData(false, "Preferred, none, Standby")]
+    [InlineData(true, "Preferred, Standby, Standby")]
+    public void Interrupted_step_waits_briefly_before_it_accepts_another_agent_of_the_same_peer(bool hasWaited, string expected) =>
+        Assert.Equal(expected, Describe("10 trusted, 10 trusted at-peer0, 10 trusted", new(HasWaited: hasWaited) { Interrupted = new("peer0/task.work") }));
+
     [Fact]
     public void Own_budget_approves_its_price() => Assert.Equal("Preferred, Overflow, none", Describe("1, 10, 11", new(ApprovedPrice: 10)));
 
@@ -88,7 +95,7 @@ public class WorkerSelectionTests
     [Property(MaxTest = 500)]
     public void Some_worker_is_preferred_every_stranger_has_a_window_and_reputations_change_nothing((byte Price, byte[] Traits)[] market, bool hasWaited)
     {
-        var traits = Traits.Keys.Except(["left", "slow"]).ToList();
+        var traits = Traits.Keys.Except(["left", "slow", "at-peer0"]).ToList();
         var descriptions = market.Take(6).Select(one => string.Join(' ', [$"{one.Price}", .. one.Traits.Take(3).Select(pick => traits[pick % traits.Count])]));
         var workers = descriptions.Select(Parse).ToList();
         var slandered = workers.Select((worker, i) => worker with { Tool = worker.Tool with { Reputation = i % 2 } }).ToList();
