@@ -96,8 +96,8 @@ internal static class StepRetryPolicy
     public static (TurnOutcome Outcome, string? Error) GetTurnOutcome(Reply<InvocationResult> reply, StepState step, bool isStranger) =>
         reply switch
         {
-            // A peer that reports its restart is present. A stranger is believed once, or it could keep a step for good.
-            _ when reply.Refusal == Restarted && (!isStranger || step.DeclinedCalls == 0) => (TurnOutcome.Unused, null),
+            // A peer that reports its restart is present. A stranger could repeat that claim to keep a step.
+            _ when reply.Refusal == Restarted && !isStranger => (TurnOutcome.Unused, null),
             { Refusal.Code: ErrorCodes.InvalidParams or ErrorCodes.TooLarge } => (TurnOutcome.Rejected, null),
             { Refusal: { IsFromProvider: true } refusal } when FatalCodes.Contains(refusal.Code) => (TurnOutcome.Rejected, null),
             { Refusal: { } refusal } => (

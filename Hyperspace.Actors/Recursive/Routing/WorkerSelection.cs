@@ -137,7 +137,8 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
 
     private List<WorkerCandidate> ReturnToInterrupted(List<WorkerCandidate> ranked)
     {
-        if (ranked.Find(worker => worker.Tool.Id == terms.Interrupted) is not { } holder)
+        // Only the worker reports its restart, so a stranger, which has a track record, earns nothing by it.
+        if (ranked.Find(worker => worker.Tool.Id == terms.Interrupted) is not { Track: null } holder)
         {
             return ranked;
         }

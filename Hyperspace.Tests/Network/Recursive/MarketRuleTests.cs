@@ -87,6 +87,19 @@ public sealed class MarketRuleTests : MarketTest
         Assert.InRange(await TimeAsync(4), 120, 180);
     }
 
+    [Theory]
+    [InlineData("The worker's peer restarted during the step. Nothing was paid.")]
+    [InlineData("The call failed, or its result was lost. The payment was refunded.")]
+    public async Task Stranger_that_claims_a_restart_does_not_keep_the_step(string claim)
+    {
+        await StartAsync(2);
+        await ServeAsync(1);
+        await ServeAsync(2, price: 0);
+        Respond(2, RpcMethods.ToolInvoke, new ToolInvocationFrame { Outcome = new() { Error = $"{ErrorCodes.ToolFailed}: {claim}" } });
+        Respond(2, RpcMethods.ToolSlot, new SlotStatus { State = SlotState.Busy });
+        Assert.InRange(await TimeAsync(1), 1, 3);
+    }
+
     [Fact]
     public async Task Newcomer_that_held_a_task_until_its_deadline_does_not_get_the_next()
     {

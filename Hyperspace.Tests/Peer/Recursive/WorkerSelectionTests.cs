@@ -84,6 +84,10 @@ public class WorkerSelectionTests
         Assert.Equal(expected, Describe("10 trusted, 10 trusted at-peer0, 10 trusted", new(HasWaited: hasWaited) { Interrupted = new("peer0/task.work") }));
 
     [Fact]
+    public void Interrupted_stranger_keeps_its_rank() =>
+        Assert.Equal("Overflow, Preferred", Describe("10, 10 trusted", new() { Interrupted = new("peer0/task.work") }));
+
+    [Fact]
     public void Own_budget_approves_its_price() => Assert.Equal("Preferred, Overflow, none", Describe("1, 10, 11", new(ApprovedPrice: 10)));
 
     [Theory]
