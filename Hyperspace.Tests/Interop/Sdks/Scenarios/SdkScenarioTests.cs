@@ -138,7 +138,10 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
             using var cuts = bed.CutTransfers(afterBytes: 2_000_000);
             var task = await Owner.RunTaskAsync(sdk.Name, shout).WaitAsync(HangGuard.Program);
             Assert.Equal(Encoding.ASCII.GetString(text).ToUpperInvariant(), Encoding.ASCII.GetString(await Owner.DownloadAsync(task.Files[0])));
-            Assert.Equal((sdk.Name, 1, 2), (sdk.Name, await sdk.CountStartedAsync(), cuts.Count));
+            Assert.Equal((sdk.Name, 1), (sdk.Name, await sdk.CountStartedAsync()));
+
+            // After the first cut, Akka.Remote can reconnect from the peer to the client, and so bypass the relay.
+            Assert.InRange(cuts.Count, sdk.Name == "csharp-akka" ? 1 : 2, 2);
         }
     }
 
