@@ -20,7 +20,7 @@ public sealed class TaskContext
     /// <summary>The task as the peer sent it, with its parts.</summary>
     public AssignedTask Assignment { get; }
 
-    /// <summary>The task's ID, which stays the same if the task is delivered again.</summary>
+    /// <summary>The task's ID. It stays the same after a lost connection or a restart, and changes with each answer.</summary>
     public string TaskId => Assignment.TaskId;
 
     /// <inheritdoc cref="AssignedTask.SessionId"/>
@@ -29,8 +29,8 @@ public sealed class TaskContext
     /// <inheritdoc cref="AssignedTask.ConversationId"/>
     public string? ConversationId => Assignment.ConversationId;
 
-    /// <summary>The <see cref="TaskId"/> of the task whose question this task answers, or null.</summary>
-    public string? ReplyTo => Assignment.ReplyTo;
+    /// <inheritdoc cref="AssignedTask.Answers"/>
+    public IReadOnlyList<AnsweredQuestion> Answers => Assignment.Answers;
 
     /// <inheritdoc cref="AssignedTask.Metadata"/>
     public JsonElement? Metadata => Assignment.Metadata;
@@ -51,7 +51,7 @@ public sealed class TaskContext
         await report.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Creates a question for the handler to return. The answer arrives as a new task with a <see cref="ReplyTo"/>.</summary>
+    /// <summary>Creates a question for the handler to return. The handler then receives the task again, with one more of <see cref="Answers"/>.</summary>
     public object Ask(string question, object? data = null) =>
         new
         {

@@ -540,8 +540,15 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         }
 
         var tool = (turn.Provider as WorkerCandidate)?.Tool;
-        var parameters = messages.CreateParameters(state, step, tool?.Definition ?? named, input, CreateOrigin(state, step));
-        return new Assignment(new StepRouted(tool?.Id ?? new ToolId(step.Step.Work), parameters, tool?.Definition.Price), turn);
+        var worker = tool?.Id ?? new ToolId(step.Step.Work);
+        var origin = CreateOrigin(state, step);
+
+        // An answer is meant only for the worker that asked.
+        var parameters =
+            step.LastAnswer is { } answer && answer.Worker == worker && WorkerInput.HasAskedTask(answer.Input)
+                ? WorkerInput.WithWorkId(answer.Input, origin.Id!)
+                : messages.CreateParameters(state, step, tool?.Definition ?? named, input, origin);
+        return new Assignment(new StepRouted(worker, parameters, tool?.Definition.Price), turn);
     }
 
     private InvokeWithProgress Observe(ToolCommands.Invoke invoke, TaskId task, string stepId) => new(invoke, progress =>

@@ -24,7 +24,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
     private readonly BudgetClaims _claims = new();
     private readonly ModelPlanner? _planner;
 
-    public TasksActor(IActorRef tasks, IActorRef list, Judge judge, ModelPlanner? planner)
+    public TasksActor(IActorRef tasks, IActorRef list, Judge judge, SessionCanceler canceler, ModelPlanner? planner)
     {
         _planner = planner;
         Receive<ITaskMessage>(message => Route(message, tasks));
@@ -37,6 +37,16 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                     Self,
                     reply => reply.ToMessage(),
                     e => new Refusal(ErrorCodes.Internal, $"The rating failed with an internal error: {e.Message}")
+                )
+        );
+        Receive<TaskCommands.CancelSession>(cancel =>
+            canceler
+                .CancelAsync(cancel)
+                .PipeTo(
+                    Sender,
+                    Self,
+                    reply => reply.ToMessage(),
+                    e => new Refusal(ErrorCodes.Internal, $"The cancellation failed with an internal error: {e.Message}")
                 )
         );
         Receive<BudgetClaims.Report>(_claims.Apply);

@@ -120,7 +120,7 @@ public static class TasksExtensions
                         )
                         : null;
                     registry.Register<ActorKeys.Tasks>(
-                        system.StartChild(Component.Tasks, ActorProps.Create(() => new TasksActor(tasks, list, new(services), planner)), "tasks")
+                        system.StartChild(Component.Tasks, ActorProps.Create(() => new TasksActor(tasks, list, new(services), new(services), planner)), "tasks")
                     );
                     registry.Register<ActorKeys.Workers>(
                         system.StartChild(

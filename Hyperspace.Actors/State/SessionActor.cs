@@ -427,7 +427,11 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 Outlay = get.WithTotals ? _state!.GetOutlay(state) : null,
                 Totals = get.WithTotals ? state.Trace.ListTotals() : null,
             },
-            SessionCommands.End end => state.View(withTrace: false) with { Trace = state.Trace.From(end.From) },
+            SessionCommands.End end => state.View(withTrace: false) with
+            {
+                Trace = state.Trace.From(end.From),
+                TasksToCancel = end.Cancels ? [.. state.ListRunningTasks()] : [],
+            },
             _ => state.View(withTrace: false),
         };
 

@@ -93,5 +93,9 @@ internal static class SessionEvents
     public sealed record Restored(string IdempotencyKey, TraceStep Step, KeptAnswer Answer) : ISessionEvent;
 
     /// <summary>The session ended and accepts no more operations.</summary>
-    public sealed record Ended(string? Result, DateTimeOffset At) : ISessionEvent;
+    public sealed record Ended(string? Result, DateTimeOffset At) : ISessionEvent
+    {
+        /// <summary>Whether the accounts of its tasks accept none either. This event can follow an ordinary end.</summary>
+        public bool IsCanceled { get; init; }
+    }
 }

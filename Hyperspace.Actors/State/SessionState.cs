@@ -113,6 +113,7 @@ internal sealed partial record SessionState
             (_, SessionCommands.Release release) => state.DecideRelease(release),
             (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
             (_, SessionCommands.ReportUsage usage) => state.DecideUsage(usage with { Cost = state.NormalizeCurrency(usage.Cost) }, now),
+            (_, SessionCommands.End { Cancels: true } cancel) => state.DecideCancel(cancel, now),
             (_, SessionCommands.End end) => state.DecideEnd(end, now),
             _ => SessionDecision.NoChange,
         };
@@ -223,6 +224,8 @@ internal sealed partial record SessionState
         )
         {
             StepCount = Trace.Count,
+            RunningTasks = OpenTasks,
+            RunningCalls = Open.Count - OpenTasks,
             HasPrivateSteps = Trace.HasPrivateSteps,
             AwaitsRefunds = !Refundable.IsEmpty,
             Owner = Begun.Owner,
@@ -412,6 +415,18 @@ internal sealed partial record SessionState
                 $"The result exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the result."
             )
             : SessionDecision.FromEvent(new SessionEvents.Ended(end.Result, now));
+    }
+
+    private SessionDecision DecideCancel(SessionCommands.End cancel, DateTimeOffset now)
+    {
+        if (TaskCommands.FindOwner(Begun.Id) is { } task)
+            return new Refusal(ErrorCodes.InvalidParams, $"Session '{Begun.Id}' belongs to task {task}. Nothing was changed. Cancel that task instead.");
+        if (cancel.Scope.TokenId is { } token && this.ListRunningTasks().Any(running => Accounts.GetValueOrDefault(running)?.Begun.TokenId != token))
+            return new Refusal(
+                ErrorCodes.OperationDenied,
+                "The session has a task that this token did not start. Nothing was changed. Cancel your own tasks, or ask the user to cancel the session."
+            );
+        return Ended is { IsCanceled: true } ? SessionDecision.NoChange : SessionDecision.FromEvent((Ended ?? new(null, now)) with { IsCanceled = true });
     }
 
     private Refusal? ValidateOperation(string operation, Amount cost, string? inputHash, GuardPolicy policy, DateTimeOffset now)

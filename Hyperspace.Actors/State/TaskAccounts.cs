@@ -13,6 +13,17 @@ namespace Hyperspace.Actors.State;
 /// <remarks>An account's parent has one reservation with the task's ID. It holds the whole limit of a prepaid account, or else the amount in use.</remarks>
 internal static class TaskAccounts
 {
+    /// <summary>The refusal of every new operation in a canceled session and in its accounts.</summary>
+    public static Refusal Canceled { get; } =
+        new(ErrorCodes.SessionEnded, "The session was canceled, so nothing was run or paid. Begin a new session.") { Data = """{"canceled":true}""" };
+
+    /// <summary>Returns whether a refusal is <see cref="Canceled"/>, to which a caller may have added advice.</summary>
+    public static bool IsCanceled(Refusal? refusal) => refusal is { Code: ErrorCodes.SessionEnded, IsFromProvider: false } && refusal.Data == Canceled.Data;
+
+    /// <summary>Returns the IDs of a session's tasks whose cost is not yet charged.</summary>
+    public static IEnumerable<string> ListRunningTasks(this SessionState session) =>
+        session.Open.Values.Where(open => SessionState.CountTask(open.ChannelKey) > 0).Select(open => open.ReservationId);
+
     /// <summary>Returns the session itself or one of its accounts, or null.</summary>
     public static SessionState? Find(this SessionState session, SessionId? id) =>
         id switch
@@ -63,6 +74,11 @@ internal static class TaskAccounts
         if (target is null && command.SessionId.IsAccount() && (session is null || command is not SessionCommands.Begin { Hold: not null }))
         {
             return ([], SessionState.NotFound(command.SessionId));
+        }
+
+        if (session is { Ended.IsCanceled: true } && command is SessionCommands.Reserve reserve && !target!.Open.ContainsKey(reserve.ReservationId))
+        {
+            return ([], Canceled);
         }
 
         var own = SessionState.Decide(target is null ? null : session!.Limit(target), command, policy, now);

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools;
@@ -26,6 +27,13 @@ internal sealed class ToolsActor : HandlerActor
         Receive<InvokeWithProgress>(observed => Start(observed.Invoke, onProgress: observed.OnProgress));
         Receive<ToolCommands.Stream>(StartStream);
         Receive<ToolCommands.Abort>(Abort);
+        Receive<ToolCommands.AbortWaiting>(abort =>
+        {
+            foreach (var call in _calls.Keys.Where(call => call.Command.SessionId.GetRoot() == abort.SessionId))
+            {
+                call.AbortIfWaiting();
+            }
+        });
         Receive<Ended>(OnEnded);
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.LoadProviders>(discovery.Forward);

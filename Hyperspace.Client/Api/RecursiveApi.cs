@@ -20,8 +20,8 @@ namespace Hyperspace.Client.Api;
 /// The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the session's budget when it starts.
 /// </param>
 /// <param name="TimeoutMs">
-/// The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted, the task runs while it advances, and a
-/// step times out after ten minutes without progress.
+/// The deadline for the whole task, in milliseconds. Open questions and approvals pause it, but no task lasts longer than seven days. If omitted, the
+/// task runs while it advances, and a step times out after ten minutes without progress.
 /// </param>
 /// <param name="Wait">
 /// Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll recursive.get.
@@ -194,8 +194,8 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 /// <summary>Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Output">
-/// The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer
-/// arrives as a new task whose replyTo is that ID.
+/// The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT} with
+/// this task's ID. The task is then delivered again under a new ID, with the question and its answer in "answers".
 /// </param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
 [Method("recursive.complete", Allow.Provider, ResultText.Trusted), Repeatable]
@@ -421,7 +421,7 @@ public sealed record NotedTask(string TaskId);
 /// <param name="Data">The task's structured data, if any.</param>
 /// <param name="SessionId">The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks.</param>
 /// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
-/// <param name="ReplyTo">If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task.</param>
+/// <param name="Answers">Your questions about this task so far, with their answers, oldest first. Empty for a new task.</param>
 /// <param name="Lessons">The texts of the lessons for the task. Everybody who can call the worker may read them.</param>
 /// <param name="Files">The references of all files in the input. Read them with files.read.</param>
 /// <param name="Parts">The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds.</param>
@@ -435,13 +435,19 @@ public sealed record AssignedTask(
     JsonElement? Data,
     string SessionId,
     string? Traceparent,
-    string? ReplyTo = null,
+    IReadOnlyList<AnsweredQuestion> Answers,
     IReadOnlyList<string>? Lessons = null,
     IReadOnlyList<JsonElement>? Files = null,
     IReadOnlyList<TaskPart>? Parts = null,
     JsonElement? Metadata = null,
     string? ConversationId = null
 );
+
+/// <summary>A question that a worker asked, with the caller's answer.</summary>
+/// <param name="Question">The question.</param>
+/// <param name="Data">The data that the worker sent with the question, if any.</param>
+/// <param name="Answer">The answer: a string, a file's reference or other data. An answer with several parts, such as text and a file, is an array.</param>
+public sealed record AnsweredQuestion(string Question, JsonElement? Data, JsonElement Answer);
 
 /// <summary>One part of a task's input.</summary>
 /// <param name="Content">Text, data, a file's reference, or a link: {"$link": URL}.</param>

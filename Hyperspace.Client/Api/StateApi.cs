@@ -44,12 +44,24 @@ public sealed record StateGet([MaxLength(128)] string SessionId, int From = 0, b
 [Method("state.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
 public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadOnlyList<ListedSession>>;
 
-/// <summary>Ends a session. Ending a session that has already ended has no effect.</summary>
+/// <summary>
+/// Ends a session, so that it accepts no new work. Its tasks and running calls continue and are paid, and the result counts them. To stop them, call
+/// state.cancel. Ending a session that has already ended has no effect.
+/// </summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="Result">The result to store with the session, as arbitrary JSON.</param>
 /// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
 [Method("state.end", Allow.Agent | Allow.Remote, ResultText.HasOrigin), Repeatable]
 public sealed record StateEnd([MaxLength(128)] string SessionId, JsonElement? Result = null, int From = 0) : IRequest<Session>;
+
+/// <summary>
+/// Ends a session, and cancels its tasks and the tool calls that wait for a slot. No new payment starts afterwards. Steps that have started stay paid, and a
+/// running tool call continues unless you send tool.cancel. Also works after state.end. A token can cancel only a session whose running tasks it started.
+/// </summary>
+/// <param name="SessionId">The session ID.</param>
+/// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
+[Method("state.cancel", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
+public sealed record StateCancel([MaxLength(128)] string SessionId, int From = 0) : IRequest<Session>;
 
 /// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>
 /// <param name="SessionId">The session ID.</param>
@@ -69,6 +81,8 @@ public sealed record GuardCheck([MaxLength(128)] string SessionId, [MaxLength(25
 /// <param name="Result">The result that was passed to state.end.</param>
 /// <param name="Trace">The newest 10,000 operations, in order. Beyond 4 MiB of inputs and outputs, a notice replaces the oldest text.</param>
 /// <param name="Steps">The number of operations, including those that the trace no longer lists.</param>
+/// <param name="RunningTasks">The number of tasks that have not ended, including those that wait for a worker or an answer.</param>
+/// <param name="RunningCalls">The number of tool calls and model requests that are running.</param>
 public sealed record Session(
     string Id,
     string? AgentId,
@@ -79,7 +93,9 @@ public sealed record Session(
     JsonElement? Context,
     JsonElement? Result,
     IReadOnlyList<TraceStep> Trace,
-    int Steps
+    int Steps,
+    int RunningTasks,
+    int RunningCalls
 );
 
 /// <summary>A summary of a session, as returned by state.list.</summary>

@@ -173,6 +173,9 @@ public static class SessionCommands
     {
         /// <summary>The step with which to charge an account's cost to its parent. While an amount is reserved, the command must be repeated.</summary>
         public TraceStep? Charge { get; init; }
+
+        /// <summary>Whether the session also stops paying for its tasks, even if it has already ended. The reply then lists them.</summary>
+        public bool Cancels { get; init; }
     }
 
     /// <summary>Gets the session, including its trace. Replies with <see cref="SessionView"/>.</summary>
@@ -317,6 +320,15 @@ public sealed record SessionView(
 
     /// <summary>The spent amount plus the prices of running calls, also those of tasks. A view has it together with <see cref="Totals"/>.</summary>
     public Amount? Outlay { get; init; }
+
+    /// <summary>The number of tasks whose cost is not yet charged. Their subtasks do not count.</summary>
+    public int RunningTasks { get; init; }
+
+    /// <summary>The number of other operations that have begun and not ended.</summary>
+    public int RunningCalls { get; init; }
+
+    /// <summary>The IDs of the running tasks. Only the reply to <see cref="SessionCommands.End.Cancels"/> has them.</summary>
+    public IReadOnlyList<string> TasksToCancel { get; init; } = [];
 
     /// <summary>Whether a part of the spent amount may still be refunded.</summary>
     public bool AwaitsRefunds { get; init; }

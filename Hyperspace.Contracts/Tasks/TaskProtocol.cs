@@ -160,6 +160,13 @@ public static class TaskCommands
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
+    /// <summary>
+    /// Ends a session, cancels its tasks, and aborts its calls that wait for a slot. Replies with <see cref="SessionView"/> when the tasks have ended.
+    /// </summary>
+    /// <param name="SessionId">The session ID.</param>
+    /// <param name="From">The index of the first step to return. A negative value counts from the end.</param>
+    public sealed record CancelSession(SessionId SessionId, int From = 0) : ScopedCommand;
+
     /// <summary>Answers one of the task's <see cref="TaskView.Questions"/>. Replies once the answer is persisted, and the task continues.</summary>
     /// <param name="TaskId">The task ID.</param>
     /// <param name="StepId">The step that asked, or null if the task has only one open question.</param>

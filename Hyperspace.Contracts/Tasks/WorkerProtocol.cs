@@ -63,6 +63,9 @@ public static class WorkerCommands
     /// <param name="Origin">The caller's information about the originating task as JSON text, or null if the caller sent none.</param>
     public sealed record Assign(string Peer, string WorkId, string TaskType, TaskMessage Message, string? Origin)
     {
+        /// <summary>The worker's questions about this task so far, with their answers, oldest first.</summary>
+        public IReadOnlyList<WorkerAnswer> Answers { get; init; } = [];
+
         /// <summary>Receives the worker's progress messages, or null. The callback must not block.</summary>
         public Action<string>? OnProgress { get; init; }
 
@@ -133,11 +136,33 @@ public sealed record LentSessions(IReadOnlyList<string> Ids);
 /// <param name="SessionId">A session whose budget equals the payment for the task. The agent uses this session to pay for tools and subtasks.</param>
 public sealed record TaskAssigned(string WorkId, string TaskType, TaskMessage Message, SessionId SessionId)
 {
+    /// <inheritdoc cref="WorkerCommands.Assign.Answers"/>
+    public IReadOnlyList<WorkerAnswer> Answers { get; init; } = [];
+
     /// <summary>The peer ID of the caller, who receives the answer.</summary>
     public string Caller { get; init; } = "";
 
     /// <inheritdoc cref="WorkerCommands.Assign.Traceparent"/>
     public string? Traceparent { get; init; }
+}
+
+/// <summary>A worker's question with its answer.</summary>
+/// <param name="Question">The question's text.</param>
+/// <param name="Data">The data that came with the question as JSON text, or null.</param>
+/// <param name="Answer">The answer as JSON text: the value of a <see cref="TaskMessage"/>.</param>
+public sealed record WorkerAnswer(string Question, string? Data, string Answer)
+{
+    /// <summary>The answer without the envelope of its route: its only part, its text, or else an array of its parts.</summary>
+    public string Content =>
+        TaskMessage.FromValue(TaskMessage.WithoutHistory(Answer)) switch
+        {
+            { Parts: [var only], IsArray: false } => only.Content,
+            { Data: null } message => MessagePart.FromText(message.Text).Content,
+            var message => $"[{string.Join(',', message.Parts.Select(part => part.Content))}]",
+        };
+
+    /// <summary>All files in the question and the answer.</summary>
+    public IEnumerable<FileRef> Files => FileRef.FindAll(Data).Concat(FileRef.FindAll(Answer));
 }
 
 /// <summary>A message that tells a connected program to run a call of its tool.</summary>

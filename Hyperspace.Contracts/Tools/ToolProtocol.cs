@@ -365,6 +365,9 @@ public static class ToolCommands
     /// <summary>Aborts the running calls with the given idempotency key or call ID, as if their deadline had passed. No reply is sent.</summary>
     public sealed record Abort(SessionId SessionId, string Key);
 
+    /// <summary>Aborts the calls of a canceled session that wait for a slot, and have therefore neither run nor paid. No reply is sent.</summary>
+    public sealed record AbortWaiting(SessionId SessionId);
+
     /// <summary>
     /// Calls a local or remote streaming tool, paying per token from the session's budget. The actor that sent this command receives the tokens in
     /// <see cref="StreamedTokens"/> batches. That actor must reply to each batch with <see cref="TokensAcknowledged"/> before the next batch is sent. The final

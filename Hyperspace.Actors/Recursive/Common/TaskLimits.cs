@@ -41,6 +41,9 @@ internal static class TaskLimits
     /// <summary>The maximum number of questions that a worker can ask in one attempt at a step.</summary>
     public const int MaxQuestions = 32;
 
+    /// <summary>The number of characters of the newest tasks with a question that a worker's peer caches, for answers in direct tool calls.</summary>
+    public const int MaxAskedLength = 8 * 1024 * 1024;
+
     /// <summary>The number of settled tasks that move together from memory to the table that lists them until their deletion.</summary>
     public const int ArchiveBatch = 128;
 
@@ -77,17 +80,12 @@ internal static class TaskLimits
     /// <summary>The maximum timeout of a heartbeat.</summary>
     public static readonly TimeSpan MaxHeartbeatTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>
-    /// The maximum total time that a task's timeout can be paused while questions are open. The task's budget stays reserved during this time.
-    /// </summary>
-    public static readonly TimeSpan MaxTimeoutPause = TimeSpan.FromHours(24);
-
     /// <summary>How long a task waits after its deadline for the late results or the refunds of its running steps.</summary>
     public static readonly TimeSpan DeadlineGracePeriod = TimeSpan.FromSeconds(15);
 
     /// <summary>How long a step of a task without a deadline can go without progress, while it runs or while it waits for a worker.</summary>
     public static readonly TimeSpan StandstillTimeout = QueueLimits.StandstillTimeout;
 
-    /// <summary>The maximum duration of a task.</summary>
+    /// <summary>The maximum duration of a task, including the time for which it waits for answers and approvals.</summary>
     public static readonly TimeSpan MaxTaskDuration = TaskRequest.MaxTimeout;
 }

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
@@ -15,6 +17,12 @@ namespace Hyperspace.Actors.Recursive.Common;
 /// <param name="Step">The id of the step within that task.</param>
 /// <param name="Lineage">The work item's ancestry in the task tree.</param>
 internal sealed record WorkOrigin(string Peer, string? Id = null, string? Task = null, string? Step = null, TaskLineage? Lineage = null);
+
+/// <summary>A task whose worker waits for an answer.</summary>
+/// <param name="Input">The task's input as JSON text.</param>
+/// <param name="Answers">The earlier questions, oldest first.</param>
+/// <param name="Question">The open question.</param>
+internal sealed record AskedTask(string Input, IReadOnlyList<WorkerAnswer> Answers, (string Text, string? Data) Question);
 
 /// <summary>
 /// Builds the parameters for calling a tool that performs a step of a task. The <c>message</c> parameter holds text, <c>data</c> holds structured input, and
@@ -34,6 +42,10 @@ internal static class WorkerInput
 
     private const string ContextId = "contextId";
     private const string Lineage = "lineage";
+    private const string Input = "input";
+    private const string Questions = "questions";
+    private const string Question = "question";
+    private const string Answer = "answer";
     private const int MaxCopiedLength = TaskLimits.MaxInputBytes / 4;
 
     private static readonly JsonSerializerOptions JsonOptions = new(JsonSerializerDefaults.Web)
@@ -78,28 +90,62 @@ internal static class WorkerInput
         return parameters.ToText();
     }
 
-    /// <summary>Builds the parameters of the call that answers a worker's question.</summary>
+    /// <summary>
+    /// Builds the parameters of the call that answers a worker's question. Its message is the answer. A tool with the <c>task</c> parameter also receives the
+    /// step's input in <c>task.input</c>, and all questions in <c>task.questions</c>, where each but the last has its <c>answer</c>.
+    /// </summary>
     /// <param name="previous">The parameters of the call that returned the question.</param>
+    /// <param name="input">The step's input as JSON text.</param>
+    /// <param name="question">The question.</param>
     /// <param name="answer">The answer as JSON text.</param>
-    /// <param name="taskId">The worker's id for its task.</param>
-    /// <param name="contextId">The worker's id for the conversation, or null.</param>
-    public static string CreateAnswer(string previous, string answer, string taskId, string? contextId)
+    public static string CreateAnswer(string previous, string input, WorkerQuestion question, string answer)
     {
         var earlier = StrictJson.ParseNode(previous) as JsonObject;
         var parameters = CreateContent(answer, acceptsData: true, isPeerWorker: earlier?[Task] is JsonObject);
-        parameters["taskId"] = taskId;
-        if ((earlier?[ContextId]?.ToString() ?? contextId) is { } conversation)
+        parameters["taskId"] = question.TaskId;
+        if ((earlier?[ContextId]?.ToString() ?? question.ContextId) is { } conversation)
         {
             parameters[ContextId] = conversation;
         }
 
-        if (earlier?[Task] is JsonObject origin)
+        if (earlier?[Task]?.DeepClone() is JsonObject origin)
         {
-            parameters[Task] = origin.DeepClone();
+            var questions = origin[Questions] as JsonArray ?? [];
+            if (questions is [.., JsonObject answered])
+            {
+                answered[Answer] = (earlier.ContainsKey(Data) ? earlier[Data] : earlier[Message])?.DeepClone();
+            }
+
+            questions.Add(new JsonObject { [Question] = question.Text, [Data] = StrictJson.ParseNode(question.Data ?? "null") });
+            origin[Input] = StrictJson.ParseNode(input);
+            origin[Questions] = questions;
+            parameters[Task] = origin;
         }
 
         return parameters.ToText();
     }
+
+    /// <summary>Reads the task that <see cref="CreateAnswer"/> adds to the <c>task</c> parameter. Returns null if it is missing or malformed.</summary>
+    public static AskedTask? ParseAskedTask(string? origin)
+    {
+        using var document = StrictJson.Parse(origin ?? "{}");
+        var input = Find(document.RootElement, Input);
+        var questions = document.RootElement.GetArrayOrEmpty(Questions).ToList();
+        var answers = questions.SkipLast(1).Select(asked => Find(asked, Answer)).ToList();
+        var texts = questions.ConvertAll(asked =>
+            (Text: asked.GetStringOrNull(Question) ?? "", Data: Find(asked, Data) is { } data and not "null" ? data : null)
+        );
+        return input is null || questions.Count == 0 || answers.Contains(null)
+            ? null
+            : new(input, [.. texts.Zip(answers, (asked, answer) => new WorkerAnswer(asked.Text, asked.Data, answer!))], texts[^1]);
+
+        static string? Find(JsonElement parent, string name) =>
+            parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) ? UntrustedJson.Sanitize(value.GetRawText()) : null;
+    }
+
+    /// <summary>Returns whether a call's parameters hold its whole task, so that the worker needs no memory of the earlier calls.</summary>
+    public static bool HasAskedTask(string parameters) =>
+        StrictJson.ParseNode(parameters) is JsonObject call && call[Task] is JsonObject origin && origin.ContainsKey(Questions);
 
     /// <summary>
     /// Replaces the work item id in a call's parameters, if they contain one. Each call needs a unique id so that it can be canceled individually.

@@ -88,9 +88,13 @@ internal static class StepRetryPolicy
         TurnOutcomes.OfRefusal(code) switch
         {
             TurnOutcome.Declined => false,
-            TurnOutcome.Outdated => !step.IsPinned,
+            TurnOutcome.Outdated => !step.IsPinned || ReleasesAnswer(step, code),
             _ => true,
         };
+
+    /// <summary>Returns whether a step selects a worker again, because the one that asked is no longer offered, as during a deployment.</summary>
+    public static bool ReleasesAnswer(StepState step, string? code) =>
+        code == ErrorCodes.ToolNotFound && step is { Question: not null, Step: { NamesWorker: false, Tries: > 1 } };
 
     /// <summary>Returns the outcome of a step's turn after a call, and the error that pauses the worker if it recurs.</summary>
     public static (TurnOutcome Outcome, string? Error) GetTurnOutcome(Reply<InvocationResult> reply, StepState step, bool isStranger) =>

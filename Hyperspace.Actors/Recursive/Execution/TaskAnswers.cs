@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 
@@ -50,6 +51,16 @@ internal static class TaskAnswers
 
         return null;
     }
+
+    /// <summary>Rejects an answer whose call the worker would reject, so that the question stays open.</summary>
+    public static Refusal? ValidateCall(string parameters) =>
+        parameters.Length > ToolLimits.MaxParametersLength
+            ? new Refusal(
+                ErrorCodes.TooLarge,
+                $"The task with its questions and answers has {parameters.Length} characters; the maximum is {ToolLimits.MaxParametersLength}. "
+                    + "Nothing was sent or paid. Send the answer as a file, or start a new task with its input in a file."
+            )
+            : null;
 
     public static bool? ParseApproval(string input)
     {

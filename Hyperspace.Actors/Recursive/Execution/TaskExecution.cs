@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -606,6 +607,12 @@ internal sealed record TaskExecution(TaskId Id)
     {
         var id = step.Step.Id;
         var active = ActiveSteps[step.Step.Id];
+        if (TaskAccounts.IsCanceled(result.Error))
+        {
+            // The task's own cancellation is still under way, or was lost in a crash.
+            return Cancel(now);
+        }
+
         if (IsEnding(step) && result.End is not (StepOutcome.Done or StepOutcome.Asked))
         {
             // The call was aborted. OnCallEnded receives its outcome.

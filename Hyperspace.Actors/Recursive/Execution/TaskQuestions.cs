@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Recursive.Common;
+using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
@@ -41,9 +42,14 @@ internal static class TaskQuestions
         if (step.Question is { } asked)
         {
             var parameters = WorkerInput.WithWorkId(
-                WorkerInput.CreateAnswer(step.Input!, input, asked.TaskId, asked.ContextId),
+                WorkerInput.CreateAnswer(step.Input!, StepInput.Resolve(step.Step.Input, state.GetStepOutput).Json!, asked, input),
                 TaskValidation.GetSubtaskId(id, step.Step.Id, step.Attempt + 1).Value
             );
+            if (TaskAnswers.ValidateCall(parameters) is { } tooLarge)
+            {
+                return [new TaskEffects.ReplyToSender(tooLarge)];
+            }
+
             var started = new TaskEvents.StepStarted(step.Step.Id, step.Attempt + 1, step.Worker, parameters, now) { PriceMicro = step.PriceMicro };
             return [new TaskEffects.Persist([started])];
         }

@@ -84,6 +84,9 @@ internal sealed record StepState(
     /// <summary>The worker's latest question in the current attempt, or null if the worker has not asked.</summary>
     public WorkerQuestion? Question { get; init; }
 
+    /// <summary>The latest call that carried an answer, or null. It outlasts a failed attempt, so that the same worker does not ask again.</summary>
+    public (ToolId? Worker, string Input)? LastAnswer { get; init; }
+
     /// <summary>The number of questions that the worker asked in the current attempt.</summary>
     public int QuestionCount { get; init; }
 
@@ -153,17 +156,10 @@ internal sealed record TaskState
     public int QuestionsVersion { get; private init; }
 
     /// <summary>
-    /// The time at which the task times out. An open question pauses the timeout, so the deadline moves when a question is asked or answered.
+    /// The time at which the task times out. An open question pauses the timeout until the task reaches its maximum duration, so the deadline moves when a
+    /// question is asked or answered.
     /// </summary>
-    public DateTimeOffset Deadline
-    {
-        get
-        {
-            var deadline = GetDeadline(PausedAt is null ? Paused : TaskLimits.MaxTimeoutPause);
-            var unanswered = PausedAt + TaskLimits.MaxTimeoutPause;
-            return !Begun.Request.HasDeadline && unanswered < deadline ? unanswered.Value : deadline;
-        }
-    }
+    public DateTimeOffset Deadline => GetDeadline(PausedAt is null ? Paused : TaskLimits.MaxTaskDuration);
 
     /// <summary>The time at which the open questions last changed, or null if no question is open.</summary>
     private DateTimeOffset? PausedAt { get; init; }
@@ -376,6 +372,7 @@ internal sealed record TaskState
             Status = step.Step.Kind == StepKind.Approval ? WorkStatus.InputRequired : WorkStatus.Working,
             History = step.Question is null ? BeginAttempt(step, started) : step.History,
             AnswerCalls = step.AnswerCalls + (step.Question is null ? 0 : 1),
+            LastAnswer = step.Question is null ? step.LastAnswer : (started.Worker, started.Input),
             Blocks = [],
             Attempt = started.Attempt,
             Worker = started.Worker,
@@ -398,7 +395,7 @@ internal sealed record TaskState
         var isAsked = ended.End == StepOutcome.Asked;
 
         // A worker that is too busy for an answer receives the answer again.
-        var repeatedQuestion = ended.End == StepOutcome.Declined ? step.Question : null;
+        var repeatedQuestion = ended.End == StepOutcome.Declined && !StepRetryPolicy.ReleasesAnswer(step, ended.Error?.Code) ? step.Question : null;
         var question = isAsked ? WorkerQuestion.Parse(ended.Output) : repeatedQuestion;
         var questionCount = step.QuestionCount + (isAsked ? 1 : 0);
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
@@ -438,7 +435,7 @@ internal sealed record TaskState
     private TimeSpan GetPaused(DateTimeOffset now) => PausedAt is { } since && since < now ? Paused + (now - since) : Paused;
 
     private DateTimeOffset GetDeadline(TimeSpan paused) =>
-        Begun.At + Begun.Request.Timeout + (paused < TaskLimits.MaxTimeoutPause ? paused : TaskLimits.MaxTimeoutPause);
+        Begun.At + TimeSpan.FromTicks(Math.Min((Begun.Request.Timeout + paused).Ticks, TaskLimits.MaxTaskDuration.Ticks));
 
     private Refusal? GetTaskError(StepState failed)
     {

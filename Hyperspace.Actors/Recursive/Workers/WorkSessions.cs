@@ -50,9 +50,9 @@ internal static class WorkSessions
             : $"{assignment.Peer}/{assignment.WorkId}";
 
         // A local step has no session per turn. Its answer needs an id that differs from the question's, also after a restart.
-        if (isLocal && assignment.Message.ReplyTo is { } question)
+        if (isLocal && assignment.Answers is [.., var last])
         {
-            name += $"/{question}/{assignment.Message.ToValue()}";
+            name += $"/{assignment.Answers.Count}/{assignment.Message.ReplyTo}/{last.Answer}";
         }
 
         var workId = "work_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, 16));

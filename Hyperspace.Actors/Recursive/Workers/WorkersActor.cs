@@ -47,6 +47,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
     private readonly Dictionary<string, string?> _providerTokens = new(StringComparer.Ordinal);
     private readonly DeferredSessions _sessions = DeferredSessions.For(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly AskedTasks _asked = new();
     private WorkersState _state = new();
     private OfferBudget _offers = new();
 
@@ -62,7 +63,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         Receive<WorkerCommands.Awaited>(OnAwaited);
         Receive<ProgressDue>(_ => ReportAwaiting());
         Receive<ProbeSlotDue>(_ => StartNext());
-        Receive<WorkerCommands.Assign>(Assign);
+        Receive<WorkerCommands.Assign>(assign => Assign(_asked.Restore(assign)));
         Receive<WorkerCommands.ListSessions>(list => Sender.Tell(new LentSessions(_state.ListSessions(list.TokenId))));
         Receive<WorkerCommands.Cancel>(Cancel);
         Receive<WorkerCommands.ReportProgress>(Report);
@@ -276,9 +277,13 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
-    private void Assign(WorkerCommands.Assign assign)
+    private void Assign(Reply<WorkerCommands.Assign> work)
     {
-        if (_state.WasCanceled(assign))
+        if (work.Value is not { } assign)
+        {
+            Sender.Tell(new TaskDone(null, work.Refusal!.Message) { IsRejected = true });
+        }
+        else if (_state.WasCanceled(assign))
         {
             // A cancellation can arrive before its call.
             Sender.Tell(new TaskDone(null, ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.")));
@@ -379,6 +384,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         work.Agent!.Tell(
             new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, session.SessionId)
             {
+                Answers = work.Request.Answers,
                 Caller = work.Request.Peer,
                 Traceparent = work.Request.Traceparent,
             }
@@ -392,6 +398,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
             var done = new TaskDone(complete.Output, ReportFailure(work, complete)) { Blocks = complete.Blocks, IsRejected = complete.IsRejected };
             var undeliverable = done.Error is null ? AgentRunner.ToResult(done).Error : null;
             Sender.Tell(undeliverable is null ? new WorkAcknowledged(complete.WorkId) : ErrorText.Parse(undeliverable));
+            _asked.Add(work.Id, work.Request, done.Output);
             _state = _state.Complete(work, done, Now);
             End(work, done);
         }

@@ -36,6 +36,7 @@ internal abstract class ToolCall : IDisposable
     private readonly string _fingerprint;
     private readonly long _started;
     private Refusal? _lastDeferral;
+    private volatile bool _isWaiting;
 
     protected ToolCall(InvocationServices services, ToolCommands.Invoke command, string name)
     {
@@ -156,6 +157,15 @@ internal abstract class ToolCall : IDisposable
         }
     }
 
+    /// <summary>Ends the call if it waits for a slot.</summary>
+    public void AbortIfWaiting()
+    {
+        if (_isWaiting)
+        {
+            Abort();
+        }
+    }
+
     /// <summary>Runs the call, and responds once. A call that misses its deadline responds shortly afterward, and keeps running until it is recorded.</summary>
     public async Task RunAsync(Action<Reply<InvocationResult>> respond)
     {
@@ -209,7 +219,9 @@ internal abstract class ToolCall : IDisposable
             Owner = (Command.Scope.Audience, Command.Scope.Tenant),
             OnWaiting = (current, _) => reason = current,
         };
+        _isWaiting = true;
         var entered = await Services.Queue.EnterAsync(work, Deadline).ConfigureAwait(false);
+        _isWaiting = false;
         Turn = entered.Value;
         return entered.IsRefused ? ExplainWait(entered.Refusal, reason) with { IsUnsent = true } : null;
     }

@@ -75,7 +75,9 @@ internal static class ApiResults
             ToJsonElement(session.Context),
             ToJsonElement(session.Result),
             MapAll(session.Trace, From),
-            session.StepCount
+            session.StepCount,
+            session.RunningTasks,
+            session.RunningCalls
         );
 
     public static Dto.Tool From(DiscoveredTool tool, IPeerDirectory directory) =>

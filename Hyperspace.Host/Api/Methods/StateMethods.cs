@@ -7,6 +7,7 @@ using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Dto = Hyperspace.Client.Api;
 
@@ -27,6 +28,9 @@ internal static class StateMethods
             ApiMethod.Create((Dto.StateList request, CancellationToken ct) => ListAsync(actors, directory, options, request.Limit, ct)),
             ApiMethod.Create(
                 async (Dto.StateEnd request, CancellationToken ct) => await ToApiAsync(actors, await EndAsync(actors, request, ct), readsTasks: true, ct)
+            ),
+            ApiMethod.Create(
+                async (Dto.StateCancel request, CancellationToken ct) => await ToApiAsync(actors, await CancelAsync(actors, request, ct), readsTasks: true, ct)
             ),
             ApiMethod.Create((Dto.GuardCheck request, CancellationToken ct) => CheckAsync(actors, request, ct)),
         ];
@@ -69,6 +73,9 @@ internal static class StateMethods
         var end = new SessionCommands.End(new SessionId(request.SessionId), request.Result.ToText(), request.From);
         return actors.AskAsync<ActorKeys.Sessions, SessionView>(end, cancellationToken: ct);
     }
+
+    private static Task<SessionView> CancelAsync(PeerActors actors, Dto.StateCancel request, CancellationToken ct) =>
+        actors.AskAsync<ActorKeys.Tasks, SessionView>(new TaskCommands.CancelSession(new(request.SessionId), request.From), PeerActors.TaskTimeout, ct);
 
     private static async Task<Dto.GuardVerdict> CheckAsync(PeerActors actors, Dto.GuardCheck request, CancellationToken ct)
     {

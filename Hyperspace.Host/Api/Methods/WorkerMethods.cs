@@ -195,14 +195,14 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                         ApiResults.ToJsonElement(message.Data),
                         task.SessionId.Value,
                         task.Traceparent,
-                        message.ReplyTo,
+                        ApiResults.MapAll(task.Answers, ToAnswer),
                         await lessons.BuildForWorkerAsync(task, callers, tenant, Context.GetLogger()),
                         ApiResults.ToReferences(sent),
                         message.Parts is [{ Metadata: null }] ? null : ApiResults.MapAll(message.Parts, ToPart),
                         ApiResults.ToJsonElement(message.Metadata),
                         message.ConversationId
                     );
-                    Deliver(task.WorkId, assigned, await grant(sent));
+                    Deliver(task.WorkId, assigned, await grant([.. sent.Union(task.Answers.SelectMany(answer => answer.Files))]));
                 })
             );
             Receive<CallAssigned>(call =>
@@ -219,6 +219,9 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             Receive<TaskCanceled>(work => client.TryNotify(serve.Tool is null ? new Dto.CancelledTask(work.WorkId) : new Dto.CancelledCall(work.WorkId)));
             workers.Tell(serve);
         }
+
+        private static Dto.AnsweredQuestion ToAnswer(WorkerAnswer answer) =>
+            new(answer.Question, ApiResults.ToJsonElement(answer.Data), ApiResults.ToJsonElement(answer.Content)!.Value);
 
         protected override void PostStop()
         {

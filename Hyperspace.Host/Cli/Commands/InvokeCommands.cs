@@ -59,7 +59,8 @@ internal static class InvokeCommands
                 .With(r => r.Budget.Currency, r => r.AgentId)
                 .Shows(PrintSession),
             new ApiCommand<StateGet>("get", "Show a session and its trace.").Shows(PrintSession),
-            new ApiCommand<StateEnd>("end", "End a session.").Shows(PrintSession),
+            new ApiCommand<StateEnd>("end", "End a session. Its tasks and running calls continue.").Shows(PrintSession),
+            new ApiCommand<StateCancel>("cancel", "End a session, and cancel its tasks and waiting calls.").Shows(PrintSession),
         };
 
     private static async Task DiscoverAsync(CommandContext cli, ToolDiscover request)
@@ -240,6 +241,8 @@ internal static class InvokeCommands
             new("status", session.Status),
             new("spent", $"{budget.Spent} of {Quantities.Money(budget.Max, budget.Currency)}"),
             new("reserved", budget.Reserved > 0 ? Quantities.Money(budget.Reserved, budget.Currency) : null),
+            new("running tasks", session.RunningTasks > 0 ? $"{session.RunningTasks}. To stop them, run: hyperspace session cancel {session.Id}" : null),
+            new("running calls", session.RunningCalls > 0 ? session.RunningCalls : null),
             new("started", session.StartedAt),
             new("ended", session.EndedAt),
             new("not shown", session.Steps > session.Trace.Count ? $"{session.Steps - session.Trace.Count} earlier calls" : null),

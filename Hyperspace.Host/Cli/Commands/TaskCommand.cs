@@ -63,7 +63,7 @@ internal static class TaskCommand
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, in seconds (default: the task's timeout).", ToMilliseconds)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").With(r => r.Limit).Runs(ListAsync),
-            new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks.").Runs(
+            new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks. For a batch, use 'hyperspace session cancel'.").Runs(
                 async (cli, r) => await ShowAsync(cli, await cli.CallAsync(r), saveFiles: () => { })
             ),
             new ApiCommand<RecursiveRate>("rate", "Judge a task's result, so that later tasks go to the best worker.")

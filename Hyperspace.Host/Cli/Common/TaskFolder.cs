@@ -21,7 +21,10 @@ internal sealed class TaskFolder(string dataDirectory) : IDisposable
     /// <summary>Saves a task's files, and returns the task as JSON in which each reference has a <c>path</c>.</summary>
     public async Task<string> DownloadAsync(AssignedTask task, CancellationToken cancellationToken)
     {
-        foreach (var file in (task.Files ?? []).Select(StoredFile.From).DistinctBy(file => file.Hash))
+        var answered = FileRef
+            .FindAll(JsonSerializer.Serialize(task.Answers, ApiJson.Options))
+            .Select(file => JsonSerializer.SerializeToElement(file.ToJson()));
+        foreach (var file in (task.Files ?? []).Concat(answered).Select(StoredFile.From).DistinctBy(file => file.Hash))
         {
             var path = Path.Combine(Folder, $"input-{_inputs.Count + 1}{ResultFiles.GetExtension(file.MimeType)}");
             await TransferAsync(

@@ -130,6 +130,7 @@ internal static class CommandExamples
         "session begin 5",
         "session get SESSION_ID",
         "session end SESSION_ID",
+        "session cancel SESSION_ID",
         "fetch https://api.example.com/report --max-price 0.05",
         "income --by day",
         "wallet",

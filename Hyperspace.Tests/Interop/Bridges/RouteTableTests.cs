@@ -232,6 +232,12 @@ public sealed class RouteTableTests : RealTimeTest
     {
         var json = JsonSerializer.SerializeToNode(task, ApiJson.Options)!;
         Assert.DoesNotContain(AgentProtocolEntry.Setting, json.ToJsonString(), StringComparison.Ordinal);
+        if (task is { Task: "ask", Answers: [{ Answer: var answer }] })
+        {
+            JsonElement[] parts = answer.ValueKind == JsonValueKind.Array ? [.. answer.EnumerateArray()] : [answer];
+            task = task with { Task = $"{parts[0]}", Files = parts[1..] };
+        }
+
         switch (task.Task)
         {
             case "fail":
@@ -252,7 +258,7 @@ public sealed class RouteTableTests : RealTimeTest
                 await api.CallAsync(new RecursiveProgress(task.TaskId, "I am reading."));
                 return null;
             default:
-                return $"text={task.Task} seats={json["data"]?["seats"]} topic={json["metadata"]?["topic"]} answer={(task.ReplyTo is null ? 0 : 1)} "
+                return $"text={task.Task} seats={json["data"]?["seats"]} topic={json["metadata"]?["topic"]} answer={task.Answers.Count} "
                     + $"open={Volatile.Read(ref _waits) - canceled} conversation={task.ConversationId};";
         }
     }

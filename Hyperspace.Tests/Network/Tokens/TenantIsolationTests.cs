@@ -554,6 +554,7 @@ public sealed class TenantIsolationTests : VirtualTimeTest
             new RunsList(Id: RunId),
             new SelfImprovingRecordTrajectory(Acme, [new("refund")], 1, ToJson(Order), SessionId: ids.Session),
             new StateEnd(ids.Session),
+            new StateCancel(ids.Session),
             new StateEnd($"ses_{ids.Task}"),
             new ToolCancel(ids.Session, Key),
             new ToolDrain(Key),

@@ -93,6 +93,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "lessons.delete",
         "memory.forget",
         "state.end",
+        "state.cancel",
         "micropayments.channel.close",
         "tool.unregister",
         "circle.leave",

@@ -76,7 +76,7 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
         using var host = await StartAsync(hyperspace =>
             hyperspace
                 .AddWorker("double", (Order order) => order with { Count = 2 * order.Count })
-                .AddWorker("greet", (string text, TaskContext task) => task.ReplyTo is null ? task.Ask("Whom?") : $"Hello, {text}")
+                .AddWorker("greet", (string text, TaskContext task) => task.Answers is [var name] ? $"{text}, {name.Answer}" : task.Ask("Whom?"))
         );
         var client = host.Services.GetRequiredService<HyperspaceClient>();
         Assert.Equal(new("a", 4), (await client.RunTaskAsync("double", new Order("a", 2))).GetOutput<Order>());
@@ -85,7 +85,7 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
         Assert.Equal(1, rejected.Steps[0].Attempts);
         Assert.Matches("Invalid input.*sku", Assert.Throws<HyperspaceException>(rejected.GetOutput<Order>).Message);
 
-        var asked = await client.RunTaskAsync("greet", "Greet.");
+        var asked = await client.RunTaskAsync("greet", "Hello");
         Assert.Equal("Hello, Ada", (await client.CallAsync(new RecursiveAnswer(asked.TaskId, ApiJson.From("Ada")))).GetOutput<string>());
     }
 

@@ -75,12 +75,12 @@ public partial class TaskExecutionDecisionTests
         var task = Driver.Begun(Request with { Plan = """{"steps":[{"id":"task","taskType":"sum","timeoutMs":4000}]}""" });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Wait(3).Reply(WhichCity);
         var left = Request.Timeout - TimeSpan.FromSeconds(3);
-        Assert.Equal(left + TaskLimits.MaxTimeoutPause, task.Single<TaskEffects.ScheduleDeadline>().Delay);
+        Assert.Equal(TaskLimits.MaxTaskDuration - TimeSpan.FromSeconds(3), task.Single<TaskEffects.ScheduleDeadline>().Delay);
         Assert.Empty(task.Wait(1).Do(t => t.OnStepDue(Step, 1)).Effects);
         Assert.Empty(task.Do(t => t.OnWorkerLost(Step, 1)).Effects);
 
         task.Wait(7200).Restart();
-        Assert.Equal(left + TaskLimits.MaxTimeoutPause - TimeSpan.FromSeconds(7201), task.Single<TaskEffects.ScheduleDeadline>().Delay);
+        Assert.Equal(TaskLimits.MaxTaskDuration - TimeSpan.FromSeconds(7204), task.Single<TaskEffects.ScheduleDeadline>().Delay);
         task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Do(t => t.Answer(null, "1", task.Now));
         Assert.Equal(left, task.Single<TaskEffects.ScheduleDeadline>().Delay);
         Assert.Equal(new TaskEffects.ScheduleStepTimeout(Step, 2, TimeSpan.FromSeconds(4)), task.Single<TaskEffects.ScheduleStepTimeout>());
@@ -99,12 +99,34 @@ public partial class TaskExecutionDecisionTests
     }
 
     [Fact]
-    public void Questions_of_a_nested_plan_pause_the_timeout_up_to_the_limit()
+    public void Questions_of_a_nested_plan_pause_the_timeout_up_to_the_maximum_duration()
     {
         var task = Start(NestedPlan, "outer");
-        task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "Send?"), task.Now)).Wait((int)TaskLimits.MaxTimeoutPause.TotalSeconds + 60);
+        task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(1, "Send?"), task.Now)).Wait((int)TaskLimits.MaxTaskDuration.TotalSeconds - 1);
         task.Do(t => t.OnSubtaskReplied("outer", 1, Asking(2, "") with { Questions = [] }, task.Now));
-        Assert.Equal(Request.Timeout - TimeSpan.FromSeconds(60), task.Restart().Single<TaskEffects.ScheduleDeadline>().Delay);
+        Assert.Equal(TimeSpan.FromSeconds(1), task.Restart().Single<TaskEffects.ScheduleDeadline>().Delay);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Approval_waits_over_a_weekend(bool hasDeadline)
+    {
+        var request = Request with { Plan = ApprovalPlan, HasDeadline = hasDeadline, Timeout = hasDeadline ? Request.Timeout : TaskRequest.MaxTimeout };
+        var task = Driver.Begun(request);
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Do(t => t.OnRouted("ok", NoWorker, task.Now));
+        task.Wait((int)TimeSpan.FromDays(3).TotalSeconds).Restart();
+        Assert.Equal(TimeSpan.FromDays(4), task.Single<TaskEffects.ScheduleDeadline>().Delay);
+        task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Do(t => t.Answer("ok", "true", task.Now, canApprove: true));
+        Assert.Equal(hasDeadline ? Request.Timeout : TimeSpan.FromDays(4), task.State.GetRemainingTime(task.Now));
+    }
+
+    [Fact]
+    public void Step_that_a_canceled_session_refuses_cancels_its_task()
+    {
+        var refusal = Actors.State.TaskAccounts.Canceled;
+        Assert.Equal(WorkStatus.Canceled, Driver.Funded().Route(First).Reply(refusal).State.Ended?.Status);
+        Assert.NotEqual(WorkStatus.Canceled, Driver.Funded().Route(First).Reply(refusal with { IsFromProvider = true }).State.Ended?.Status);
     }
 
     [Fact]

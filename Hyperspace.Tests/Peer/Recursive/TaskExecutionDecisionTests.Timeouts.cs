@@ -42,11 +42,11 @@ public partial class TaskExecutionDecisionTests
         Assert.Empty(Driver.Funded().Route(First).Effects.OfType<TaskEffects.ScheduleStepTimeout>());
 
     [Fact]
-    public void Task_without_a_deadline_waits_one_day_for_an_answer()
+    public void Task_without_a_deadline_waits_seven_days_for_an_answer()
     {
         var task = Driver.Begun(WithoutDeadline);
-        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Reply(WhichCity);
-        Assert.Equal(TimeSpan.FromDays(1), task.Single<TaskEffects.ScheduleDeadline>().Delay);
+        task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Reply(WhichCity).Restart();
+        Assert.Equal(TimeSpan.FromDays(7), task.Single<TaskEffects.ScheduleDeadline>().Delay);
     }
 
     [Fact]

@@ -19,8 +19,8 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     {
         var before = await GetExpenseAsync();
         await using var agent = await ServeAsync("book", task =>
-            task["replyTo"] is { } asked
-                ? $"Booked {task["task"]} for {asked}."
+            task["answers"] is JsonArray and [{ } asked]
+                ? $"{asked["question"]} Booked {asked["answer"]}."
                 : JsonNode.Parse("""{"state":"input-required","taskId":"trip-7","question":"Which city?"}""")
         );
         var asking = await RunAsync("""{"id":"trip","plan":{"steps":[{"id":"hotel","taskType":"book"}]}}""");
@@ -35,7 +35,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         );
 
         var done = await CallAsync("recursive.answer", new { taskId, input = "Oslo" });
-        Assert.Equal(("Booked Oslo for trip-7.", 2 * Price, 2), (Text(done["output"]), Spent(done), agent.Tasks.Count));
+        Assert.Equal(("Which city? Booked Oslo.", 2 * Price, 2), (Text(done["output"]), Spent(done), agent.Tasks.Count));
         await AssertExpenseAsync(before + Spent(done));
     }
 

@@ -358,6 +358,17 @@ class AnsweredCall(Record):
     """The call ID."""
 
 
+class AnsweredQuestion(Record):
+    """A question that a worker asked, with the caller's answer."""
+
+    question: str
+    """The question."""
+    data: Any
+    """The data that the worker sent with the question, if any."""
+    answer: Any
+    """The answer: a string, a file's reference or other data. An answer with several parts, such as text and a file, is an array."""
+
+
 class AssignedCall(Record):
     """A call of a tool that you serve."""
 
@@ -388,8 +399,8 @@ class AssignedTask(Record):
     """The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks."""
     traceparent: Optional[str]
     """The task's W3C Trace Context traceparent, if any. Propagate it with your calls."""
-    reply_to: Optional[str]
-    """If this task answers a question that you asked, the task_id that you passed with the question. Null for a new task."""
+    answers: List[AnsweredQuestion]
+    """Your questions about this task so far, with their answers, oldest first. Empty for a new task."""
     lessons: Optional[List[str]]
     """The texts of the lessons for the task. Everybody who can call the worker may read them."""
     files: List[StoredFile]
@@ -2351,6 +2362,10 @@ class Session(Record):
     """The newest 10,000 operations, in order. Beyond 4 MiB of inputs and outputs, a notice replaces the oldest text."""
     steps: int
     """The number of operations, including those that the trace no longer lists."""
+    running_tasks: int
+    """The number of tasks that have not ended, including those that wait for a worker or an answer."""
+    running_calls: int
+    """The number of tool calls and model requests that are running."""
 
 
 class SessionSettlement(Record):
@@ -3142,6 +3157,7 @@ TaskStep._records = {"budget": BudgetTerms}
 AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
 AgentGuidance._records = {"exposure": LessonExposure}
+AssignedTask._records = {"answers": AnsweredQuestion}
 Audit._records = {"skipped": SkippedEvents}
 CreatedToken._records = {"token": TokenInfo}
 DailyComparison._records = {"with": RatedRuns, "without": RatedRuns}
@@ -3290,6 +3306,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "skills.install",
         "skills.list",
         "skills.show",
+        "state.cancel",
         "state.end",
         "state.get",
         "state.list",

@@ -343,7 +343,7 @@ class RealPeers(TwoPeers):
     def test_plain_handler_of_the_async_client_asks_and_returns_a_file(self) -> None:
         def book(task: AsyncTask) -> Any:
             task.progress("Booking.")
-            return ["Booked.", File(task.task.encode(), "application/pdf", "ticket.pdf")] if task.reply_to else task.ask("Which city?")
+            return ["Booked.", File(task.answers[0].answer.encode(), "application/pdf", "ticket.pdf")] if task.answers else task.ask("Which city?")
 
         async def run() -> None:
             async with HAPClient(Path(self.directory.name, "provider")) as client, client.recursive.serve("book", book):

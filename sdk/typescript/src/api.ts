@@ -2,7 +2,7 @@
 
 /** Options for a single call. */
 export interface CallOptions {
-  /** Cancels the call. The peer may still finish work that has already started. */
+  /** Stops waiting. A tool call is also stopped and refunded. A task continues and is paid: use recursive.cancel or state.cancel. */
   signal?: AbortSignal
   /** The time for which this call waits for an unreachable peer, in milliseconds. Default: the client's. */
   connectTimeoutMs?: number
@@ -192,6 +192,7 @@ export const methods = {
   "skills.remove": false,
   "skills.show": true,
   "state.begin": "idempotencyKey",
+  "state.cancel": true,
   "state.end": true,
   "state.get": true,
   "state.list": true,
@@ -529,7 +530,9 @@ export interface Api {
   state: {
     /** Starts a session with a budget. */
     begin(params: StateBeginParams, options?: CallOptions): Promise<Session>
-    /** Ends a session. Ending a session that has already ended has no effect. */
+    /** Ends a session, and cancels its tasks and the tool calls that wait for a slot. No new payment starts afterwards. Steps that have started stay paid, and a running tool call continues unless you send tool.cancel. Also works after state.end. A token can cancel only a session whose running tasks it started. */
+    cancel(params: StateCancelParams, options?: CallOptions): Promise<Session>
+    /** Ends a session, so that it accepts no new work. Its tasks and running calls continue and are paid, and the result counts them. To stop them, call state.cancel. Ending a session that has already ended has no effect. */
     end(params: StateEndParams, options?: CallOptions): Promise<Session>
     /** Returns a session, including its trace. */
     get(params: StateGetParams, options?: CallOptions): Promise<Session>
@@ -1526,7 +1529,7 @@ export interface RecursiveCancelParams {
 export interface RecursiveCompleteParams {
   /** The task ID from the recursive.task notification. */
   taskId: string
-  /** The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer arrives as a new task whose replyTo is that ID. */
+  /** The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT} with this task's ID. The task is then delivered again under a new ID, with the question and its answer in "answers". */
   output: unknown
   /** Files and links that accompany the output, as MCP content blocks. */
   blocks?: unknown[] | null | undefined
@@ -1622,7 +1625,7 @@ export interface RecursiveRunParams {
   sessionId?: string | null | undefined
   /** The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the session's budget when it starts. */
   budget?: number | string | BudgetTerms | null | undefined
-  /** The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted, the task runs while it advances, and a step times out after ten minutes without progress. */
+  /** The deadline for the whole task, in milliseconds. Open questions and approvals pause it, but no task lasts longer than seven days. If omitted, the task runs while it advances, and a step times out after ten minutes without progress. */
   timeoutMs?: number | null | undefined
   /** Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll recursive.get. Default: true. */
   wait?: boolean | null | undefined
@@ -1868,6 +1871,14 @@ export interface StateBeginParams {
   idempotencyKey?: string | null | undefined
   /** The number of input and output tokens after which model requests are rejected. The default is no limit. */
   maxTokens?: number | null | undefined
+}
+
+/** The parameters of state.cancel. */
+export interface StateCancelParams {
+  /** The session ID. */
+  sessionId: string
+  /** The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default: 0. */
+  from?: number | null | undefined
 }
 
 /** The parameters of state.end. */
@@ -2460,6 +2471,16 @@ export interface AnsweredCall {
   callId: string
 }
 
+/** A question that a worker asked, with the caller's answer. */
+export interface AnsweredQuestion {
+  /** The question. */
+  question: string
+  /** The data that the worker sent with the question, if any. */
+  data: unknown
+  /** The answer: a string, a file's reference or other data. An answer with several parts, such as text and a file, is an array. */
+  answer: unknown
+}
+
 /** A call of a tool that you serve. */
 export interface AssignedCall {
   /** The call ID. Pass it to tool.respond. */
@@ -2488,8 +2509,8 @@ export interface AssignedTask {
   sessionId: string
   /** The task's W3C Trace Context traceparent, if any. Propagate it with your calls. */
   traceparent: string | null
-  /** If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task. */
-  replyTo?: string | null
+  /** Your questions about this task so far, with their answers, oldest first. Empty for a new task. */
+  answers: AnsweredQuestion[]
   /** The texts of the lessons for the task. Everybody who can call the worker may read them. */
   lessons?: string[] | null
   /** The references of all files in the input. Read them with files.read. */
@@ -4308,6 +4329,10 @@ export interface Session {
   trace: TraceStep[]
   /** The number of operations, including those that the trace no longer lists. */
   steps: number
+  /** The number of tasks that have not ended, including those that wait for a worker or an answer. */
+  runningTasks: number
+  /** The number of tool calls and model requests that are running. */
+  runningCalls: number
 }
 
 /** The result of settling a session. */

@@ -14,6 +14,7 @@ import {
   type MicropaymentsChannelOpenParams,
   type Session,
   type StateBeginParams,
+  type StateCancelParams,
   type StateEndParams,
   type StateGetParams,
   type StreamResult,
@@ -59,10 +60,12 @@ export interface HyperspaceOptions extends PeerOptions {
 export type ToolCallOptions = Partial<Omit<ToolInvokeParams, 'toolId' | 'params'>> & CallOptions
 
 /** Session methods. A session groups an agent's calls under one budget. */
-export interface StateApi extends Omit<Api['state'], 'begin' | 'end' | 'get'> {
+export interface StateApi extends Omit<Api['state'], 'begin' | 'cancel' | 'end' | 'get'> {
   /** Starts a session with a budget. The returned trace and budget stay up to date. `await using` ends the session. */
   begin(params: StateBeginParams, options?: CallOptions): Promise<LiveSession>
-  /** Ends a session. This method is idempotent. */
+  /** Ends a session, and cancels its tasks and waiting calls. Work that has started stays paid. This method is idempotent. */
+  cancel(session: string | StateCancelParams, options?: CallOptions): Promise<LiveSession>
+  /** Ends a session. Its tasks and running calls continue, and the result counts them. This method is idempotent. */
   end(sessionId: string, more?: Omit<StateEndParams, 'sessionId'>, options?: CallOptions): Promise<LiveSession>
   end(params: StateEndParams, options?: CallOptions): Promise<LiveSession>
   /** Returns a session and its trace. With `from`, the result is a snapshot that later calls do not update. */
@@ -243,8 +246,8 @@ export class Hyperspace implements AsyncDisposable {
     return api as unknown as Api
   }
 
-  #state(): Pick<StateApi, 'begin' | 'end' | 'get'> {
-    const track = async (method: 'state.begin' | 'state.end' | 'state.get', params: object, options?: CallOptions) => {
+  #state(): Pick<StateApi, 'begin' | 'cancel' | 'end' | 'get'> {
+    const track = async (method: 'state.begin' | 'state.cancel' | 'state.end' | 'state.get', params: object, options?: CallOptions) => {
       const session = (await this.#connection.call(method, params, options)) as Session
       return (params as StateGetParams | undefined)?.from ? this.#sessions.disposable(session) : this.#sessions.hold(session)
     }
@@ -252,6 +255,7 @@ export class Hyperspace implements AsyncDisposable {
       begin: (params, options) => track('state.begin', params, options),
       end: (session: string | StateEndParams, more?: object, options?: CallOptions) =>
         typeof session === 'string' ? track('state.end', { sessionId: session, ...more }, options) : track('state.end', session, more),
+      cancel: (session, options) => track('state.cancel', typeof session === 'string' ? { sessionId: session } : session, options),
       get: (session, options) => track('state.get', typeof session === 'string' ? { sessionId: session } : session, options),
     }
   }

@@ -12,7 +12,7 @@ export interface Task extends AssignedTask {
   readonly signal: AbortSignal
   /** Sends a one-sentence progress update to the caller. Never fails: an update that cannot be delivered is dropped. */
   progress(sentence: string): Promise<void>
-  /** Creates a question for the handler to return. The answer arrives as a new task whose `replyTo` is this task's `taskId`. */
+  /** Creates a question for the handler to return. The handler then receives the task again, with the question and its answer in `answers`. */
   ask(question: string, data?: unknown): object
 }
 

@@ -174,7 +174,7 @@ test('files and questions pass through tools and tasks', { skip }, async () => {
   assert.deepEqual(describe(await caller.tool.call(offered, { text: '%PDF' })), [['a b.pdf', 'application/pdf', '%PDF']])
   await offered.close()
 
-  const serving = await worker.recursive.serve('book', ({ task, replyTo, ask }) => (replyTo ? ['Booked.', pdf(task)] : ask('Which city?')))
+  const serving = await worker.recursive.serve('book', ({ answers: [city], ask }) => (city ? ['Booked.', pdf(city.answer)] : ask('Which city?')))
   await waitForWorker('book')
   const asked = await caller.recursive.run({ task: 'a trip', taskType: 'book', budget: { max: 0 } })
   assert.deepEqual([asked.status, asked.questions[0].text], ['input-required', 'Which city?'])

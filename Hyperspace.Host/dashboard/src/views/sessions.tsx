@@ -1,7 +1,8 @@
+import { useState } from 'preact/hooks'
 import type { ListedSession, Session } from '../../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { count, duration, number, pretty, time, toolName } from '../format'
-import { QueryResult, Bar, Card, Empty, Money, Status, When } from '../components'
+import { QueryResult, Bar, Card, Confirm, Empty, Money, Status, When } from '../components'
 import { peer } from '../peer'
 
 const idleAfterMs = 15 * 60_000
@@ -73,11 +74,35 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
 }
 
 function Trace({ id }: { id: string }) {
-  const session = useQuery(() => peer.state.get({ sessionId: id }), id, 3000, s => s.status !== 'active')
+  const session = useQuery(() => peer.state.get({ sessionId: id }), id, 3000, s => s.status !== 'active' && s.runningTasks + s.runningCalls === 0)
   return (
     <Card title={session.data?.agentId ?? 'Session'} note={session.data && <Status of={statusOf(session.data, (session.data.trace.at(-1) ?? session.data).startedAt)} />}>
-      <QueryResult of={session}>{s => <Steps session={s} />}</QueryResult>
+      <QueryResult of={session}>
+        {s => (
+          <>
+            <Running session={s} onCanceled={session.refresh} />
+            <Steps session={s} />
+          </>
+        )}
+      </QueryResult>
     </Card>
+  )
+}
+
+function Running({ session: { id, runningTasks, runningCalls }, onCanceled }: { session: Session; onCanceled(): void }) {
+  const [isOpen, setOpen] = useState(false)
+  const close = () => setOpen(false)
+  if (runningTasks + runningCalls === 0 || id.startsWith('ses_task_')) return null
+  return (
+    <div class="actions">
+      <span>Running: {count(runningTasks, 'task')} and {count(runningCalls, 'call')}</span>
+      <button onClick={() => setOpen(true)}>Cancel session</button>
+      {isOpen && (
+        <Confirm title="Cancel this session?" action="Cancel session" danger submit={() => peer.state.cancel({ sessionId: id, from: -1 })} onClose={close} onDone={() => (close(), onCanceled())}>
+          The session ends, and its tasks and waiting calls are canceled. Work that has started stays paid.
+        </Confirm>
+      )}
+    </div>
   )
 }
 

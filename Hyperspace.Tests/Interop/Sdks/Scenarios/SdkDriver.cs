@@ -10,7 +10,7 @@ using Hyperspace.Client.Api;
 
 namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 
-/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "ask" or "wait".</summary>
+/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "ask", "add" or "wait".</summary>
 internal sealed record ScriptInput(string Step, int Value = 0, StoredFile? File = null);
 
 internal sealed record ScriptOutput(int Value = 0, int Version = 0, string? Conversation = null, StoredFile? File = null);
@@ -77,9 +77,13 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options)
                 return new ScriptOutput(File: await _client.UploadAsync(Encoding.UTF8.GetBytes(text.ToUpperInvariant()), "loud.txt"));
             case "nest":
                 return (await _client.RunTaskAsync(name, input with { Step = "echo" })).GetOutput<ScriptOutput>();
-            case "ask":
-                return task!.Ask("Which step?");
-            case "wait":
+            case "ask" when task!.Answers.Count == 0:
+                return task.Ask("Which step?");
+            case "add" when task!.Answers.Count < 2:
+                return task.Ask("How many?", 10);
+            case "add":
+                return new ScriptOutput(input.Value + task!.Answers.Sum(asked => asked.Data!.Value.GetInt32() * asked.Answer.GetInt32()), version);
+            case "ask" or "wait":
                 await Task.WhenAll(task?.ReportProgressAsync("halfway") ?? Task.CompletedTask, _gate.Task);
                 break;
         }

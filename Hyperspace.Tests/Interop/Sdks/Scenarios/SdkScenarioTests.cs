@@ -75,6 +75,61 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
     public Task Burst_beyond_every_limit_of_the_peer_succeeds() => BurstAsync(tasks: 5_000, notes: 6_000);
 
     [ThoroughFact]
+    public Task Handler_receives_its_task_again_with_the_answers_also_after_a_deployment() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync(version: 1);
+            var id = (await sdk.CallAsync(new RecursiveRun(ApiJson.From(new ScriptInput("add", 7)), sdk.Name)))[0].TaskId;
+            Assert.Equal(1, Assert.Single((await sdk.CallAsync(new RecursiveAnswer(id, ApiJson.From(1))))[0].Questions).Round);
+            await sdk.CloseAsync();
+            await sdk.ServeAsync(version: 2);
+            Assert.Equal(new(37, 2), (await sdk.CallAsync(new RecursiveAnswer(id, ApiJson.From(2))))[0].GetOutput<ScriptOutput>());
+        });
+
+    [ThoroughFact]
+    public Task Ending_a_session_counts_its_tasks_and_canceling_it_stops_them_and_its_waiting_calls() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync(atOnce: 1);
+            var (session, input) = ((await sdk.CallAsync(new StateBegin(1m)))[0].Id, ApiJson.From(new ScriptInput("wait")));
+            var call = new ToolInvoke($"{bed.PeerId}/{sdk.Name}", session, input);
+            var tasks = await sdk.CallAsync(Enumerable.Repeat(new RecursiveRun(input, sdk.Name, SessionId: session, Wait: false), 12));
+            var running = sdk.CallAsync(call);
+            await Eventually.PollAsync(sdk.CountStartedAsync, count => count == 2);
+            var waiting = sdk.CallAsync(call);
+            await Eventually.PollAsync(() => Owner.CallAsync(new ToolList()), tools => tools.Single(tool => tool.Name == sdk.Name).Load?.Waiting == 1);
+
+            var ended = (await sdk.CallAsync(new StateEnd(session)))[0];
+            Assert.Equal((12, 1), (ended.RunningTasks, ended.RunningCalls));
+            var canceled = (await sdk.CallAsync(new StateCancel(session)))[0];
+            Assert.Equal((0, 1), (canceled.RunningTasks, canceled.RunningCalls));
+            Assert.Equal("SESSION_ENDED", (await Assert.ThrowsAsync<HyperspaceException>(() => waiting)).Code);
+            Assert.All(await sdk.CallAsync(tasks.Select(task => new RecursiveGet(task.TaskId))), task => Assert.Equal("canceled", task.Status));
+            await sdk.ReleaseAsync();
+            Assert.Equal((true, 2), ((await running)[0].Ok, await sdk.CountStartedAsync()));
+        });
+
+    // The peer's clock is real. TaskExecutionDecisionTests waits for days.
+    [ThoroughFact]
+    public async Task Approval_waits_across_a_restart_of_the_peer()
+    {
+        var waiting = new ConcurrentDictionary<ISdkDriver, string>();
+        await EachAsync(async sdk =>
+        {
+            var plan = new TaskPlan([new("review", Approval: "Publish?"), new("publish", sdk.Name, After: ["review"])]);
+            waiting[sdk] = (await sdk.CallAsync(new RecursiveRun(ApiJson.From(new ScriptInput("echo")), Plan: plan)))[0].TaskId;
+        });
+        await bed.Peer.RestartAsync();
+        await EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync();
+            Assert.True(Assert.Single((await sdk.CallAsync(new RecursiveGet(waiting[sdk])))[0].Questions).Approval);
+            await Owner.CallAsync(new RecursiveAnswer(waiting[sdk], ApiJson.From(true), Wait: false));
+            AssertEchoed(await sdk.CallAsync(new RecursiveGet(waiting[sdk], Wait: true)));
+        });
+    }
+
+    [ThoroughFact]
     public Task Closing_lets_running_work_finish() =>
         EachAsync(async sdk =>
         {

@@ -12,7 +12,15 @@ async function handle({ step, value, file }, name, version, task) {
   if (step === 'reject') throw new TaskError('unwanted')
   if (step === 'shout') return { file: new File([(await file.text()).toUpperCase()], 'loud.txt') }
   if (step === 'nest') return (await client.recursive.run({ task: { step: 'echo', value }, taskType: name })).output
-  if (step === 'ask') return task.ask('Which step?')
+  if (step === 'ask') {
+    const [next] = task.answers
+    if (!next) return task.ask('Which step?')
+    step = next.answer.step
+  }
+  if (step === 'add') {
+    if (task.answers.length < 2) return task.ask('How many?', 10)
+    value += task.answers.reduce((sum, { data, answer }) => sum + data * answer, 0)
+  }
   if (step === 'wait') await Promise.all([task?.progress('halfway'), gate])
   return { value, version, conversation: task?.conversationId }
 }

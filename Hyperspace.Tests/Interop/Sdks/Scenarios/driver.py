@@ -27,7 +27,13 @@ class Driver:
             if step == "nest":
                 return (await self.client.recursive.run({"step": "echo", "value": value}, name)).output
             if step == "ask":
-                return task.ask("Which step?")
+                if not task.answers:
+                    return task.ask("Which step?")
+                step = task.answers[0].answer["step"]
+            if step == "add":
+                if len(task.answers) < 2:
+                    return task.ask("How many?", 10)
+                value += sum(asked.data * asked.answer for asked in task.answers)
             if step == "wait":
                 if task:
                     await task.progress("halfway")

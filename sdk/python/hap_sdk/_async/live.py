@@ -46,8 +46,12 @@ class LiveSession(api.Session, Live):
         return bool(step and budget)
 
     async def end(self, result: Any = None) -> LiveSession:
-        """End the session. This method is idempotent."""
+        """End the session. Its tasks and running calls continue. This method is idempotent."""
         return await self._caller.call("state.end", {"sessionId": self.id, "result": result}, LiveSession)
+
+    async def cancel(self) -> LiveSession:
+        """End the session, and cancel its tasks and waiting calls. This method is idempotent."""
+        return await self._caller.call("state.cancel", {"sessionId": self.id}, LiveSession)
 
     async def __aenter__(self) -> LiveSession:
         return self

@@ -1633,7 +1633,8 @@ class RecursiveMethods(ServeMixin, Methods):
 
         task_id: The task ID from the recursive.task notification.
         output: The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "task_id":
-            ID, "question": TEXT}. The answer arrives as a new task whose reply_to is that ID.
+            ID, "question": TEXT} with this task's ID. The task is then delivered again under a new ID, with the question and its answer
+            in "answers".
         blocks: Files and links that accompany the output, as MCP content blocks.
         """
         params = {"taskId": task_id, "output": output, "blocks": blocks}
@@ -1781,8 +1782,8 @@ class RecursiveMethods(ServeMixin, Methods):
         session_id: The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.
         budget: The maximum total cost, which is reserved in the session until the task ends. If omitted, each step draws on the
             session's budget when it starts.
-        timeout_ms: The deadline for the whole task, in milliseconds. Open questions pause it for up to 24 hours in total. If omitted,
-            the task runs while it advances, and a step times out after ten minutes without progress.
+        timeout_ms: The deadline for the whole task, in milliseconds. Open questions and approvals pause it, but no task lasts longer
+            than seven days. If omitted, the task runs while it advances, and a step times out after ten minutes without progress.
         wait: Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll
             recursive.get. Default: True.
         share: Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default:
@@ -2167,8 +2168,21 @@ class StateMethods(Methods):
         params = {"budget": budget, "agentId": agent_id, "context": context, "idempotencyKey": idempotency_key, "maxTokens": max_tokens}
         return await self._caller.call("state.begin", params, LiveSession)
 
+    async def cancel(self, session_id: str, *, from_: Optional[int] = None) -> LiveSession:
+        """Ends a session, and cancels its tasks and the tool calls that wait for a slot. No new payment starts afterwards. Steps that
+        have started stay paid, and a running tool call continues unless you send tool.cancel. Also works after state.end. A token can
+        cancel only a session whose running tasks it started.
+
+        session_id: The session ID.
+        from_: The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default:
+            0.
+        """
+        params = {"sessionId": session_id, "from": from_}
+        return await self._caller.call("state.cancel", params, LiveSession)
+
     async def end(self, session_id: str, result: Any = None, *, from_: Optional[int] = None) -> LiveSession:
-        """Ends a session. Ending a session that has already ended has no effect.
+        """Ends a session, so that it accepts no new work. Its tasks and running calls continue and are paid, and the result counts them.
+        To stop them, call state.cancel. Ending a session that has already ended has no effect.
 
         session_id: The session ID.
         result: The result to store with the session, as arbitrary JSON.

@@ -24,7 +24,7 @@ class Task(api.AssignedTask, Work):
         return from_handler(self._progress(sentence))
 
     def ask(self, question: str, data: Any = None) -> Dict[str, Any]:
-        """Create a question for the handler to return. The answer arrives as a new task whose ``reply_to`` is this task's ``task_id``."""
+        """Create a question for the handler to return. The handler then receives the task again, with the question and its answer in ``answers``."""
         return {"state": "input-required", "taskId": self.task_id, "question": question, **({} if data is None else {"data": data})}
 
     def _is_task_of(self, caller: Caller) -> bool:

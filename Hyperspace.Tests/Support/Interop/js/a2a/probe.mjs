@@ -7,7 +7,9 @@ const describe = ({ text, data, metadata, conversation, isAnswer }, open) =>
   `text=${text} seats=${data?.seats ?? ''} topic=${metadata?.topic ?? ''} answer=${isAnswer ? 1 : 0} open=${open} conversation=${conversation ?? ''};`
 
 function runProgram(pidFile) {
-  const { task: text, taskId, data, files, metadata, conversationId: conversation, replyTo } = JSON.parse(readFileSync(0, 'utf8'))
+  const { task, taskId, data, files: sent, metadata, conversationId: conversation, answers } = JSON.parse(readFileSync(0, 'utf8'))
+  const isAnswer = task === 'ask' && answers.length > 0
+  const [text, ...files] = isAnswer ? [answers[0].answer].flat() : [task, ...sent]
   const print = result => console.log(JSON.stringify(result))
   if (text === 'fail') throw new Error('The archive is closed.')
   if (text === 'ask') return print({ state: 'input-required', taskId, question: 'Which city?' })
@@ -19,7 +21,7 @@ function runProgram(pidFile) {
     return print({ $file: path })
   }
   const isWaiting = existsSync(pidFile) && existsSync(`/proc/${readFileSync(pidFile, 'utf8')}`)
-  print(describe({ text, data, metadata, conversation, isAnswer: replyTo }, isWaiting ? 1 : 0))
+  print(describe({ text, data, metadata, conversation, isAnswer }, isWaiting ? 1 : 0))
 }
 
 const open = new Map()

@@ -123,12 +123,9 @@ export const providers = {
   },
 
   async 'SDK worker'(seller, price) {
-    const asked = new Set()
-    const work = ({ task, taskId, replyTo, ask }) => {
-      const content = reply(task, asked.has(replyTo))
-      if (content.data !== asking) return toSdkResult(content)
-      asked.add(taskId)
-      return ask(question)
+    const work = ({ task, answers: [city], ask }) => {
+      const content = reply(city?.answer ?? task, task === 'question' && city?.question === question)
+      return content.data === asking ? ask(question) : toSdkResult(content)
     }
     return (await seller.recursive.serve('content', work, { price, audience: 'public', description: 'Returns content.', atOnce: 2 })).id
   },

@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Recursive.Execution;
+namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>A question that a worker returned instead of a result.</summary>
 /// <param name="TaskId">The worker's id for its task, which the answer must carry.</param>
