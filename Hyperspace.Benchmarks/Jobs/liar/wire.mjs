@@ -10,8 +10,8 @@ const unimplemented = 4
 const callTimeoutMs = 60_000
 
 const schemas = new protobuf.Root()
-schemas.resolvePath = (_, file) => fileURLToPath(new URL(`../../../Hyperspace.Contracts/${file}`, import.meta.url))
-schemas.loadSync(['Tools/invocation', 'Tools/slots', 'Reputation/reputation', 'Indexing/index', '../Hyperspace.Libp2p/Rpc/rpc'].map(name => `${name}.proto`))
+schemas.resolvePath = (_, file) => fileURLToPath(new URL(`../../../Hyperspace.Contracts/Wire/${file}`, import.meta.url))
+schemas.loadSync(['invocation', 'slots', 'reputation', 'index', 'rpc'].map(name => `${name}.proto`))
 
 /** The request and response types of each method. A payload without a type is passed as bytes. */
 const methodTypes = {
