@@ -10,10 +10,20 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>Validates the terms that a payee offers, and derives a channel's terms from them.</summary>
 internal static class OfferedTerms
 {
-    public static Refusal? ValidateTerms(PaymentTerms terms) =>
-        terms.Payee.Length != Secp256k1.AddressSize || terms.Token.Length != Secp256k1.AddressSize || terms.Escrow.Length != Secp256k1.AddressSize
+    public static Refusal? ValidateTerms(PaymentTerms terms)
+    {
+        if (!Enum.IsDefined((ChannelDomain)terms.Domain))
+        {
+            return new Refusal(
+                ErrorCodes.ChannelRefused,
+                $"The payee's terms use the unknown voucher domain {terms.Domain}. Nothing was signed. Update Hyperspace, or use another provider."
+            );
+        }
+
+        return terms.Payee.Length != Secp256k1.AddressSize || terms.Token.Length != Secp256k1.AddressSize || terms.Escrow.Length != Secp256k1.AddressSize
             ? new Refusal(ErrorCodes.ChannelRefused, "The payee's terms are invalid: each address must be 20 bytes. Discover the peer again.")
             : null;
+    }
 
     /// <summary>Returns a refusal unless the binding proves that the payee owns the wallet in the terms.</summary>
     public static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding)

@@ -164,6 +164,8 @@ public class HostileProviderTests(PeerProcessFixture payer) : IClassFixture<Peer
             ErrorCodes.ChannelRefused
         ),
         ["a record with damaged terms"] = (p => p.Terms = new PaymentTerms(p.Terms) { Escrow = ChannelPair.Bytes(9, 19) }, ErrorCodes.ChannelRefused),
+        ["a record with an unknown domain"] = (p => p.Terms = new PaymentTerms(p.Terms) { Domain = 3 }, ErrorCodes.ChannelRefused),
+        ["a challenge with an unknown domain"] = (p => Challenge(p, c => c.Terms = new PaymentTerms(c.Terms) { Domain = 3 }), ErrorCodes.ChannelRefused),
         ["a record that gives no credit"] = (p => p.Terms = new PaymentTerms(p.Terms) { MaxCreditMicro = 0 }, ErrorCodes.PaymentOverDeposit),
         ["a record whose credit is below its price"] = (p => p.Terms = new PaymentTerms(p.Terms) { MaxCreditMicro = Price - 1 }, ErrorCodes.PaymentOverDeposit),
         ["a price over the budget"] = (p => p.RecordPrice = 1_000_001, ErrorCodes.BudgetExceeded),
