@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Google.Protobuf;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -14,7 +15,7 @@ namespace Hyperspace.Actors.Network.Indexing;
 /// <param name="onUnreachable">Called for each peer that could not be dialed during an operation in which another peer responded.</param>
 /// <param name="time">The time provider.</param>
 /// <param name="log">The log for failures of background requests.</param>
-internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUnreachable, TimeProvider time, ILogger log)
+internal sealed partial class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUnreachable, TimeProvider time, ILogger log)
 {
     /// <summary>
     /// The minimum round-trip time to assume for a new peer. Measurements alone could be too low, because all measured peers may be on the local network.
@@ -22,6 +23,7 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
     public static readonly TimeSpan MinAssumedRoundTrip = TimeSpan.FromMilliseconds(150);
 
     private const int SampledNeighbors = 15;
+    private const int MaxReasonLength = 200;
 
     /// <summary>Runs an operation until it finishes or times out.</summary>
     /// <param name="operation">The operation.</param>
@@ -87,6 +89,10 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
                 {
                     isOnline = true;
                     operation.OnReply(step, reply, time.GetUtcNow());
+                    if (reply.Rejected is [var first, ..])
+                    {
+                        LogRejected(log, step.Peer, reply.Rejected.Count, UntrustedText.ToLine(first.Reason, MaxReasonLength));
+                    }
                 }
             });
         }
@@ -120,4 +126,7 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
         var median = samples.Count > 0 ? samples[samples.Count / 2] : TimeSpan.Zero;
         return median > MinAssumedRoundTrip ? median : MinAssumedRoundTrip;
     }
+
+    [LoggerMessage(Level = LogLevel.Debug, Message = "Index peer {Peer} rejected {Count} records: {Reason}")]
+    private static partial void LogRejected(ILogger logger, PeerId peer, int count, string reason);
 }

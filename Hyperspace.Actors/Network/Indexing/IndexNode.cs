@@ -144,13 +144,35 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
             return;
         }
 
-        foreach (var bytes in request.Envelopes)
+        foreach (var (position, bytes) in request.Envelopes.Index())
         {
-            if (open(bytes, now) is { } entry && entry.Envelope.Author == caller)
+            if (Write(bytes, caller, source, shard, now) is { } reason)
             {
-                Accept(entry, source, shard);
+                reply.Rejected.Add(new IndexRejection { Position = (uint)position, Reason = reason });
             }
         }
+    }
+
+    // Returns the reason why the record is not in the store afterwards, or null if it is.
+    private string? Write(ByteString bytes, PeerId caller, object source, Func<IndexKey, bool> shard, DateTimeOffset now)
+    {
+        if (open(bytes, now) is not { } entry)
+        {
+            return SignedEnvelope.Open(bytes.Memory, now, out var reason) is null ? reason : "the record is invalid, too old, or of a type that is not indexed";
+        }
+
+        if (entry.Envelope.Author != caller)
+        {
+            return "the caller is not the record's author";
+        }
+
+        if (!entry.Positions.Any(shard))
+        {
+            return "the record's key is outside the callee's shard";
+        }
+
+        Accept(entry, source, shard);
+        return Store.Find(entry.Id) is null ? "the callee has a newer version of the record, or no capacity for it" : null;
     }
 
     private void AddRecords(IndexSyncReply reply, IEnumerable<ulong> ids)

@@ -142,6 +142,23 @@ public class IndexProtocolTests
     }
 
     [Fact]
+    public void Put_reply_lists_the_records_that_the_index_peer_does_not_store()
+    {
+        using var network = new IndexNetwork(12, 2);
+        var (author, other, server) = (network.Peers[^1], network.Peers[^2], network.GetClosestServers(Key)[0]);
+        var (older, newer) = (network.Sign(author, Key), network.Sign(author, Key));
+        byte[] forged = [.. newer.Bytes.Span[..^1], (byte)~newer.Bytes.Span[^1]];
+        ReadOnlyMemory<byte>[] records = [newer.Bytes, forged, network.Sign(other, Key).Bytes, newer.Bytes, older.Bytes];
+        var request = new IndexRequest { Keys = { Key }, Envelopes = { records.Select(UnsafeByteOperations.UnsafeWrap) } };
+
+        var reply = server.Node.Serve(RpcMethods.IndexPut, request, author.Self, author.Self, network.Now);
+
+        Assert.Equal([1u, 2u, 4u], reply.Rejected.Select(rejection => rejection.Position));
+        Assert.Contains("signature", reply.Rejected[0].Reason, StringComparison.Ordinal);
+        Assert.Equal(1, server.Node.Store.Count);
+    }
+
+    [Fact]
     public void Record_outlives_all_peers_that_it_was_written_to()
     {
         using var network = new IndexNetwork(24, 1);
