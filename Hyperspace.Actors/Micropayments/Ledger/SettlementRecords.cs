@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Network.Indexing;
 using Hyperspace.Actors.Network.Records;
+using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -22,7 +23,7 @@ internal sealed record ReceivedSettlement(string Author, HybridTime Time, Settle
 public static class SettlementRecords
 {
     /// <summary>The maximum size of a settlement envelope, in bytes.</summary>
-    public const int MaxBytes = 96 * 1024;
+    public const int MaxBytes = GossipEnvelopes.MaxBytes;
 
     /// <summary>
     /// The maximum number of lines in one settlement record, where each line holds the net amount for one counterparty. A settlement round with more lines is

@@ -54,7 +54,7 @@ internal sealed class IndexEntry
         }
 
         var placement = kind.Place(envelope, now);
-        if (placement is null || placement.IsIgnored || placement.Terms.Count > IndexLimits.MaxTerms || double.IsNaN(placement.Priority))
+        if (placement is null || placement.Terms.Count > IndexLimits.MaxTerms || double.IsNaN(placement.Priority))
         {
             return null;
         }

@@ -37,9 +37,6 @@ internal sealed record IndexPlacement(IndexKey Key, string Slot = "")
 
     /// <inheritdoc cref="Indexing.Urgency"/>
     public Urgency Urgency { get; init; }
-
-    /// <summary>Whether this peer drops the record although a peer with another clock or version may accept it.</summary>
-    public bool IsIgnored { get; init; }
 }
 
 /// <summary>The rules for one type of public record that index peers store.</summary>

@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Network.Indexing;
+using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Actors.Runtime.Identity;
-using Hyperspace.Contracts;
 using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Network.Records;
@@ -35,8 +35,6 @@ internal sealed record FollowRules(Func<string, string> GetTopic, int MaxTopics,
 /// <param name="types">The envelope types, each with its parser, key, slot, topic and lifetime.</param>
 internal sealed class RecordKind(params IReadOnlyList<IndexKind> types)
 {
-    private static readonly HashSet<string> KnownTypes = [.. typeof(EnvelopeTypes).GetFields().Select(type => type.GetValue(null)).OfType<string>()];
-
     /// <summary>The envelope types. They share their subjects and budgets.</summary>
     public IReadOnlyList<IndexKind> Types => types;
 
@@ -61,27 +59,17 @@ internal sealed class RecordKind(params IReadOnlyList<IndexKind> types)
     /// <summary>Returns a verified record with its placement, or null if it is invalid, expired, not public or of another kind.</summary>
     public IndexEntry? Place(SignedEnvelope record, DateTimeOffset now) => FindType(record) is { } type ? IndexEntry.Create(record, type, now) : null;
 
-    /// <summary>
-    /// Validates a gossip message, and attaches its verified envelope. The sender is not penalized for the signing time or for an unknown type,
-    /// because clocks and versions differ.
-    /// </summary>
+    /// <summary>Validates a gossip message, and attaches its verified envelope. A record that does not belong on the topic is ignored.</summary>
     public Validation Validate(PubSubMessage message, DateTimeOffset now)
     {
-        var isTooLarge = message.Data.Length > types.Max(type => type.MaxRecordBytes);
-        if (isTooLarge || SignedEnvelope.OpenAsSigned(message.Data, out _) is not { } record)
+        var verdict = GossipEnvelopes.Open(message.Data, now, out var record);
+        if (record is not null && Place(record, now)?.Placement.Topic != message.Topic)
         {
-            return Validation.Reject;
+            return Validation.Ignore;
         }
 
-        if (!record.Time.IsInFuture(now) && Place(record, now)?.Placement.Topic == message.Topic)
-        {
-            message.ValidatorData = record;
-            return Validation.Accept;
-        }
-
-        var hasExpired = record.ExpiresMs != 0 && record.ExpiresMs < (ulong)now.ToUnixTimeMilliseconds();
-        var isPlausible = FindType(record) is { } known ? known.Place(record, now)?.Topic == message.Topic : !KnownTypes.Contains(record.Type);
-        return isPlausible && !hasExpired ? Validation.Ignore : Validation.Reject;
+        message.ValidatorData = record;
+        return verdict;
     }
 
     private IndexKind? FindType(SignedEnvelope record) => types.FirstOrDefault(type => type.EnvelopeType == record.Type);

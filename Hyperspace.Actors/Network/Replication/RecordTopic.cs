@@ -20,13 +20,18 @@ public delegate Validation RecordReader<T>(string topic, ReadOnlyMemory<byte> da
 public sealed class RecordTopic<T>(RecordReader<T> read)
     where T : class
 {
-    /// <summary>Creates the validator for the topics.</summary>
+    /// <summary>Creates the validator for the topics. <see cref="GossipEnvelopes"/> decides whether a dropped message earns a penalty.</summary>
     public TopicValidator CreateValidator(TimeProvider time) =>
         message =>
         {
-            var verdict = read(message.Topic, message.Data, time.GetUtcNow(), out var record);
-            message.ValidatorData = record;
-            return verdict;
+            var now = time.GetUtcNow();
+            if (read(message.Topic, message.Data, now, out var record) == Validation.Accept)
+            {
+                message.ValidatorData = record;
+                return Validation.Accept;
+            }
+
+            return GossipEnvelopes.Open(message.Data, now, out _) == Validation.Reject ? Validation.Reject : Validation.Ignore;
         };
 
     /// <summary>Returns the record in a received message, or null if the message does not contain a valid record.</summary>

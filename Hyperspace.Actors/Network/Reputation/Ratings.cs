@@ -239,7 +239,7 @@ public static class Ratings
 
     private static IndexPlacement? Place(SignedEnvelope envelope, DateTimeOffset now)
     {
-        if (ReadVerified(envelope) is not { } rating)
+        if (ReadVerified(envelope) is not { } rating || ValidateTime(rating, now).Length > 0 || !Enum.IsDefined(rating.Entry.Scope))
         {
             return null;
         }
@@ -251,9 +251,6 @@ public static class Ratings
             Topic = IsAuthorCopy(envelope) ? null : Topics.ReputationFor(subject),
             Priority = envelope.Time.WallMs + (rating.Entry.Scope == RatingScope.Automatic ? 0 : AgentRatingLead.TotalMilliseconds),
             Urgency = Urgency.Immediate,
-
-            // The payee dates the receipt, and must not be able to get an honest payer penalized.
-            IsIgnored = ValidateTime(rating, now).Length > 0 || !Enum.IsDefined(rating.Entry.Scope),
         };
     }
 

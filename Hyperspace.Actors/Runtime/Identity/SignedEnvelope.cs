@@ -117,6 +117,19 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     internal static SignedEnvelope? ReadUnverified(ReadOnlyMemory<byte> bytes, out string reason) =>
         RequirePublic(Read(bytes, null, checksSignature: false, out reason), ref reason);
 
+    /// <summary>Returns whether the bytes are an envelope of a later version, whose signature this version cannot verify.</summary>
+    internal static bool HasLaterVersion(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return Parser.ParseFrom(bytes.Span).Version > Version;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
+    }
+
     private static SignedEnvelope? Read(ReadOnlyMemory<byte> bytes, DateTimeOffset? now, bool checksSignature, out string reason)
     {
         if (bytes.Length is 0 or > MaxBytes)

@@ -69,14 +69,8 @@ public class HostileGossipTests(TargetPeer target)
     [InlineData("empty", Runs)]
     [InlineData("random", Runs)]
     [InlineData("mis-signed", Runs)]
-    [InlineData("version 2", Runs)]
     [InlineData("expired", Runs)]
-    [InlineData("a capability record", Runs)]
-    [InlineData("garbage inside", Runs)]
     [InlineData("over 512 KiB", Runs)]
-    [InlineData("another task type", Runs)]
-    [InlineData("a reward that is no number", Runs)]
-    [InlineData("a delta of another task type", Runs)]
     public async Task Correctly_signed_message_with_an_invalid_envelope_is_rejected_and_not_stored(string what, string topic)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
@@ -92,7 +86,13 @@ public class HostileGossipTests(TargetPeer target)
     [Theory]
     [InlineData("from the future")]
     [InlineData("unknown type")]
-    public async Task Record_of_a_faster_clock_or_a_later_version_is_dropped_without_a_penalty(string what)
+    [InlineData("version 2")]
+    [InlineData("a capability record")]
+    [InlineData("garbage inside")]
+    [InlineData("another task type")]
+    [InlineData("a reward that is no number")]
+    [InlineData("a delta of another task type")]
+    public async Task Record_that_another_clock_or_version_could_accept_is_dropped_without_a_penalty(string what)
     {
         await using var neighbour = await HostileNeighbor.ConnectAsync(target);
         using var author = KeyPair.Generate();

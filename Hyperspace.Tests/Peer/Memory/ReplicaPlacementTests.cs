@@ -139,7 +139,7 @@ public class ReplicaPlacementTests
         Assert.Equal([Peer(2)], cache.Find(author.PeerId)!.Members);
 
         Validation Receive(PeerId topic) => RingRecords.Kind.Validate(Topics.MemoryFor(topic.ToString()), newer.Bytes, MemoryPeer.Now);
-        Assert.Equal((Validation.Accept, Validation.Reject), (Receive(author.PeerId), Receive(Peer(2))));
+        Assert.Equal((Validation.Accept, Validation.Ignore), (Receive(author.PeerId), Receive(Peer(2))));
     }
 
     [Theory]

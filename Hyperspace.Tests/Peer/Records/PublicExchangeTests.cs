@@ -4,7 +4,6 @@ using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Network.Replication;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
@@ -192,15 +191,6 @@ public sealed class PublicExchangeTests : IDisposable
         Assert.Equal(["c"], _gossip.Topics);
         _gossip.Deliver("c", Sign("c").Bytes);
         Assert.Empty(_gossip.Topics);
-    }
-
-    [Fact]
-    public void Sender_is_penalized_for_a_wrong_topic_but_not_for_a_fast_clock_or_an_unknown_type()
-    {
-        var now = _time.GetUtcNow();
-        Assert.Equal(Validation.Reject, Kind.Validate("b", Sign("a").Bytes, now));
-        Assert.Equal(Validation.Ignore, Kind.Validate("a", Sign("a").Bytes, now.AddMinutes(-10)));
-        Assert.Equal(Validation.Ignore, Kind.Validate("a", _exchange.Records.Sign("test.new", default, Audience.Public).Bytes, now));
     }
 
     private static IndexKey GetKey(string subject) => IndexKey.For("test", subject);

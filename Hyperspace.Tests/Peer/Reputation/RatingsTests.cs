@@ -28,9 +28,9 @@ public sealed class RatingsTests
         Assert.Equal((Payee.PeerId.ToString(), Payer.PeerId.ToString()), (received.Ratee, received.Rater));
         Assert.Equal(("r-1", -0.5, 250_000ul), (received.Entry.ReceiptId, received.Entry.Value, received.Entry.PaidMicroUnits));
         var validate = CreateValidator(new FakeTimeProvider(Now));
-        Assert.Equal(Validation.Reject, validate(Message("hyperspace/reputation", rating)));
+        Assert.Equal(Validation.Ignore, validate(Message("hyperspace/reputation", rating)));
         Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(received.Ratee), rating)));
-        Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationFor(received.Rater), rating)));
+        Assert.Equal(Validation.Ignore, validate(Message(Topics.ReputationFor(received.Rater), rating)));
     }
 
     [Fact]
@@ -192,7 +192,7 @@ public sealed class RatingsTests
             ReputationState.Empty(Payer.PeerId.ToString(), 2).Decide(new ReputationCommands.CallCompleted(receipt.Payee, true, Paid(receipt)), Now)!.Receipt
         );
         Assert.Equal(
-            Validation.Reject,
+            Validation.Ignore,
             CreateValidator(new FakeTimeProvider(Now))(Message(Topics.ReputationFor(Payee.PeerId.ToString()), Ratings.Seal(Payer, receipt, 1, Time(1))))
         );
     }
@@ -211,9 +211,9 @@ public sealed class RatingsTests
         Assert.Equal(expected, CreateValidator(time)(message));
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
-        // A forged rating is rejected regardless of its timestamp.
+        // A forged rating is dropped regardless of its timestamp.
         var forged = Ratings.Seal(GoldenKeys.CreateIdentity(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
-        Assert.Equal(Validation.Reject, CreateValidator(time)(Message(Topics.ReputationFor(Payee.PeerId.ToString()), forged)));
+        Assert.Equal(Validation.Ignore, CreateValidator(time)(Message(Topics.ReputationFor(Payee.PeerId.ToString()), forged)));
     }
 
     [Theory]

@@ -275,7 +275,7 @@ public sealed class ProviderDiscoveryTests
         var digest = provider.Own.SealDigest(record).Bytes.ToArray();
         var garbage = SignedEnvelope.Seal(provider.Identity.Keys, EnvelopeTypes.CapabilityDigest, new byte[] { 0xff }, record.Envelope.Time);
         Assert.Equal(Validation.Accept, Read(digest));
-        Assert.All([record.Envelope, garbage, other.Own.SealDigest(other.Own.Current())], envelope => Assert.Equal(Validation.Reject, Read(envelope.Bytes)));
+        Assert.All([record.Envelope, garbage, other.Own.SealDigest(other.Own.Current())], envelope => Assert.Equal(Validation.Ignore, Read(envelope.Bytes)));
         for (var i = 0; i < digest.Length; i += 7)
         {
             var damaged = digest.ToArray();

@@ -66,10 +66,10 @@ public class SettlementRecordsTests
         );
 
     [Theory]
-    [InlineData("hyperspace/settlements", Validation.Reject)]
+    [InlineData("hyperspace/settlements", Validation.Ignore)]
     [InlineData("hyperspace/settlements/20260102T030000Z", Validation.Accept)]
-    [InlineData("hyperspace/settlements/20260102T031000Z", Validation.Reject)]
-    [InlineData("hyperspace/settlementsX", Validation.Reject)]
+    [InlineData("hyperspace/settlements/20260102T031000Z", Validation.Ignore)]
+    [InlineData("hyperspace/settlementsX", Validation.Ignore)]
     public void Settlement_is_accepted_only_on_its_round_topic(string topic, Validation expected) => Assert.Equal(expected, Validate(topic, Sealed(_ => { })));
 
     [Fact]
@@ -91,7 +91,7 @@ public class SettlementRecordsTests
         Rejected(s => s.Lines[0].Counterparty = "nobody");
         Rejected(s => s.Lines[0].Currency = "usdc");
         Rejected(s => s.Lines[0].NetMicro = long.MinValue);
-        Assert.Equal(Validation.Reject, Validate(topic, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
+        Assert.Equal(Validation.Ignore, Validate(topic, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
         Assert.Equal(Validation.Reject, Validate(topic, new byte[SettlementRecords.MaxBytes + 1]));
         var forged = Sealed(_ => { });
         forged[^1] ^= 1;
