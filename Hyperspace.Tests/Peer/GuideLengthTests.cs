@@ -16,6 +16,7 @@ public class GuideLengthTests
         "net",
         "platforms",
         "protocol",
+        "protocol-optional",
         "testing",
     ];
 
