@@ -95,9 +95,9 @@ let targets: (string * string * string list * (unit -> unit)) list =
       fun () ->
           dotnet ([ "pack"; "Hyperspace.Host"; "-r"; runtime; "-o"; released ] @ packaging)
           dotnet ([ "pack"; "Hyperspace.Host"; "--no-build"; "-p:CreateRidSpecificToolPackages=false"; "-o"; released ] @ packaging)
-      "libraries", "Pack Hyperspace.Contracts, Hyperspace.Client and Hyperspace.Client.Remoting as NuGet packages in artifacts/release.", [],
+      "libraries", "Pack Hyperspace.Client and Hyperspace.Client.Remoting as NuGet packages in artifacts/release.", [],
       fun () ->
-          for project in [ "Hyperspace.Contracts"; "Hyperspace.Client"; "Hyperspace.Client/Remoting" ] do
+          for project in [ "Hyperspace.Client"; "Hyperspace.Client/Remoting" ] do
               dotnet ([ "pack"; project; "-o"; released ] @ packaging)
       "npm", "Pack @hyperspace/sdk and @hyperspace/bridge in artifacts/release.", [],
       fun () ->
