@@ -12,7 +12,10 @@ Environment.SetEnvironmentVariable("RunAnalyzers", "true")
 let run (command: string) (arguments: string list) =
     printfn "> %s %s" command (String.Join(" ", arguments))
     use started = Process.Start(ProcessStartInfo(command, arguments))
-    started.WaitForExit()
+    let clock = Stopwatch.StartNew()
+    // The compilers print nothing for minutes.
+    while not (started.WaitForExit(TimeSpan.FromSeconds 20.)) do
+        if List.tryHead arguments = Some "publish" then printfn "  Still compiling (%.0f s)" clock.Elapsed.TotalSeconds
     if started.ExitCode <> 0 then
         eprintfn "%s exited with code %d" command started.ExitCode
         exit started.ExitCode
@@ -34,7 +37,10 @@ let packaging = release @ [ "-p:NuGetLockFilePath=obj/pack.lock.json"; "-p:RunAn
 
 let publish runtime (folder: string) options =
     if Directory.Exists folder then Directory.Delete(folder, true)
-    dotnet ([ "publish"; "Hyperspace.Host"; "--self-contained"; "-r"; runtime; "-o"; folder ] @ packaging @ options)
+    dotnet ([ "publish"; "Hyperspace.Host"; "--self-contained"; "-r"; runtime; "-o"; folder ] @ packaging @ [ "--tl:off" ] @ options)
+
+// Composite ReadyToRun compiles the app and .NET into one image, which starts faster but takes twice as long to build.
+let publishPrecompiled folder isComposite = publish runtime folder [ "-p:PublishReadyToRun=true"; $"-p:PublishReadyToRunComposite={isComposite}" ]
 
 let targets: (string * string * string list * (unit -> unit)) list =
     [ "restore", "Restore packages from the lock files.", [],
@@ -76,15 +82,17 @@ let targets: (string * string * string list * (unit -> unit)) list =
           run "python3" [ Path.Combine("sdk", "python", "generate.py") ]
       "pack", "Publish a self-contained build to artifacts/hyperspace. Set RUNTIME (such as osx-arm64) to cross-compile.", [],
       fun () ->
-          // Composite ReadyToRun compiles the app and .NET into one image. It has been tested only on Linux.
-          let readyToRun = [ "-p:PublishReadyToRun=true"; "-p:PublishReadyToRunComposite=" + string (runtime.StartsWith "linux") ]
-          publish runtime packed readyToRun
-      "install", "Install the hyperspace command for the current user.", [ (if OperatingSystem.IsWindows() then "tool" else "pack") ],
+          // The composite image has been tested only on Linux.
+          publishPrecompiled packed (runtime.StartsWith "linux")
+      "install", "Install the hyperspace command for the current user.", (if OperatingSystem.IsWindows() then [ "tool" ] else []),
       fun () ->
           if OperatingSystem.IsWindows() then
               dotnet [ "tool"; "install"; "--global"; "hyperspace"; "--source"; released ]
           else
-              run "sh" [ Path.Combine("packaging", "install.sh"); "--from"; packed ]
+              let folder = Path.Combine("artifacts", "install")
+              printfn "Building hyperspace. This takes two to three minutes on two cores: each project is listed when it is compiled, and precompiling follows."
+              publishPrecompiled folder false
+              run "sh" [ Path.Combine("packaging", "install.sh"); "--from"; folder ]
       "smoke", "Run the smoke tests of win-x64 under Wine and of linux-arm64 under QEMU. See docs/platforms.md.", [],
       fun () ->
           for emulated in [ "win-x64"; "linux-arm64" ] do
