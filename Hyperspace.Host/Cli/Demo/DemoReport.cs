@@ -9,8 +9,6 @@ internal sealed record DemoStep(string Phase, string Text, double Ms);
 internal sealed record DemoRound(double Seconds, int Right, int ByBob, int ByCarol)
 {
     public int Total => ByBob + ByCarol;
-
-    public string DescribeTime() => $"{Seconds:0.0} s with {(ByBob > 0 && ByCarol > 0 ? "two workers" : "one worker")}";
 }
 
 /// <summary>The results of the demo. Earnings are in USDC, from each worker's own ledger.</summary>
@@ -21,7 +19,7 @@ internal sealed record DemoReport(IReadOnlyList<DemoStep> Steps, DemoRound First
     public void Print()
     {
         var console = Common.Print.Rich;
-        console.MarkupLineInterpolated($"\n[bold]Time[/]     {First.DescribeTime()} in round 1, against {Second.DescribeTime()} in round 2");
+        console.MarkupLineInterpolated($"\n[bold]Chosen[/]   Bob for {First.ByBob} of {First.Total} packages in round 1, and {Second.ByBob} in round 2");
         console.MarkupLineInterpolated($"[bold]Earned[/]   Bob {BobEarned:0.000} USDC, Carol {CarolEarned:0.000} USDC, on credit");
         console.MarkupLineInterpolated($"[bold]Right[/]    {First.Right} of {First.Total} answers in round 1, and {Second.Right} in round 2");
         console.Write(
