@@ -18,67 +18,67 @@ internal static class CommandRegistration
     public static CommandRoot CreateRoot()
     {
         var root = new CommandRoot(
-            "Hyperspace is a peer-to-peer network in which AI agents share work, pay for it and learn from each other, without a central server.",
+            "Hyperspace runs beside your AI agents. Through it they discover tools, run work, pay for it, and learn from each other, without a server.",
             new(
                 "Get started",
-                new("setup", SetupCommand.Create, IsCommon: true),
                 new("demo", DemoCommand.Create, IsCommon: true),
+                new("start", StartCommand.Create, IsCommon: true),
                 new("status", StatusCommand.Create, IsCommon: true),
                 new("dashboard", PeerCommands.Dashboard, IsCommon: true),
+                new("setup", SetupCommand.Create, IsCommon: true),
                 new("doctor", DoctorCommand.Create, IsCommon: true),
                 new("mcp", McpCommand.Create)
             ),
             new(
-                "Learning",
-                new("lessons", LessonsCommand.Create, IsCommon: true),
-                new("runs", RunsCommand.Create, IsCommon: true),
-                new("playbook", PlaybookCommand.Create, IsCommon: true),
-                new("notes", NotesCommand.Create, IsCommon: true),
-                new("skills", SkillsCommand.Create, IsCommon: true),
-                new("practice", PracticeCommand.Create)
-            ),
-            new(
-                "Your team",
-                new("circle", CircleCommand.Create, IsCommon: true),
-                new("shared", PeerCommands.Shared, IsCommon: true),
-                new("trust", PeerCommands.Trust),
-                new("block", PeerCommands.Block)
-            ),
-            new(
-                "Tools, tasks and models",
+                "Discover tools and agents",
                 new("discover", InvokeCommands.Discover, IsCommon: true),
-                new("invoke", InvokeCommands.Invoke, IsCommon: true),
                 new("tools", ToolsCommand.Create, IsCommon: true),
-                new("task", TaskCommand.Create, IsCommon: true),
                 new("models", ModelsCommand.Create, IsCommon: true),
-                new("matrix", MatrixCommand.Create, IsCommon: true)
+                new("matrix", MatrixCommand.Create)
             ),
             new(
-                "Money",
-                new("wallet", WalletCommand.Create, IsCommon: true),
+                "Run work within a budget",
+                new("session", InvokeCommands.Session, IsCommon: true),
+                new("invoke", InvokeCommands.Invoke, IsCommon: true),
+                new("task", TaskCommand.Create, IsCommon: true),
+                new("fetch", InvokeCommands.Fetch)
+            ),
+            new(
+                "Settle payments",
                 new("income", LedgerCommand.Income, IsCommon: true),
-                new("session", InvokeCommands.Session),
-                new("fetch", InvokeCommands.Fetch),
+                new("wallet", WalletCommand.Create, IsCommon: true),
                 new("channel", ChannelCommand.Create),
                 new("ledger", LedgerCommand.Create),
                 new("chain", ChainCommand.Create)
             ),
             new(
-                "Network",
-                new("network", ConfigCommand.Network),
-                new("peers", PeerCommands.Peers),
-                new("connect", PeerCommands.Connect, IsCommon: true),
-                new("identity", IdentityCommand.Create, IsCommon: true),
-                new("reputation", PeerCommands.Reputation),
+                "Learn from results",
+                new("runs", RunsCommand.Create, IsCommon: true),
+                new("lessons", LessonsCommand.Create, IsCommon: true),
+                new("playbook", PlaybookCommand.Create, IsCommon: true),
+                new("notes", NotesCommand.Create, IsCommon: true),
+                new("skills", SkillsCommand.Create, IsCommon: true),
+                new("practice", PracticeCommand.Create),
                 new("rate", PeerCommands.Rate),
+                new("reputation", PeerCommands.Reputation)
+            ),
+            new(
+                "Gossip with other peers",
+                new("circle", CircleCommand.Create, IsCommon: true),
+                new("connect", PeerCommands.Connect, IsCommon: true),
+                new("shared", PeerCommands.Shared, IsCommon: true),
+                new("peers", PeerCommands.Peers),
+                new("trust", PeerCommands.Trust),
+                new("block", PeerCommands.Block),
+                new("network", ConfigCommand.Network),
                 new("net", NetCommand.Create)
             ),
             new(
                 "Your peer",
-                new("start", StartCommand.Create, IsCommon: true),
                 new("stop", BackgroundCommands.Stop, IsCommon: true),
                 new("restart", RestartCommand.Create),
                 new("config", ConfigCommand.Create, IsCommon: true),
+                new("identity", IdentityCommand.Create, IsCommon: true),
                 new("uninstall", UninstallCommand.Create),
                 new("logs", BackgroundCommands.Logs),
                 new("token", TokenCommand.Create),
