@@ -29,6 +29,9 @@ internal static partial class ClientLog
     [LoggerMessage(EventId = 7, Level = LogLevel.Error, Message = "{Problem}")]
     public static partial void Misconfigured(this ILogger logger, string problem);
 
+    [LoggerMessage(EventId = 8, Level = LogLevel.Warning, Message = "The handler of '{Name}' rejected the input of {WorkId}. {Reason}")]
+    public static partial void InputRejected(this ILogger logger, string name, string workId, string reason);
+
     private sealed class StandardErrorLogger : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)

@@ -31,4 +31,7 @@ public sealed class HyperspaceException(string message, string? code = null, Exc
 
     /// <summary>A stable error code from docs/api.md, such as BUDGET_EXCEEDED, or null if the error has no code.</summary>
     public string? Code { get; } = code;
+
+    /// <summary>The member of a handler's input that does not match its type, or null. Unlike a handler's own message, it quotes no data.</summary>
+    internal string? Mismatch { get; init; }
 }

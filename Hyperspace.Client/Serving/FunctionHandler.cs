@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Reflection;
 using System.Text.Json;
 using Hyperspace.Client.Api;
@@ -14,6 +15,7 @@ internal sealed class FunctionHandler
 
     // The parameter that receives the whole input, or null if parameters are bound by name.
     private readonly ParameterInfo? _input;
+    private readonly List<NamedInput> _namedInputs;
 
     private FunctionHandler(Delegate function, bool isWorker, IServiceProvider? services)
     {
@@ -41,18 +43,33 @@ internal sealed class FunctionHandler
             ConfigureParameterBinding = p => FindBinder(p) is { } bind ? new() { ExcludeFromSchema = true, BindParameter = (_, call) => bind(call) } : default,
         };
         _function = AIFunctionFactory.Create(function, options);
+        _namedInputs = ListNamedInputs(inputs, _function.JsonSchema);
     }
 
     /// <summary>Returns a tool, whose schema describes the function's inputs.</summary>
     public static OfferedService ForTool(Delegate function, ToolServe terms, IServiceProvider? services)
     {
         var handler = new FunctionHandler(function, isWorker: false, services);
-        var schema = handler._input is { } input ? FunctionJson.CreateSchema(input.ParameterType) : FunctionJson.Close(handler._function.JsonSchema);
+        var optional = handler._namedInputs.Where(named => named.IsNullable).Select(named => named.Name);
+        var schema = handler._input is { } input ? FunctionJson.CreateSchema(input.ParameterType) : FunctionJson.Close(handler._function.JsonSchema, optional);
         return new(terms.Name, terms with { InputSchema = schema }, handler.RunAsync);
     }
 
     public static OfferedService ForTasks(Delegate handler, RecursiveServe terms, IServiceProvider? services) =>
         new(terms.TaskType, terms, new FunctionHandler(handler, isWorker: true, services).RunAsync);
+
+    private static List<NamedInput> ListNamedInputs(List<ParameterInfo> inputs, JsonElement schema)
+    {
+        var nullability = new NullabilityInfoContext();
+        return
+        [
+            .. inputs
+                .Where(p => schema.GetProperty("properties").TryGetProperty(p.Name!, out _))
+                .Select(p => new NamedInput(p.Name!, p.ParameterType, nullability.Create(p).WriteState != NullabilityState.NotNull, HasDefault(p))),
+        ];
+    }
+
+    private static bool HasDefault(ParameterInfo parameter) => parameter.HasDefaultValue || parameter.IsDefined(typeof(DefaultValueAttribute));
 
     private static AssignedWork GetAssignment(AIFunctionArguments call) => (AssignedWork)call.Context![typeof(AssignedWork)]!;
 
@@ -84,6 +101,22 @@ internal sealed class FunctionHandler
             ? IsService(type.GenericTypeArguments[0])
             : _services?.GetService<IServiceProviderIsService>()?.IsService(type) == true;
 
+    // The peer checks a call against the latest registration, which can be another version's.
+    private Dictionary<string, object?> ReadArguments(JsonElement parameters)
+    {
+        Dictionary<string, object?> arguments = [];
+        foreach (var (name, type, isNullable, hasDefault) in _namedInputs)
+        {
+            if (parameters.TryGetProperty(name, out var value) || !hasDefault)
+            {
+                var isAbsent = value.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null;
+                arguments[name] = isNullable && isAbsent ? null : FunctionJson.ReadInput(value, type, $"$.{name}");
+            }
+        }
+
+        return arguments;
+    }
+
     private async Task<HandlerOutput> RunAsync(AssignedWork work, CancellationToken cancellationToken)
     {
         if (_services?.CreateAsyncScope() is not { } scope)
@@ -97,7 +130,7 @@ internal sealed class FunctionHandler
 
     private async Task<HandlerOutput> InvokeAsync(AssignedWork work, IServiceProvider? services, CancellationToken cancellationToken)
     {
-        var call = new AIFunctionArguments(work.Call?.Params.Deserialize<Dictionary<string, object?>>())
+        var call = new AIFunctionArguments(work.Call is null ? null : ReadArguments(work.Call.Params))
         {
             Services = services,
             Context = new Dictionary<object, object?> { [typeof(AssignedWork)] = work },
@@ -107,4 +140,6 @@ internal sealed class FunctionHandler
         // A lazy sequence still needs the scope's services.
         return new(result is null or byte[] or ResultFile or IEnumerable<ResultFile> ? result : ApiJson.From(result));
     }
+
+    private sealed record NamedInput(string Name, Type Type, bool IsNullable, bool HasDefault);
 }

@@ -14,20 +14,27 @@ internal static class FunctionJson
         {
             NumberHandling = JsonNumberHandling.Strict,
             RespectRequiredConstructorParameters = true,
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver(),
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { MakeNullableMembersOptional } },
             Converters = { new JsonStringEnumConverter() },
         };
 
-    /// <summary>The options that describe a <see cref="StoredFile"/>, whose converter hides its members.</summary>
+    /// <summary>The options that describe optional members, and a <see cref="StoredFile"/>, whose converter hides its members.</summary>
     public static AIJsonSchemaCreateOptions SchemaOptions { get; } =
-        new() { TransformSchemaNode = (context, schema) => context.TypeInfo.Type == typeof(StoredFile) ? DescribeFile(context, schema) : schema };
+        new()
+        {
+            TransformSchemaNode = (context, schema) =>
+                context.TypeInfo.Type == typeof(StoredFile) ? DescribeFile(context, schema) : MakeOptional(schema, ListOptionalMembers(context.TypeInfo.Type)),
+        };
+
+    // Only reading rejects a null, so that a handler's finished work is never discarded for one.
+    private static JsonSerializerOptions ReadOptions { get; } = new(Options) { RespectNullableAnnotations = true };
 
     /// <summary>Returns whether a type is written as a JSON object of its properties.</summary>
     public static bool IsRecord(Type type) => Options.GetTypeInfo(type).Kind == JsonTypeInfoKind.Object;
 
     /// <summary>Reads a value. A string accepts any value, and data may arrive as JSON text, which is all that a model or a command line can send.</summary>
-    /// <exception cref="JsonException">The value does not match the type.</exception>
-    public static object? Read(JsonElement value, Type type)
+    /// <exception cref="JsonException">The value does not match the type. The message names the member, and repeats nothing of the value.</exception>
+    public static object? Read(JsonElement value, Type type, string path = "$")
     {
         if (type == typeof(string))
         {
@@ -36,29 +43,39 @@ internal static class FunctionJson
 
         try
         {
-            return value.Deserialize(type, Options);
+            return value.Deserialize(type, ReadOptions);
         }
-        catch (JsonException) when (value.ValueKind == JsonValueKind.String)
+        catch (JsonException) when (value.ValueKind == JsonValueKind.String && ParseText(value.GetString()!) is { } parsed)
         {
             // The peer checks access only for references in data, so text could name any file that this client may read.
-            var parsed = JsonSerializer.Deserialize<JsonElement>(value.GetString()!);
             return StoredFileConverter.HasFile(parsed)
-                ? throw new JsonException("Text cannot name a file. Send it as data.")
-                : parsed.Deserialize(type, Options);
-        }
-    }
-
-    /// <summary>Reads a handler's input.</summary>
-    /// <exception cref="HyperspaceException">The input does not match the type, which is the caller's fault.</exception>
-    public static object ReadInput(JsonElement input, Type type)
-    {
-        try
-        {
-            return Read(input, type) ?? throw new JsonException("The input is null.");
+                ? throw new JsonException($"{path} is text that names a file, which only data can.")
+                : Read(parsed, type, path);
         }
         catch (JsonException e)
         {
-            throw new HyperspaceException($"Invalid input at {e.Path ?? "$"}. Send a value of this JSON Schema: {Describe(type)}", code: null, e);
+            throw new JsonException($"{path}{JsonMismatch.Describe(value, type, ReadOptions)}.", e);
+        }
+    }
+
+    /// <summary>Reads a handler's input, or one of its parameters.</summary>
+    /// <exception cref="HyperspaceException">The input is missing, is null or does not match the type, which is the caller's fault.</exception>
+    public static object ReadInput(JsonElement input, Type type, string path = "$")
+    {
+        try
+        {
+            var value = input.ValueKind switch
+            {
+                JsonValueKind.Undefined => throw new JsonException($"{path} is missing."),
+                JsonValueKind.Null when type == typeof(string) => null,
+                _ => Read(input, type, path),
+            };
+            return value ?? throw new JsonException($"{path} is null.");
+        }
+        catch (JsonException e)
+        {
+            var remedy = $"Send {(path is "$" ? "input" : path)} that matches this JSON Schema: {Describe(type)}";
+            throw new HyperspaceException($"Invalid input: {e.Message} {remedy}", code: null, e) { Mismatch = e.Message };
         }
     }
 
@@ -72,10 +89,10 @@ internal static class FunctionJson
                 nameof(message)
             );
 
-    /// <summary>Makes an object's schema reject a misspelled parameter.</summary>
-    public static JsonElement Close(JsonElement open)
+    /// <summary>Makes an object's schema reject a misspelled parameter, and accept the absence of the optional ones.</summary>
+    public static JsonElement Close(JsonElement open, params IEnumerable<string> optional)
     {
-        var schema = JsonObject.Create(open)!;
+        var schema = MakeOptional(JsonObject.Create(open)!, optional).AsObject();
 
         // The variants of a polymorphic type list their own properties.
         if (!schema.ContainsKey("anyOf"))
@@ -84,6 +101,42 @@ internal static class FunctionJson
         }
 
         return JsonSerializer.SerializeToElement(schema);
+    }
+
+    // A nullable member is optional, so that a type can gain one while input of its earlier version is waiting.
+    private static void MakeNullableMembersOptional(JsonTypeInfo type)
+    {
+        foreach (var member in type.Properties)
+        {
+            var isExplicit = member.AttributeProvider?.IsDefined(typeof(JsonRequiredAttribute), inherit: true) == true;
+            member.IsRequired &= isExplicit || !member.IsSetNullable;
+        }
+    }
+
+    private static IEnumerable<string> ListOptionalMembers(Type type) =>
+        Options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type).Properties.Where(member => !member.IsRequired).Select(member => member.Name);
+
+    // The schema generator requires every parameter that has no default value.
+    private static JsonNode MakeOptional(JsonNode schema, IEnumerable<string> names)
+    {
+        if (schema is JsonObject members && members["required"] is JsonArray required)
+        {
+            required.RemoveAll(name => names.Contains((string)name!));
+        }
+
+        return schema;
+    }
+
+    private static JsonElement? ParseText(string text)
+    {
+        try
+        {
+            return JsonElement.Parse(text);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
     }
 
     private static JsonElement Describe(Type type) => AIJsonUtilities.CreateJsonSchema(type, serializerOptions: Options, inferenceOptions: SchemaOptions);

@@ -63,6 +63,7 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
         }
         catch (HyperspaceException e) when (e.Code is null)
         {
+            client.Log.InputRejected(service.Name, work.Id, e.Mismatch ?? "The caller has the reason.");
             return CreateFailure(e.Message, isRejected: true);
         }
         catch (Exception e)

@@ -11,6 +11,7 @@ public class PythonSdkTests
     [ThoroughTheory]
     [InlineData("test_generated")]
     [InlineData("test_calls")]
+    [InlineData("test_functions")]
     [InlineData("test_outages")]
     [InlineData("test_streams")]
     [InlineData("test_real_peers.RealPeers")]

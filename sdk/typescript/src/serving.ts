@@ -158,6 +158,8 @@ export class Server implements Offer {
       work.result = { output: withLinks(output) }
     } catch (error) {
       if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, error)
+      // The error's message can quote the input.
+      if (error instanceof TaskError) console.warn(`The handler of ${this.id} rejected the input of ${work.id}. The caller has the reason.`)
       if (error instanceof TaskError) work.result = { ...failureOf(error), rejected: true }
       else work.result = { error: `The ${this.#servesCalls ? 'function' : 'worker'} failed with an unexpected error.`, exception: faultOf(error) }
     }

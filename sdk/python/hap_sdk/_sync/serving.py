@@ -8,6 +8,7 @@ import time
 import traceback
 from typing import Any, Callable, Dict, Mapping, Optional, Type
 
+from .._functions import InputMismatch
 from .._rpc import encode
 from ..errors import HAPError, TaskError
 from ..records import read
@@ -196,6 +197,9 @@ class Offer(Startable):
             if isinstance(error, CancelledError) and work.is_cancelled:
                 raise
             if isinstance(error, TaskError):
+                # A handler's own message can quote the input.
+                reason = error if isinstance(error, InputMismatch) else "The caller has the reason."
+                _log.warning("The handler of %s rejected the input of %s. %s", self.id, work._id, reason)
                 result = {**_failure(error), "rejected": True}
             else:
                 _log.exception("The handler of %s failed in %s.", self.id, work._id)

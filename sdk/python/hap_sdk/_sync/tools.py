@@ -9,7 +9,7 @@ from typing import Any, Callable, List, Mapping, Optional, Sequence, Union
 
 from .. import api
 from .._arguments import Namespace
-from .._functions import schema_of
+from .._functions import binder_of, schema_of
 from ..errors import HAPError, read_tool_error
 from .calls import Caller
 from .io import check_handler, run_handler
@@ -71,7 +71,7 @@ class ToolMixin(Namespace):
             If the function raises, the caller is refunded and receives only the message of a TaskError. Other exceptions are logged.
         name: The tool name. Default: the function's name.
         description: A description of the tool for agents. Default: the function's docstring.
-        input_schema: The JSON Schema of the parameters. Default: derived from the function's type hints.
+        input_schema: The JSON Schema of the parameters. Default: derived from the function's type hints. An Optional parameter may be omitted.
         price: The price per call. Default: free.
         at_once: The maximum number of concurrent calls. Further calls wait. Default: 100.
         audience: The peers that can call the tool: private, public or a circle's name. Default: your circle, or private.
@@ -82,7 +82,8 @@ class ToolMixin(Namespace):
             raise TypeError("A tool needs a name and a description. Use 'def' with a docstring, or pass name and description.")
         terms = {"capabilities": capabilities, "price": price, "currency": currency, "atOnce": at_once, "audience": audience}
         params = {"name": name, "description": description, "inputSchema": input_schema or schema_of(function), **terms}
-        return Offer(self._caller, "tool.serve", params, Work, lambda call: run_handler(partial(function, **call["params"]))).__enter__()
+        bind = binder_of(function)
+        return Offer(self._caller, "tool.serve", params, Work, lambda call: run_handler(partial(function, **bind(call["params"])))).__enter__()
 
     def _find(self, name: str) -> str:
         # Any stranger can register any name, so a name never selects a stranger's tool.
