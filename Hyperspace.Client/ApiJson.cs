@@ -12,8 +12,8 @@ public static class ApiJson
     public static JsonSerializerOptions Options { get; } =
         new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, Converters = { new UtcTime() } };
 
-    /// <summary>Converts a string, a record or other data for a request, with the names that a C# handler expects.</summary>
-    public static JsonElement From(object? value) => JsonSerializer.SerializeToElement(value, Serving.FunctionJson.Options);
+    /// <summary>Converts a string, a record or other data to JSON, with the names that a C# handler expects.</summary>
+    public static JsonElement From(object? value) => value as JsonElement? ?? JsonSerializer.SerializeToElement(value, Serving.FunctionJson.Options);
 
     private sealed class UtcTime : JsonConverter<DateTimeOffset>
     {

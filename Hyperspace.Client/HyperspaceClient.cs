@@ -97,8 +97,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
         }
 
         var session = _sessionId ?? await BeginSessionAsync(cancellationToken).ConfigureAwait(false);
-        JsonElement? json = parameters is null ? null : ApiJson.From(parameters);
-        var invoke = new ToolInvoke(id, session, json, maxPrice, IdempotencyKey: PreparedCall.NewCallKey());
+        var invoke = new ToolInvoke(id, session, parameters, maxPrice, IdempotencyKey: PreparedCall.NewCallKey());
         ToolResult result;
         try
         {
@@ -134,7 +133,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
     )
     {
         var terms = budget is { } max ? new BudgetTerms(max) : null;
-        var run = new RecursiveRun(ApiJson.From(input), taskType, SessionId: sessionId, Budget: terms, IdempotencyKey: idempotencyKey, Audience: audience);
+        var run = new RecursiveRun(input, taskType, SessionId: sessionId, Budget: terms, IdempotencyKey: idempotencyKey, Audience: audience);
         return CallAsync(run, cancellationToken);
     }
 

@@ -4,7 +4,7 @@ using Hyperspace.Client.Serving;
 
 namespace Hyperspace.Client;
 
-/// <summary>Reads the outputs of tasks and tools as typed values.</summary>
+/// <summary>Reads the outputs of tasks, steps and tools, and the data of questions, as typed values.</summary>
 public static class ResultExtensions
 {
     /// <summary>Returns the output of a completed task.</summary>
@@ -13,15 +13,33 @@ public static class ResultExtensions
     /// <exception cref="JsonException">The output does not match the type.</exception>
     public static T GetOutput<T>(this TaskResult task) =>
         task.Status == "completed"
-            ? (T)FunctionJson.Read(task.Output ?? ApiJson.From(null), typeof(T))!
+            ? Read<T>(task.Output)
             : throw new HyperspaceException($"The task {task.TaskId} has the status '{task.Status}'. {task.Error}".TrimEnd(), "TOOL_FAILED");
+
+    /// <summary>Returns the output of a completed step of a task's plan. The task itself may still run, or have failed.</summary>
+    /// <typeparam name="T">A string, a record, a <see cref="StoredFile"/> or other data.</typeparam>
+    /// <exception cref="ArgumentException">The plan has no step with this ID.</exception>
+    /// <exception cref="HyperspaceException">TOOL_FAILED: the step has not completed.</exception>
+    /// <exception cref="JsonException">The output does not match the type.</exception>
+    public static T GetOutput<T>(this TaskResult task, string stepId) =>
+        task.Steps.FirstOrDefault(step => step.Id == stepId) switch
+        {
+            null => throw new ArgumentException($"The task {task.TaskId} has no step '{stepId}'. Pass the ID of one of its Steps.", nameof(stepId)),
+            { Status: "completed" } step => Read<T>(step.Output),
+            var step => throw new HyperspaceException($"The step '{stepId}' has the status '{step.Status}'. {step.Error}".TrimEnd(), "TOOL_FAILED"),
+        };
+
+    /// <summary>Returns the data that came with a worker's question, or the input to approve. Returns the type's default if there is none.</summary>
+    /// <typeparam name="T">A string, a record, a <see cref="StoredFile"/> or other data.</typeparam>
+    /// <exception cref="JsonException">The data does not match the type.</exception>
+    public static T? GetData<T>(this OpenQuestion question) => question.Data is null ? default : Read<T>(question.Data);
 
     /// <summary>Returns the output of a successful tool call.</summary>
     /// <typeparam name="T">A string, a record, a <see cref="StoredFile"/> or other data.</typeparam>
     /// <exception cref="HyperspaceException">TOOL_FAILED: the tool failed.</exception>
     /// <exception cref="JsonException">The output does not match the type.</exception>
     public static T GetOutput<T>(this ToolResult result) =>
-        result.Ok
-            ? (T)FunctionJson.Read(result.Structured ?? ApiJson.From(result.Content), typeof(T))!
-            : throw new HyperspaceException(ToolErrors.Read(result), "TOOL_FAILED");
+        result.Ok ? Read<T>(result.Structured ?? ApiJson.From(result.Content)) : throw new HyperspaceException(ToolErrors.Read(result), "TOOL_FAILED");
+
+    private static T Read<T>(JsonElement? value) => (T)FunctionJson.Read(value ?? ApiJson.From(null), typeof(T))!;
 }

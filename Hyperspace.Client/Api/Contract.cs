@@ -16,6 +16,7 @@ public interface IRequest
 /// A local API request whose result is a <typeparamref name="TResult"/>. The request record is the only place where the API method's parameters are defined.
 /// Validation rules, JSON Schema and documentation are generated from the record's parameters, attributes and doc comments.
 /// </summary>
+/// <remarks>A parameter of type <see cref="object"/> takes a string, a record or other data, which <see cref="ApiJson.From"/> converts.</remarks>
 /// <typeparam name="TResult">The result type.</typeparam>
 public interface IRequest<TResult> : IRequest
 {
@@ -97,7 +98,7 @@ public sealed class IdempotencyKeyAttribute : Attribute;
 /// result that this record does not define are ignored.
 /// </summary>
 /// <param name="answers">The result types that may be passed back.</param>
-[AttributeUsage(AttributeTargets.Class)]
+[AttributeUsage(AttributeTargets.Class, Inherited = false)]
 public sealed class TakesBackAttribute(params Type[] answers) : Attribute
 {
     /// <summary>The types of API results that a client may pass in place of the annotated record.</summary>

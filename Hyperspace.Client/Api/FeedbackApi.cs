@@ -1,5 +1,4 @@
 using System.ComponentModel.DataAnnotations;
-using System.Text.Json;
 
 namespace Hyperspace.Client.Api;
 
@@ -18,7 +17,7 @@ namespace Hyperspace.Client.Api;
 [Method("learning.feedback", Allow.Agent | Allow.Remote | Allow.Dashboard | Allow.Review, ResultText.Trusted), Repeatable]
 public sealed record LearningFeedback(
     [MaxLength(256)] string RunId,
-    JsonElement Reward,
+    object Reward,
     [MaxLength(200_000)] object? Correction = null,
     [AllowedValues("user", "reviewer")] string By = "user",
     [MaxLength(256)] string? Rater = null,
@@ -45,7 +44,7 @@ public sealed record RunsList(
     [AllowedValues("accepted", "failed", "unrated", null)] string? Verdict = null,
     [Range(1, 200)] int Limit = 50,
     [Range(0, 1_000_000)] int Offset = 0,
-    JsonElement? Input = null,
+    object? Input = null,
     bool IncludePublic = false
 ) : IRequest<IReadOnlyList<Run>>;
 

@@ -45,8 +45,8 @@ public sealed record SelfImprovingRecordTrajectory(
     [Optional, DefaultParameterValue("general")] string TaskType,
     [MaxLength(RunStep.MaxCount)] IReadOnlyList<RunStep> Steps,
     [Range(0.0, 1.0)] double Reward,
-    [MaxLength(RunStep.MaxTextLength)] JsonElement? Input = null,
-    [MaxLength(RunStep.MaxTextLength)] JsonElement? Output = null,
+    [MaxLength(RunStep.MaxTextLength)] object? Input = null,
+    [MaxLength(RunStep.MaxTextLength)] object? Output = null,
     [MaxLength(128)] string? SessionId = null,
     [MaxLength(64)] string? ContextId = null,
     [MaxLength(64)] string? Repairs = null,
@@ -73,14 +73,14 @@ public sealed record SelfImprovingRecordTrajectory(
 /// <param name="Ok">Whether the step succeeded.</param>
 /// <param name="Error">The error message, if the step failed.</param>
 [TakesBack(typeof(TraceStep))]
-public sealed record RunStep(
+public record RunStep(
     [MaxLength(256)] string? Name = null,
-    [MaxLength(256)] string? Tool = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(256)] string? Tool = null,
     [MaxLength(64)] string Kind = "tool",
-    [MaxLength(RunStep.MaxTextLength)] string? Thought = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(RunStep.MaxTextLength)] string? Thought = null,
     [MaxLength(RunStep.MaxTextLength)] JsonElement? Input = null,
     [MaxLength(RunStep.MaxTextLength)] JsonElement? Output = null,
-    [MaxLength(RunStep.MaxTextLength)] JsonElement? Observation = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(RunStep.MaxTextLength)] JsonElement? Observation = null,
     decimal Cost = 0,
     [CurrencyCode] string Currency = "USDC",
     [Range(0.0, 86_400_000.0)] double DurationMs = 0,
@@ -117,7 +117,7 @@ public sealed record SelfImprovingCurriculum(string TaskType = "general", [Range
 public sealed record LearningReflect(
     [AllowedValues("success", "failure")] string Outcome,
     [MaxLength(32), MaxItemLength(2048)] IReadOnlyList<string> Insights,
-    JsonElement? Execution = null,
+    object? Execution = null,
     string TaskType = "general",
     [MaxLength(64)] string? Audience = null,
     [MaxLength(4096)] string? Folder = null,
@@ -157,7 +157,7 @@ public sealed record LearningFollow(string TaskType, [MaxLength(128)] string? Pu
 [Method("learning.context", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record LearningContext(
     string TaskType = "general",
-    JsonElement? Input = null,
+    object? Input = null,
     [Range(1, 100)] int? Limit = null,
     [Range(1, 1_000_000)] int? TokenBudget = null,
     [MaxLength(128)] string? SessionId = null,

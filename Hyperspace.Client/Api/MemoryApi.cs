@@ -1,5 +1,4 @@
 using System.ComponentModel.DataAnnotations;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
@@ -35,7 +34,7 @@ namespace Hyperspace.Client.Api;
 /// </param>
 [Method("memory.store", Allow.Agent, ResultText.Trusted), Repeatable]
 public sealed record MemoryStore(
-    [MaxLength(1024 * 1024)] JsonElement Content,
+    [MaxLength(1024 * 1024)] object Content,
     [MaxLength(128)] string? SessionId = null,
     bool Shared = false,
     [MaxLength(16), MaxItemLength(128)] IReadOnlyList<string>? Tags = null,

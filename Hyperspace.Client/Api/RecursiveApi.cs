@@ -48,7 +48,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Worker">The tool ID of the only worker that may receive the task, instead of a plan.</param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
-    [MaxLength(1_048_576)] JsonElement Task,
+    [MaxLength(1_048_576)] object Task,
     string? TaskType = null,
     TaskPlan? Plan = null,
     [MaxLength(128)] string? SessionId = null,
@@ -63,7 +63,7 @@ public sealed record RecursiveRun(
     [MaxLength(128)] string? HandlerSessionId = null,
     bool Reserve = true,
     [MaxLength(2_000)] IReadOnlyList<JsonElement>? Files = null,
-    [JsonObject] JsonElement? Metadata = null,
+    [JsonObject] object? Metadata = null,
     [MaxLength(256)] string? ConversationId = null,
     [MaxLength(512)] string? Worker = null
 ) : IRequest<TaskResult>;
@@ -79,7 +79,7 @@ public sealed record RecursiveRun(
 /// </param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle.</param>
 [Method("recursive.plan", Allow.Agent, ResultText.Trusted)]
-public sealed record RecursivePlan([MaxLength(1_048_576)] JsonElement Task, [MaxLength(64)] string? Audience = null, [MaxLength(4096)] string? Folder = null)
+public sealed record RecursivePlan([MaxLength(1_048_576)] object Task, [MaxLength(64)] string? Audience = null, [MaxLength(4096)] string? Folder = null)
     : IRequest<TaskPlan>;
 
 /// <summary>Returns the current state of a task.</summary>
@@ -101,7 +101,7 @@ public sealed record RecursiveGet([MaxLength(64)] string TaskId, bool Wait = fal
 [Method("recursive.answer", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveAnswer(
     [MaxLength(64)] string TaskId,
-    [MaxLength(1_048_576)] JsonElement Input,
+    [MaxLength(1_048_576)] object Input,
     [MaxLength(260)] string? StepId = null,
     bool Wait = true
 ) : IRequest<TaskResult>;
@@ -262,8 +262,8 @@ public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Tool = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject, MaxLength(4_194_304)] JsonElement? Plan = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(1_048_576)] JsonElement? Input = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject, MaxLength(4_194_304)] object? Plan = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(1_048_576)] object? Input = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(2_000)] IReadOnlyList<string>? After = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: JsonConverter(typeof(StepBudgetConverter))] BudgetTerms? Budget = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 3)] int? Tries = null,
@@ -271,7 +271,12 @@ public sealed record TaskStep(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 604_800_000)] int? TimeoutMs = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Approval = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] string? Audience = null
-);
+)
+{
+    /// <summary>Returns a placeholder for a value that exists when the step starts. Use it as a step's input or plan, or anywhere inside the input.</summary>
+    /// <param name="path">An earlier step's ID, or "input" for the task's input. Append members in camelCase and indexes, as in "render.pages.0".</param>
+    public static object From(string path) => new Dictionary<string, string> { ["$from"] = path };
+}
 
 /// <summary>The status and result of a task.</summary>
 /// <param name="TaskId">The task ID.</param>

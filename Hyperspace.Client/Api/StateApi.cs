@@ -14,7 +14,7 @@ namespace Hyperspace.Client.Api;
 public sealed record StateBegin(
     BudgetTerms Budget,
     [MaxLength(256)] string? AgentId = null,
-    JsonElement? Context = null,
+    object? Context = null,
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
     [Range(1, int.MaxValue)] int? MaxTokens = null
 ) : IRequest<Session>;
@@ -52,7 +52,7 @@ public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadO
 /// <param name="Result">The result to store with the session, as arbitrary JSON.</param>
 /// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
 [Method("state.end", Allow.Agent | Allow.Remote, ResultText.HasOrigin), Repeatable]
-public sealed record StateEnd([MaxLength(128)] string SessionId, JsonElement? Result = null, int From = 0) : IRequest<Session>;
+public sealed record StateEnd([MaxLength(128)] string SessionId, object? Result = null, int From = 0) : IRequest<Session>;
 
 /// <summary>
 /// Ends a session, and cancels its tasks and the tool calls that wait for a slot. No new payment starts afterwards. Steps that have started stay paid, and a
@@ -136,7 +136,7 @@ public sealed record Budget(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? MaxTokens = null
 );
 
-/// <summary>An operation recorded in a session's trace.</summary>
+/// <summary>An operation recorded in a session's trace. It is also a step of a run, for selfImproving.recordTrajectory.</summary>
 /// <param name="Index">The zero-based position of the step in the trace.</param>
 /// <param name="Kind">The kind of operation, such as "tool" or "payment".</param>
 /// <param name="Name">The tool ID or the name of the operation.</param>
@@ -147,6 +147,7 @@ public sealed record Budget(
 /// <param name="Error">The error code and message, if the operation failed.</param>
 /// <param name="Input">The input of the operation.</param>
 /// <param name="Output">The output of the operation.</param>
+/// <param name="Currency">The currency of the cost.</param>
 public sealed record TraceStep(
     int Index,
     string Kind,
@@ -157,9 +158,17 @@ public sealed record TraceStep(
     bool Ok,
     string? Error,
     JsonElement? Input,
-    JsonElement? Output
-)
+    JsonElement? Output,
+    string Currency
+) : RunStep(Name, Kind: Kind, Input: Input, Output: Output, Cost: Cost, Currency: Currency, DurationMs: DurationMs, Ok: Ok, Error: Error)
 {
+    /// <summary>The tool ID or the name of the operation.</summary>
+    public new string Name
+    {
+        get => base.Name!;
+        init => base.Name = value;
+    }
+
     /// <summary>The IDs of the workers, from which the peer derives the origin of the text. They are not sent.</summary>
     internal string? Workers { get; init; }
 }

@@ -266,7 +266,7 @@ public sealed record ToolDiscover(
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
     [MaxLength(128)] string SessionId,
-    [JsonObject, MaxLength(1024 * 1024)] JsonElement? Params = null,
+    [JsonObject, MaxLength(1024 * 1024)] object? Params = null,
     decimal? MaxPrice = null,
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
     [Range(1, 600_000)] int? TimeoutMs = null,
@@ -316,7 +316,7 @@ public sealed record ToolStream(
     [MaxLength(256)] string ToolId,
     [MaxLength(128)] string SessionId,
     decimal MaxCost,
-    [JsonObject, MaxLength(1024 * 1024)] JsonElement? Params = null,
+    [JsonObject, MaxLength(1024 * 1024)] object? Params = null,
     decimal? MaxPrice = null,
     [Range(1, 1_000_000)] int? PerTokens = null,
     [MaxLength(256)] string? StreamId = null,

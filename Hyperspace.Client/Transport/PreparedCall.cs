@@ -13,7 +13,11 @@ internal sealed class PreparedCall : IRetriedRequest
     /// <summary>The maximum size of a request on every transport, in bytes.</summary>
     public const int MaxBytes = 4 * 1024 * 1024;
 
-    private static readonly JsonSerializerOptions JsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+    private static readonly JsonSerializerOptions JsonOptions = new(ApiJson.Options)
+    {
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        Converters = { new DataConverter() },
+    };
 
     /// <exception cref="ArgumentException">The request is not a record of the API.</exception>
     public PreparedCall(IRequest request)
@@ -99,4 +103,12 @@ internal sealed class PreparedCall : IRetriedRequest
         request.GetConstructors().SelectMany(c => c.GetParameters()).FirstOrDefault(p => p.IsDefined(typeof(IdempotencyKeyAttribute)))?.Name is { } name
             ? JsonNamingPolicy.CamelCase.ConvertName(name)
             : null;
+
+    /// <summary>Writes the caller's data as a handler reads it: with its nulls, and with enums as strings.</summary>
+    private sealed class DataConverter : JsonConverter<object>
+    {
+        public override object Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => JsonElement.ParseValue(ref reader);
+
+        public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) => ApiJson.From(value).WriteTo(writer);
+    }
 }

@@ -58,6 +58,9 @@ internal static class ApiResults
     }
 
     /// <summary>Converts a free-form JSON parameter to text. A string is returned unchanged, and any other value as its JSON text.</summary>
+    public static string? ToText(this object? value) => (value is null ? (JsonElement?)null : Client.ApiJson.From(value)).ToText();
+
+    /// <inheritdoc cref="ToText(object?)"/>
     public static string? ToText(this JsonElement? value) => value is { ValueKind: JsonValueKind.String } text ? text.GetString() : value?.GetRawText();
 
     public static double ToMilliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 3);
@@ -282,7 +285,8 @@ internal static class ApiResults
             step.Ok,
             step.Error,
             ToJsonElement(step.Input),
-            ToJsonElement(step.Output)
+            ToJsonElement(step.Output),
+            step.Cost.Currency.Code
         )
         {
             Workers = step.Workers,

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
@@ -128,7 +127,7 @@ internal static class MemoryMethods
         var name = directory.GetAudienceName(audience);
         var notice =
             request.Shared && request.Audience is null && audience.IsPrivate ? $"The note is private. {RequestScope.ExplainPrivate(actors.Scope)}" : null;
-        var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
+        var content = request.Content.ToText()!;
         var project = request.At is not null ? null : directory.GetProjectFor(request.Audience);
         var command = new MemoryCommands.Store(
             request.SessionId ?? "",

@@ -93,7 +93,7 @@ internal sealed class RunMethods(
     public static async Task<Dto.FeedbackReceipt> SubmitAsync(Dto.LearningFeedback request, AgentBackend backend, IPeerDirectory directory)
     {
         var link = RequestScope.Caller.ReviewLink;
-        var submitted = new RunFeedback(ParseRunId(request.RunId), ToReward(request.Reward), link is not null || IsReviewer(request.By))
+        var submitted = new RunFeedback(ParseRunId(request.RunId), ToReward(Client.ApiJson.From(request.Reward)), link is not null || IsReviewer(request.By))
         {
             Correction = ToCorrection(request.Correction),
             Rater = link is null ? request.Rater : null,

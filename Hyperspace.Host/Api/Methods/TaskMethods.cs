@@ -101,7 +101,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private static TaskMessage ToMessage(Dto.RecursiveRun request)
     {
-        var message = TaskMessage.FromValue(request.Task.GetRawText());
+        var message = TaskMessage.FromValue(ApiJson.From(request.Task).GetRawText());
         var files = (request.Files ?? []).Select(file => new MessagePart(file.GetRawText())).ToList();
         if (files.Exists(part => part.File is null && part.Link is null))
         {
@@ -111,7 +111,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         return message with
         {
             Parts = [.. message.Parts, .. files],
-            Metadata = request.Metadata?.GetRawText() ?? message.Metadata,
+            Metadata = request.Metadata is null ? message.Metadata : ApiJson.From(request.Metadata).GetRawText(),
         };
     }
 
@@ -126,7 +126,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     // A step may state exactly the audiences that its caller could give the whole task.
     private List<NamedAudience> ResolveStepAudiences(Dto.TaskPlan? plan)
     {
-        var names = (plan?.Steps ?? []).SelectMany(step => ListAudienceNames(step.Plan).Append(step.Audience));
+        var names = (plan?.Steps ?? []).SelectMany(step => ListAudienceNames(ApiJson.From(step.Plan)).Append(step.Audience));
         return [.. names.OfType<string>().Distinct().Select(name => new NamedAudience(name, directory.ResolveAudience(name)))];
     }
 
@@ -198,7 +198,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     private async Task<Dto.TaskPlan> PlanAsync(Dto.RecursivePlan request, CancellationToken cancellationToken)
     {
         var workers = request.Audience is null ? actors.Scope.Audience : directory.ResolveAudience(request.Audience);
-        var plan = new TaskCommands.Plan(request.Task.GetRawText(), workers)
+        var plan = new TaskCommands.Plan(ApiJson.From(request.Task).GetRawText(), workers)
         {
             IncludesTrustedPeers = request.Audience is null && !actors.Scope.IsPrivateProject,
             SkillIds = [.. await skills.ListSearchableAsync()],
@@ -289,7 +289,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private async Task<Dto.TaskResult> AnswerAsync(Dto.RecursiveAnswer request, INotificationSink? client, CancellationToken cancellationToken)
     {
-        var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, request.Input.GetRawText())
+        var answer = new TaskCommands.Answer(new TaskId(request.TaskId), request.StepId, ApiJson.From(request.Input).GetRawText())
         {
             CanApprove = actors.Scope.TokenId is null,
         };

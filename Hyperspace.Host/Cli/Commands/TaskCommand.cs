@@ -108,7 +108,7 @@ internal static class TaskCommand
 
     private static RecursiveAnswer Attach(RecursiveAnswer answer, List<JsonElement> files)
     {
-        var message = Contracts.Tasks.TaskMessage.FromValue(answer.Input.GetRawText());
+        var message = Contracts.Tasks.TaskMessage.FromValue(ApiJson.From(answer.Input).GetRawText());
         message = message with { Parts = [.. message.Parts, .. files.Select(file => new Contracts.Tasks.MessagePart(file.GetRawText()))] };
         return files.Count == 0 ? answer : answer with { Input = JsonSerializer.Deserialize<JsonElement>(message.ToValue()) };
     }

@@ -198,7 +198,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 
         var record = new SelfImprovingRecordTrajectory(
             NullIfBlank(outcome.TaskType) ?? TaskTypes.Default,
-            [.. steps.Select(step => ToRunStep(step, hasResult: false))],
+            [.. steps.Select(RemoveResult)],
             score,
             task is null ? null : JsonSerializer.SerializeToElement(task, JsonText.Plain),
             SessionId: session,
@@ -212,7 +212,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         // The peer withholds the results from a circle's copy, and keeps them for its own examples.
         if (audience != PeerDirectoryExtensions.PublicName)
         {
-            record = record with { Steps = [.. steps.Select(step => ToRunStep(step, hasResult: true))] };
+            record = record with { Steps = steps };
         }
 
         return (await run.Api.CallAsync(record, cancellationToken), hasResults);
@@ -221,17 +221,12 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
     private static List<string> Clean(IReadOnlyList<string>? values) => [.. (values ?? []).Select(NullIfBlank).OfType<string>().Distinct()];
 
     // An error message is a result too, so only its code is kept.
-    private static RunStep ToRunStep(TraceStep step, bool hasResult) =>
-        new(
-            step.Name,
-            Kind: step.Kind,
-            Input: step.Input,
-            Output: hasResult ? step.Output : null,
-            Cost: step.Cost,
-            DurationMs: step.DurationMs,
-            Ok: step.Ok,
-            Error: hasResult || step.Error is null ? step.Error : ErrorText.GetKnownCode(step.Error)
-        );
+    private static TraceStep RemoveResult(TraceStep step) =>
+        step with
+        {
+            Output = null,
+            Error = step.Error is null ? null : ErrorText.GetKnownCode(step.Error),
+        };
 
     private sealed record NewLesson(string Text, string? Tool = null, IReadOnlyList<LessonTrigger>? Before = null);
 

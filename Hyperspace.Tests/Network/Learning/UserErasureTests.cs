@@ -46,7 +46,14 @@ public sealed class UserErasureTests : VirtualTimeTest
         foreach (var invocation in invocations)
         {
             var result = await _ada.CallAsync(invocation);
-            calls.Add(new(invocation.ToolId, $$"""{ "text": "{{invocation.Params!.Value.GetProperty("text")}}" }""", result.Error + result.Content, result.Ok));
+            calls.Add(
+                new(
+                    invocation.ToolId,
+                    $$"""{ "text": "{{Client.ApiJson.From(invocation.Params).GetProperty("text")}}" }""",
+                    result.Error + result.Content,
+                    result.Ok
+                )
+            );
         }
 
         var run = new EndedRun(calls, "Booked zebra7x", Guid.NewGuid().ToString())

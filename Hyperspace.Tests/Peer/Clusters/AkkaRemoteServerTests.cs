@@ -72,7 +72,7 @@ public sealed class AkkaRemoteServerTests : RealTimeTest
         inbox.Send(app.Peer, new PeerRequest(1, new StateBegin(1m)));
         inbox.Send(app.Peer, new PeerRequest(2, new StateGet("ses_none")));
         inbox.Send(app.Peer, new PeerRequest(3, new LessonsAdd(new string('x', ApiLimits.MaxRemoteMessageBytes))));
-        inbox.Send(app.Peer, new PeerRequest(4, new RecursiveRun(default)));
+        inbox.Send(app.Peer, new PeerRequest(4, new RecursiveRun(typeof(string))));
         var replies = new List<object>();
         while (replies.Count < 4)
         {

@@ -2937,7 +2937,7 @@ class ToolTokens(Record):
 
 
 class TraceStep(Record):
-    """An operation recorded in a session's trace."""
+    """An operation recorded in a session's trace. It is also a step of a run, for self_improving.record_trajectory."""
 
     index: int
     """The zero-based position of the step in the trace."""
@@ -2959,6 +2959,8 @@ class TraceStep(Record):
     """The input of the operation."""
     output: Any
     """The output of the operation."""
+    currency: str
+    """The currency of the cost."""
 
 
 class TrafficStatus(Record):

@@ -4863,7 +4863,7 @@ export interface ToolTokens {
   cost: number
 }
 
-/** An operation recorded in a session's trace. */
+/** An operation recorded in a session's trace. It is also a step of a run, for selfImproving.recordTrajectory. */
 export interface TraceStep {
   /** The zero-based position of the step in the trace. */
   index: number
@@ -4885,6 +4885,8 @@ export interface TraceStep {
   input: unknown
   /** The output of the operation. */
   output: unknown
+  /** The currency of the cost. */
+  currency: string
 }
 
 /** The traffic with other peers since the peer started. */

@@ -47,7 +47,7 @@ public class CallToolTests
     [Fact]
     public async Task Result_that_is_lost_after_an_earlier_refusal_is_not_bought_again()
     {
-        var lost = Result(ok: false, cost: 0.01m) with { Step = new(0, "tool", "peer/tool", default, 1, 0.01m, false, "Lost.", null, null) };
+        var lost = Result(ok: false, cost: 0.01m) with { Step = new(0, "tool", "peer/tool", default, 1, 0.01m, false, "Lost.", null, null, "USDC") };
         var api = new ScriptedApi(new HyperspaceException("No.", ErrorCodes.PeerUnreachable), lost, Result(ok: true, cost: 0.01m));
         await Assert.ThrowsAsync<HyperspaceException>(() => CallAsync(api));
         await CallAsync(api);
