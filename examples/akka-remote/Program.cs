@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
 using Akka.Streams.Dsl;
@@ -22,13 +21,12 @@ var peer = host.Services.GetRequiredService<IRequiredActor<HyperspacePeer>>().Ac
 // Discover and run. The call pays the seller from the session's budget.
 var tool = (await peer.CallAsync(new ToolDiscover("faq"))).List!.First(found => found.Name == "faq");
 var session = await peer.CallAsync(new StateBegin(0.5m));
-var input = JsonSerializer.SerializeToElement(new { query = "refunds" });
-var result = await peer.CallAsync(new ToolInvoke(tool.Id, session.Id, input, MaxPrice: 0.01m));
+var result = await peer.CallAsync(new ToolInvoke(tool.Id, session.Id, new { Query = "refunds" }, MaxPrice: 0.01m));
 session = await peer.CallAsync(new StateEnd(session.Id));
 Console.WriteLine($"{result.Content}\nspent: {session.Budget.Spent} USDC");
 
 // Learn and gossip. The run and the lesson reach the peer's circle.
-await peer.CallAsync(new SelfImprovingRecordTrajectory("orders", [new RunStep(Tool: tool.Id, Input: input, Ok: result.Ok)], result.Score));
+await peer.CallAsync(new SelfImprovingRecordTrajectory("orders", session.Trace, result.Score));
 await peer.CallAsync(new LessonsAdd("Search the FAQ before you promise a refund date.", "orders"));
 var lessons = peer.WatchLessons(DateTimeOffset.UnixEpoch, "orders").Take(1);
 await lessons.RunForeach(lesson => Console.WriteLine($"lesson for {lesson.Audience}: {lesson.Text}"), host.Services.GetRequiredService<ActorSystem>());

@@ -32,11 +32,9 @@ public sealed class TeammateExampleTests(TypeScriptSdk sdk, AnnouncedNetwork net
         using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = network.Data });
         var tool = (await hyperspace.CallAsync(new ToolDiscover("web-research", MinReputation: 0.8))).List![0];
         var session = await hyperspace.CallAsync(new StateBegin(new BudgetTerms(5)));
-        var parameters = ApiJson.From(new { query = "AI market trends 2026" });
-        var result = await hyperspace.CallAsync(new ToolInvoke(tool.Id, session.Id, parameters));
-
-        RunStep[] steps = [new(tool.Id, Input: parameters, Output: ApiJson.From(result.Content))];
-        await hyperspace.CallAsync(new SelfImprovingRecordTrajectory("csharp", steps, 0.95, ApiJson.From(Question), ApiJson.From(Answer)));
+        await hyperspace.CallAsync(new ToolInvoke(tool.Id, session.Id, new { Query = "AI market trends 2026" }));
+        session = await hyperspace.CallAsync(new StateEnd(session.Id));
+        await hyperspace.CallAsync(new SelfImprovingRecordTrajectory("csharp", session.Trace, 0.95, Question, Answer));
 
         await AssertExampleAsync("csharp", Answer);
     }
@@ -44,7 +42,7 @@ public sealed class TeammateExampleTests(TypeScriptSdk sdk, AnnouncedNetwork net
     private async Task AssertExampleAsync(string taskType, string answer)
     {
         using var teammate = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = Path.Combine(network.WorkingDirectory, "provider") });
-        var request = new LearningContext(taskType, ApiJson.From("Which trends does the AI market have?"));
+        var request = new LearningContext(taskType, "Which trends does the AI market have?");
         var example = (await Eventually.PollAsync(() => teammate.CallAsync(request), context => context.Exemplars.Count > 0)).Exemplars[0];
 
         var step = Assert.Single(example.Steps);

@@ -19,7 +19,7 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Tests <c>AddHyperspace</c> in a generic host, against a real peer.</summary>
 public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
-    private readonly ErrorLog _log = new();
+    private readonly ClientLogCapture _log = new();
 
     [Fact]
     public void Configuration_sets_every_option_and_rejects_a_misspelled_one()
@@ -136,7 +136,7 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
         );
         var failed = await Assert.ThrowsAsync<HyperspaceException>(() => host.Services.GetRequiredService<HyperspaceClient>().CallToolAsync("peek"));
         Assert.Contains("unexpected error", failed.Message);
-        Assert.Equal("SESSION_NOT_FOUND", Assert.IsType<HyperspaceException>(Assert.Single(_log.Errors)).Code);
+        Assert.Equal("SESSION_NOT_FOUND", Assert.IsType<HyperspaceException>(Assert.Single(_log.Entries).Error).Code);
     }
 
     [ThoroughFact]
@@ -150,7 +150,7 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
         );
         await host.StartAsync();
         Assert.False(await IsHealthyAsync(host));
-        var task = host.Services.GetRequiredService<ActorRegistry>().Get<HyperspacePeer>().CallAsync(new RecursiveRun(ApiJson.From("a"), "late"));
+        var task = host.Services.GetRequiredService<ActorRegistry>().Get<HyperspacePeer>().CallAsync(new RecursiveRun("a", "late"));
 
         Directory.CreateSymbolicLink(late, peer.DataDirectory);
         Assert.Equal("served", (await task).GetOutput<string>());
@@ -186,18 +186,5 @@ public sealed class HyperspaceClientHostingTests(PeerProcessFixture peer) : ICla
         public bool IsDisposed { get; private set; }
 
         public void Dispose() => IsDisposed = true;
-    }
-
-    private sealed class ErrorLog : ILogger<HyperspaceClient>
-    {
-        public ConcurrentQueue<Exception?> Errors { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Error;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Errors.Enqueue(exception);
     }
 }

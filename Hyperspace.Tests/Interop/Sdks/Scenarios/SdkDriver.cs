@@ -7,6 +7,9 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Tests.Host;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 
@@ -35,14 +38,26 @@ internal interface ISdkDriver : IDisposable
 
     /// <summary>Closes the offers.</summary>
     Task CloseAsync();
+
+    /// <summary>Clears the log, and offers a tool and a worker whose input has a text and a nullable language.</summary>
+    Task ServePagesAsync();
+
+    /// <summary>Returns the messages that the SDK has logged.</summary>
+    Task<string[]> ReadLogAsync();
+
+    /// <summary>Calls a tool in a session, records the session's trace as a run, and returns the run's ID.</summary>
+    Task<string> RecordCallAsync(string toolId, object parameters);
 }
 
-internal sealed class CSharpDriver(string name, HyperspaceClientOptions options) : ISdkDriver
+internal sealed class CSharpDriver(string name, HyperspaceClientOptions options, ClientLogCapture log) : ISdkDriver
 {
-    private readonly HyperspaceClient _client = new(options);
+    private readonly HyperspaceClient _client = new(options, new ServiceCollection().AddSingleton<ILogger<HyperspaceClient>>(log).BuildServiceProvider());
     private readonly List<OfferHandle> _offers = [];
     private TaskCompletionSource _gate = new();
     private int _started;
+
+    public CSharpDriver(string name, HyperspaceClientOptions options)
+        : this(name, options, new()) { }
 
     public string Name => name;
 
@@ -60,6 +75,23 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options)
     public Task ReleaseAsync() => Task.FromResult(_gate.TrySetResult());
 
     public Task CloseAsync() => Task.WhenAll(_offers.Select(offer => offer.DisposeAsync().AsTask()));
+
+    public async Task ServePagesAsync()
+    {
+        log.Entries.Clear();
+        _offers.Add(await _client.OfferAsync(name, "Reads a page.", (string text, string? language) => $"{text} in {language ?? "any language"}"));
+        _offers.Add(await _client.ServeAsync(name, (Page page) => $"{page.Text} in {page.Language ?? "any language"}"));
+    }
+
+    public Task<string[]> ReadLogAsync() => Task.FromResult(log.Entries.Select(entry => entry.Message).ToArray());
+
+    public async Task<string> RecordCallAsync(string toolId, object parameters)
+    {
+        var session = await _client.CallAsync(new StateBegin(1m));
+        await _client.CallAsync(new ToolInvoke(toolId, session.Id, parameters));
+        session = await _client.CallAsync(new StateEnd(session.Id));
+        return (await _client.CallAsync(new SelfImprovingRecordTrajectory(name, session.Trace, 0.95))).TrajectoryId;
+    }
 
     public void Dispose() => _client.Dispose();
 
@@ -90,6 +122,8 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options)
 
         return new ScriptOutput(input.Value, version, task?.ConversationId);
     }
+
+    private sealed record Page(string Text, string? Language);
 }
 
 /// <summary>Exchanges lines of JSON with driver.mjs or driver.py.</summary>
@@ -141,6 +175,24 @@ internal sealed class ProcessDriver : ISdkDriver
     public Task ReleaseAsync() => SendAsync("release");
 
     public Task CloseAsync() => SendAsync("close");
+
+    public Task ServePagesAsync() => SendAsync("pages", new { Name });
+
+    public async Task<string[]> ReadLogAsync() => (await SendAsync("log")).Deserialize<string[]>()!;
+
+    public async Task<string> RecordCallAsync(string toolId, object parameters) =>
+        (string)
+            (
+                await SendAsync(
+                    "record",
+                    new
+                    {
+                        Name,
+                        toolId,
+                        parameters,
+                    }
+                )
+            )!;
 
     public void Dispose()
     {

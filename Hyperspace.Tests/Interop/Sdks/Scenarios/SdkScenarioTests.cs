@@ -43,6 +43,34 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         });
 
     [ThoroughFact]
+    public Task Input_without_a_new_nullable_member_binds_and_a_rejected_one_is_named_and_logged() =>
+        EachAsync(async sdk =>
+        {
+            var waiting = (await sdk.CallAsync(new RecursiveRun(new { Text = "old" }, sdk.Name, Wait: false)))[0].TaskId;
+            await sdk.ServePagesAsync();
+            Assert.Equal("old in any language", (await sdk.CallAsync(new RecursiveGet(waiting, Wait: true)))[0].GetOutput<string>());
+            Assert.Equal("old in any language", (await Owner.CallToolAsync($"{bed.PeerId}/{sdk.Name}", new { Text = "old" })).Content);
+
+            var incomplete = new { Language = "confidential" };
+            Assert.Contains("text", (await Assert.ThrowsAsync<HyperspaceException>(() => Owner.CallToolAsync($"{bed.PeerId}/{sdk.Name}", incomplete))).Message);
+            var rejected = (await sdk.CallAsync(new RecursiveRun(incomplete, sdk.Name)))[0];
+            Assert.Equal((1, true), (rejected.Steps[0].Attempts, rejected.Error!.Contains("$.text is missing")));
+            var warning = Assert.Single(await sdk.ReadLogAsync(), line => line.Contains("rejected the input"));
+            Assert.Equal((true, false), (warning.Contains(sdk.Name), warning.Contains(incomplete.Language)));
+        });
+
+    [ThoroughFact]
+    public Task Sessions_trace_is_recorded_as_the_steps_of_a_run() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync();
+            var toolId = $"{bed.PeerId}/{sdk.Name}";
+            var run = Assert.Single(await Owner.CallAsync(new RunsList(Id: await sdk.RecordCallAsync(toolId, new ScriptInput("echo", 7)))));
+            var step = Assert.Single(run.Steps);
+            Assert.Equal((toolId, 7), (step.Name, step.Input!.Value.GetProperty("value").GetInt32()));
+        });
+
+    [ThoroughFact]
     public Task Worker_with_one_slot_awaits_its_own_subtask() =>
         EachAsync(async sdk =>
         {

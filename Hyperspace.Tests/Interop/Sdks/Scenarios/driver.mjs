@@ -4,6 +4,8 @@ import { Hyperspace, TaskError } from '@hyperspace/sdk'
 
 const client = new Hyperspace({ connectTimeoutMs: 1000 * process.env.CONNECT_TIMEOUT || undefined })
 const offers = []
+const warnings = []
+console.warn = message => warnings.push(message)
 let [started, gate, release] = [0]
 
 async function handle({ step, value, file }, name, version, task) {
@@ -36,6 +38,23 @@ const commands = {
   started: () => started,
   release: () => release?.(),
   close: () => Promise.all(offers.splice(0).map(offer => offer.close())),
+  async pages({ name }) {
+    warnings.length = 0
+    // Types do not exist at run time, so a tool states its schema, and a worker checks its input.
+    const inputSchema = { type: 'object', properties: { text: { type: 'string' }, language: { type: ['string', 'null'] } }, required: ['text'] }
+    const read = ({ text, language }) => {
+      if (!text) throw new TaskError(`$.text is missing for ${language}.`)
+      return `${text} in ${language ?? 'any language'}`
+    }
+    offers.push(await client.tool.offer(read, { name, description: 'Reads a page.', inputSchema }))
+    offers.push(await client.recursive.serve(name, task => read(task.data)))
+  },
+  log: () => warnings,
+  async record({ name, toolId, parameters }) {
+    const session = await client.state.begin({ budget: 1 })
+    await client.tool.invoke({ toolId, params: parameters, sessionId: session.id })
+    return (await client.selfImproving.recordTrajectory({ taskType: name, steps: session.trace, reward: 0.95 })).trajectoryId
+  },
 }
 
 createInterface({ input: process.stdin }).on('close', () => process.exit()).on('line', async line => {

@@ -2,8 +2,10 @@
 
 import asyncio
 import json
+import logging.handlers
 import os
 import sys
+from typing import Optional
 
 from hap_sdk import File, HAPClient, TaskError
 
@@ -12,6 +14,8 @@ class Driver:
     def __init__(self):
         self.client = HAPClient(connect_timeout=float(os.environ["CONNECT_TIMEOUT"]) or None)
         self.offers, self.count, self.gate = [], 0, asyncio.Event()
+        self.logged = logging.handlers.BufferingHandler(capacity=10_000)
+        logging.getLogger("hap_sdk").addHandler(self.logged)
 
     async def serve(self, name, version, atOnce):
         self.count, self.gate = 0, asyncio.Event()
@@ -58,6 +62,29 @@ class Driver:
     async def close(self):
         offers, self.offers = self.offers, []
         await asyncio.gather(*(offer.close() for offer in offers))
+
+    async def pages(self, name):
+        self.logged.flush()
+
+        def read(text: str, language: Optional[str]):
+            return f"{text} in {language or 'any language'}"
+
+        # A worker receives untyped data, and checks it itself.
+        def work(task):
+            if "text" not in task.data:
+                raise TaskError(f"$.text is missing in {task.data}.")
+            return read(task.data["text"], task.data.get("language"))
+
+        self.offers.append(await self.client.tool.offer(read, name=name, description="Reads a page."))
+        self.offers.append(await self.client.recursive.serve(name, work))
+
+    async def log(self):
+        return [record.getMessage() for record in self.logged.buffer]
+
+    async def record(self, name, toolId, parameters):
+        session = await self.client.state.begin(budget=1)
+        await self.client.tool.invoke(tool_id=toolId, params=parameters, session_id=session.id)
+        return (await self.client.self_improving.record_trajectory(task_type=name, steps=session.trace, reward=0.95)).trajectory_id
 
     async def run(self, id, command, **args):
         try:
