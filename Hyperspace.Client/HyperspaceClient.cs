@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Hyperspace.Client.Api;
 using Hyperspace.Client.Serving;
@@ -27,6 +28,9 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
     private readonly SemaphoreSlim _uploads = new(MaxUploads);
     private readonly HyperspaceClientOptions _options;
     private readonly ConcurrentDictionary<OfferHandle, bool> _offers = new();
+
+    // The traces that state.begin returned, with their sessions' IDs.
+    private readonly ConditionalWeakTable<object, string> _begunTraces = [];
     private readonly string _sessionKey = Guid.CreateVersion7().ToString("N");
     private string? _sessionId;
 
@@ -231,12 +235,24 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
             {
                 HandlerSessionId = task.SessionId,
             },
+
+            // The other SDKs update a session's trace in place, and the announcement's loop relies on that.
+            SelfImprovingRecordTrajectory { Steps: { } steps } run when _begunTraces.TryGetValue(steps, out var id) => run with
+            {
+                Steps = (await CallAsync(new StateGet(id), cancellationToken).ConfigureAwait(false)).Trace,
+            },
             _ => request,
         };
         var result = await Connection.CallAsync(sent, connectTimeout, cancellationToken).ConfigureAwait(false);
         try
         {
-            return (TResult)result.Deserialize(request.ResultType, ApiJson.Options)!;
+            var value = result.Deserialize(request.ResultType, ApiJson.Options)!;
+            if (request is StateBegin && value is Session session)
+            {
+                _begunTraces.Add(session.Trace, session.Id);
+            }
+
+            return (TResult)value;
         }
         catch (JsonException e)
         {

@@ -34,6 +34,16 @@ public static class ResultExtensions
     /// <exception cref="JsonException">The data does not match the type.</exception>
     public static T? GetData<T>(this OpenQuestion question) => question.Data is null ? default : Read<T>(question.Data);
 
+    /// <summary>Returns the data that a worker sent with its question, or the type's default if there was none.</summary>
+    /// <typeparam name="T">A string, a record, a <see cref="StoredFile"/> or other data.</typeparam>
+    /// <exception cref="JsonException">The data does not match the type.</exception>
+    public static T? GetData<T>(this AnsweredQuestion question) => question.Data is null ? default : Read<T>(question.Data);
+
+    /// <summary>Returns the answer to a worker's question.</summary>
+    /// <typeparam name="T">A string, which accepts any answer, or a record, a <see cref="StoredFile"/> or other data.</typeparam>
+    /// <exception cref="HyperspaceException">The answer does not match the type. Catch this and ask again, or else the task is rejected.</exception>
+    public static T GetAnswer<T>(this AnsweredQuestion question) => (T)FunctionJson.ReadInput(question.Answer, typeof(T));
+
     /// <summary>Returns the output of a successful tool call.</summary>
     /// <typeparam name="T">A string, a record, a <see cref="StoredFile"/> or other data.</typeparam>
     /// <exception cref="HyperspaceException">TOOL_FAILED: the tool failed.</exception>

@@ -70,8 +70,8 @@ public sealed class DotnetGuideTests(PeerProcessFixture peer) : IClassFixture<Pe
         var tools = await hyperspace.CallAsync(new ToolDiscover("web-research"));
         var session = await hyperspace.CallAsync(new StateBegin(Budget: 5m));
         var result = await hyperspace.CallAsync(new ToolInvoke(tools.List![0].Id, session.Id, new { Query = "AI market trends 2026" }));
-        session = await hyperspace.CallAsync(new StateEnd(session.Id));
         await hyperspace.CallAsync(new SelfImprovingRecordTrajectory("web-research", session.Trace, Reward: 0.95));
+        await hyperspace.CallAsync(new StateEnd(session.Id));
 
         var step = Assert.Single(Assert.Single(await hyperspace.CallAsync(new RunsList("web-research"))).Steps);
         Assert.Equal((tools.List[0].Id, result.Content), (step.Name, $"{step.Output}"));

@@ -114,7 +114,7 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
             case "add" when task!.Answers.Count < 2:
                 return task.Ask("How many?", 10);
             case "add":
-                return new ScriptOutput(input.Value + task!.Answers.Sum(asked => asked.Data!.Value.GetInt32() * asked.Answer.GetInt32()), version);
+                return new ScriptOutput(input.Value + task!.Answers.Sum(asked => asked.GetData<int>() * asked.GetAnswer<int>()), version);
             case "ask" or "wait":
                 await Task.WhenAll(task?.ReportProgressAsync("halfway") ?? Task.CompletedTask, _gate.Task);
                 break;
