@@ -115,28 +115,39 @@ public sealed record LedgerPaid(
 ) : IRequest<IReadOnlyList<Credit>>;
 
 /// <summary>
-/// Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider token receives only the
-/// income of its own offers.
+/// Returns this peer's income or spending for a period, net of refunds. A refund counts on the day that it was made. A provider token receives only the
+/// income of its own offers, and no spending.
 /// </summary>
-/// <param name="By">The field to group by. Days are in UTC.</param>
-/// <param name="Since">Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.</param>
+/// <param name="By">The field to group by. Only income has a buyer, and only spending has a seller and a session. Days are in UTC.</param>
+/// <param name="Since">Starts the period with the UTC day of this timestamp. If omitted, the period has no start.</param>
 /// <param name="Limit">The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day.</param>
+/// <param name="Until">Ends the period with the UTC day of this timestamp, which is included. If omitted, the period has no end.</param>
+/// <param name="Spending">Whether to report spending instead of income.</param>
 [Method("ledger.income", Allow.Provider | Allow.Dashboard, ResultText.Trusted), Repeatable]
-public sealed record LedgerIncome([AllowedValues("tool", "buyer", "day")] string By = "tool", DateTimeOffset? Since = null, [Range(1, 1000)] int Limit = 100)
-    : IRequest<IReadOnlyList<Income>>;
+public sealed record LedgerIncome(
+    [AllowedValues("tool", "buyer", "seller", "session", "day")] string By = "tool",
+    DateTimeOffset? Since = null,
+    [Range(1, 1000)] int Limit = 100,
+    DateTimeOffset? Until = null,
+    bool Spending = false
+) : IRequest<IReadOnlyList<Income>>
+{
+    // Spending includes the purchases of all tenants.
+    Allow? IRequest.Restriction => Spending ? Allow.Dashboard : null;
+}
 
-/// <summary>The total income for one tool, buyer or day.</summary>
+/// <summary>The total income or spending for one tool, buyer, seller, session or day.</summary>
 /// <param name="Name">
-/// The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by an older version that did not store the
-/// tool.
+/// The tool, buyer, seller, session or date (such as 2026-12-31). The tool of a paid fetch is its URL. Null for amounts without a known tool or session. The
+/// session "expired" combines those that are older than --ledger-retention.
 /// </param>
 /// <param name="Currency">The currency of the amount.</param>
-/// <param name="Amount">The amount earned, net of refunds.</param>
-/// <param name="Calls">The number of calls that earned the amount.</param>
-/// <param name="Paid">The part of the amount that was received as money: settled on chain, or recorded with ledger.received.</param>
-/// <param name="Owed">The part of the amount that is neither received nor held in escrow, such as payments on credit.</param>
-/// <param name="Claimable">The part of the amount that an escrow holds until this peer claims it.</param>
-public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls, ExactNumber Paid, ExactNumber Owed, ExactNumber Claimable);
+/// <param name="Amount">The amount earned or spent, net of refunds.</param>
+/// <param name="Calls">The number of paid calls, less those that were fully refunded.</param>
+/// <param name="Paid">The part of the income that was received as money: settled on chain, or recorded with ledger.received. Null for spending.</param>
+/// <param name="Owed">The part of the income that is neither received nor held in escrow, such as payments on credit. Null for spending.</param>
+/// <param name="Claimable">The part of the income that an escrow holds until this peer claims it. Null for spending.</param>
+public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls, ExactNumber? Paid, ExactNumber? Owed, ExactNumber? Claimable);
 
 /// <summary>
 /// Returns today's spending, and how much of the daily quotas strangers have used. The limits are start options, and no method can change them.

@@ -64,37 +64,59 @@ public static class LedgerCommands
     /// </param>
     public sealed record GetSettlements(string? Round, string? PeerId = null);
 
-    /// <summary>Gets this peer's income totals. Replies with <see cref="LedgerIncome"/> or a <see cref="Refusal"/>.</summary>
+    /// <summary>Gets this peer's income or spending. Replies with <see cref="LedgerIncome"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="By">The field to group by.</param>
     /// <param name="Since">The first UTC day to include, or null to include all days.</param>
     /// <param name="Limit">The maximum number of totals to return, from 1 to 1000.</param>
     /// <param name="TokenId">The provider token whose income to include, or null to include all income.</param>
-    public sealed record GetIncome(IncomeBy By, DateTimeOffset? Since, int Limit, string? TokenId = null);
+    /// <param name="Until">The last UTC day to include, or null to include all days.</param>
+    /// <param name="IsSpending">Whether to return the whole peer's spending instead of income.</param>
+    public sealed record GetIncome(
+        IncomeBy By,
+        DateTimeOffset? Since,
+        int Limit,
+        string? TokenId = null,
+        DateTimeOffset? Until = null,
+        bool IsSpending = false
+    );
 }
 
-/// <summary>The field by which income is grouped.</summary>
+/// <summary>The field by which income or spending is grouped.</summary>
 public enum IncomeBy
 {
-    /// <summary>Groups income by the tool that earned it.</summary>
+    /// <summary>Groups by the tool that was sold or bought.</summary>
     Tool,
 
     /// <summary>Groups income by payer.</summary>
     Buyer,
 
-    /// <summary>Groups income by UTC day.</summary>
+    /// <summary>Groups by UTC day.</summary>
     Day,
+
+    /// <summary>Groups spending by payee.</summary>
+    Seller,
+
+    /// <summary>Groups spending by the session that paid.</summary>
+    Session,
 }
 
-/// <summary>The total income for one tool, buyer or day, net of refunds.</summary>
-/// <param name="Name">The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool.</param>
-/// <param name="Amount">The amount earned.</param>
-/// <param name="Calls">The number of calls that earned the amount.</param>
+/// <summary>The total income or spending of one group, net of refunds. Spending has no paid, owed or claimable part.</summary>
+/// <param name="Name">The tool, buyer, seller, session or date (such as 2026-12-31). Null for amounts without a tool or session.</param>
+/// <param name="Amount">The amount earned or spent.</param>
+/// <param name="Calls">The number of calls that were not fully refunded.</param>
 /// <param name="Paid">The part of the amount that was received as money, on chain or as a recorded external payment.</param>
 /// <param name="Owed">The part of the amount that has not been received and is not held in an escrow.</param>
 /// <param name="Claimable">The part of the amount that an escrow holds until this peer claims it.</param>
-public sealed record IncomeSum(string? Name, LedgerAmount Amount, long Calls, LedgerAmount Paid, LedgerAmount Owed, LedgerAmount Claimable);
+public sealed record IncomeSum(
+    string? Name,
+    LedgerAmount Amount,
+    long Calls,
+    LedgerAmount? Paid = null,
+    LedgerAmount? Owed = null,
+    LedgerAmount? Claimable = null
+);
 
-/// <summary>This peer's income, grouped by tool, buyer or day.</summary>
+/// <summary>This peer's income or spending, in groups.</summary>
 /// <param name="Sums">The totals, largest first. Daily totals are sorted newest first.</param>
 public sealed record LedgerIncome(IReadOnlyList<IncomeSum> Sums);
 

@@ -20,10 +20,16 @@ internal readonly record struct Account
     /// <summary>The name prefix of <see cref="Claimable"/> accounts.</summary>
     public const string ClaimablePrefix = "claimable:";
 
+    /// <summary>The name prefix of <see cref="Session"/> accounts.</summary>
+    public const string SessionPrefix = "session:";
+
     private Account(string name) => Name = name;
 
     /// <summary>The account name, such as <c>peer:12D3KooW…</c>.</summary>
     public string Name { get; }
+
+    /// <summary>Whether the account records spending, with or without a session.</summary>
+    public bool IsExpense => this == Expense || Name.StartsWith(SessionPrefix, StringComparison.Ordinal);
 
     /// <summary>The account for all income (credit balance).</summary>
     public static Account Income { get; } = new("income");
@@ -57,7 +63,7 @@ internal readonly record struct Account
     public static Account Channel(ChannelId id) => Create("channel:", id.Value);
 
     /// <summary>Returns the debit account that records a session's spending.</summary>
-    public static Account Session(SessionId id) => Create("session:", id.GetRoot().Value);
+    public static Account Session(SessionId id) => Create(SessionPrefix, id.GetRoot().Value);
 
     /// <summary>Returns the account for this peer's deposits in an escrow contract. Deposits make the balance positive.</summary>
     /// <param name="chainId">The EIP-155 chain ID.</param>

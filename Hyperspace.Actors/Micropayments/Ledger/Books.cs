@@ -78,7 +78,12 @@ internal sealed record PayeeBook(ChannelId ChannelId, PayerId Payer, Currency Cu
 }
 
 /// <summary>The ledger's record of a voucher that this peer has issued and that the payee has not yet accepted or rejected.</summary>
-internal sealed record VoucherInFlight(string RequestId, ulong PriceMicro, SessionId? SessionId, string? Memo);
+internal sealed record VoucherInFlight(string RequestId, ulong PriceMicro, SessionId? SessionId, string? Memo)
+{
+    /// <summary>Whether the memo is free text, as for a manual or recovered payment. Otherwise it names the tool.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasNoTool { get; init; }
+}
 
 /// <summary>The ledger's state for an outgoing channel. Amounts are in micro-units.</summary>
 /// <param name="ChannelId">The channel ID.</param>

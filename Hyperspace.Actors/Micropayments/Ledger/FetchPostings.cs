@@ -23,7 +23,12 @@ internal static class FetchPostings
         var payee = e.Wire == PaymentOffer.Stripe ? "stripe:" + Encoding.UTF8.GetString(e.Payee) : Account.FormatAccountId(e.ChainId, e.Payee);
         var book = new FetchBook(payee, e.ChainId, Convert.ToHexStringLower(e.Token), currency.Value, e.Micro, e.SessionId, e.Resource);
         var lines = Entry.Transfer(LineKind.Charged, currency.Value, e.Micro, GetExpenseAccount(book), Account.Peer(book.Payee));
-        return new Posting(book, Entry.Create(e.Resource, lines));
+        return new Posting(book, Entry.Create(e.Resource, lines))
+        {
+            Seller = payee,
+            Tool = e.Resource,
+            Calls = 1,
+        };
     }
 
     /// <summary>Returns the ledger changes for an event about an existing payment authorization, or null if the event is unexpected.</summary>
@@ -32,7 +37,7 @@ internal static class FetchPostings
         {
             FetchEvents.Minted or FetchEvents.Refused => new Posting(book),
             FetchEvents.Paid e => Close(book, LineKind.Settled, GetFundingAccount(book)).WithTransaction(book.ChainId, GetHash(book, e)),
-            FetchEvents.Unused => Close(book, LineKind.Charged, GetExpenseAccount(book)),
+            FetchEvents.Unused => Close(book, LineKind.Charged, GetExpenseAccount(book)) with { Seller = book.Payee, Tool = book.Resource, Calls = -1 },
             _ => null,
         };
 

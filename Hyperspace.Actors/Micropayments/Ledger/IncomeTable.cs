@@ -15,6 +15,9 @@ internal sealed class IncomeTable(LedgerFile file)
         CREATE INDEX lines_settled ON lines (account, currency, amount) WHERE kind = 5;
         """;
 
+    /// <summary>The SQL expression for the first day of the month of the column <c>day</c>.</summary>
+    public const string Month = "unixepoch(day * 86400, 'unixepoch', 'start of month') / 86400";
+
     // The lines in which a buyer settles debt (LineKind.Settled).
     private const string Settlements = "lines INDEXED BY lines_settled WHERE kind = 5 AND account >= $peers AND account < $peers || 'z' AND amount LIKE '-%'";
 
@@ -24,6 +27,9 @@ internal sealed class IncomeTable(LedgerFile file)
 
     /// <summary>Returns a tool's name in the table. It includes a provider's token, because another owner can take the tool's name later.</summary>
     public static string GetName(string tool, string? tokenId) => tokenId is null ? tool : $"{tool}|{tokenId}";
+
+    /// <summary>Returns the tool in a name from <see cref="GetName"/>.</summary>
+    public static string WithoutToken(string name) => name.Split('|')[0];
 
     /// <summary>Adds an entry's income or refund to the daily totals.</summary>
     public void Add(DateTimeOffset time, Posting posting, Entry entry)
@@ -61,7 +67,6 @@ internal sealed class IncomeTable(LedgerFile file)
     /// <summary>Merges the income of each day before the given day into the first day of its month. Days are counted from the Unix epoch.</summary>
     public void MergeDaysBefore(long day)
     {
-        const string Month = "unixepoch(day * 86400, 'unixepoch', 'start of month') / 86400";
         file.Execute(
             $"""
             INSERT INTO income SELECT {Month}, tool, buyer, currency, sum(calls), sum(micro) FROM income WHERE day < $day AND day <> {Month} GROUP BY 1, 2, 3, 4
@@ -80,7 +85,8 @@ internal sealed class IncomeTable(LedgerFile file)
     /// <param name="since">The first day to include, or null to include all days.</param>
     /// <param name="limit">The maximum number of totals to return.</param>
     /// <param name="tokenId">The provider token whose income to include, or null to include all income.</param>
-    public LedgerIncome Sum(IncomeBy by, DateTimeOffset? since, int limit, string? tokenId = null)
+    /// <param name="until">The last day to include, or null to include all days.</param>
+    public LedgerIncome Sum(IncomeBy by, DateTimeOffset? since, int limit, string? tokenId = null, DateTimeOffset? until = null)
     {
         var (column, order) = by switch
         {
@@ -104,10 +110,11 @@ internal sealed class IncomeTable(LedgerFile file)
               FROM income LEFT JOIN paid USING (buyer, currency) LEFT JOIN held USING (buyer, currency))
             SELECT {column} AS name, currency, sum(micro) AS micro, sum(calls), sum(max(0, min(total, through)) - max(0, min(total, through - micro))),
               coalesce(sum(max(unsecured, min(whole, through)) - max(unsecured, min(whole, through - micro))), 0)
-            FROM earned WHERE day >= $since AND tool LIKE $tools
+            FROM earned WHERE day BETWEEN $since AND $until AND tool LIKE $tools
             GROUP BY name, currency ORDER BY {order}, currency LIMIT $limit
             """,
-            ("$since", since is { } first ? ToUnixDay(first) : long.MinValue),
+            ("$since", ToUnixDay(since ?? DateTimeOffset.MinValue)),
+            ("$until", ToUnixDay(until ?? DateTimeOffset.MaxValue)),
             ("$peers", Account.PeerPrefix),
             ("$claimable", Account.ClaimablePrefix),
             ("$tools", GetName("%", tokenId)),
@@ -137,9 +144,9 @@ internal sealed class IncomeTable(LedgerFile file)
         return new LedgerIncome(sums);
     }
 
-    private static LedgerAmount ToAmount(long micro, string currency) => new(micro.ToString(CultureInfo.InvariantCulture), currency);
+    public static LedgerAmount ToAmount(long micro, string currency) => new(micro.ToString(CultureInfo.InvariantCulture), currency);
 
-    private static long ToUnixDay(DateTimeOffset time) => time.ToUnixTimeSeconds() / DaySeconds;
+    public static long ToUnixDay(DateTimeOffset time) => time.ToUnixTimeSeconds() / DaySeconds;
 
     private static string FormatDay(long day) => DateTimeOffset.FromUnixTimeSeconds(day * DaySeconds).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 }

@@ -73,7 +73,7 @@ internal sealed partial class LedgerActor : JournaledActor, IWithTimers
         Command<LedgerCommands.GetBalances>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetStatement>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetLines>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
-        Command<LedgerCommands.GetIncome>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Income, m)));
+        Command<LedgerCommands.GetIncome>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Income, ledger.Spending, m)));
         Command<LedgerCommands.Audit>(m => WhenCaughtUp(ledger => BeginAudit(ledger, m)));
         Command<LedgerCommands.CloseRound>(m => WhenCaughtUp(ledger => CloseNextRound(ledger, m)));
         Command<ChannelTotalsReceived>(ContinueAudit);

@@ -36,6 +36,8 @@ internal sealed class LedgerAuditor(PeerOptions options)
         ("balances", "account, currency, debits, credits", 2, "account"),
         ("books", "id, sequence_nr, book", 1, null),
         ("income", "day, tool, buyer, currency, calls, micro", 4, null),
+        ("spending", "day, tool, seller, account, currency, calls, micro", 5, null),
+        ("purchases", "request, seller, number, tool, session, micro, refund", 3, null),
         ("received", "account, currency, micro", 2, null),
         ("rounds", "start_ms, hex(event), published", 1, null),
         ("positions", "counterparty, currency, micro", 2, null),

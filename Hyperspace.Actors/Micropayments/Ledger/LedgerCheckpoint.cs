@@ -13,13 +13,15 @@ internal sealed record LedgerCheckpoint(long Ordering, IReadOnlyDictionary<strin
     /// <summary>The persistence id under which the checkpoint is stored.</summary>
     public const string PersistenceId = "ledger-checkpoint";
 
-    // These columns and the JSON of a Book are persisted. A change needs a new manifest, and must still read this one.
+    // These columns and the JSON of a Book are persisted. A table may be added. Any other change needs a new manifest.
     private static readonly (string Table, string Columns)[] Layout =
     [
         ("position", "one, ordering, persistence_id, sequence_nr, events, entries, checkpoint"),
         ("balances", "account, currency, debits, credits"),
         ("books", "id, sequence_nr, book"),
         ("income", "day, tool, buyer, currency, calls, micro"),
+        ("spending", "day, tool, seller, account, currency, calls, micro"),
+        ("purchases", "request, seller, number, tool, session, micro, refund"),
         ("received", "account, currency, micro"),
         ("positions", "counterparty, currency, micro"),
         ("gaps", "id, sequence_nr"),
@@ -51,7 +53,7 @@ internal sealed record LedgerCheckpoint(long Ordering, IReadOnlyDictionary<strin
         foreach (var (table, columns) in Layout)
         {
             var values = string.Join(", ", columns.Split(", ").Select((_, i) => $"value ->> {i}"));
-            file.Execute($"INSERT OR REPLACE INTO {table} ({columns}) SELECT {values} FROM json_each($rows)", ("$rows", Tables[table]));
+            file.Execute($"INSERT OR REPLACE INTO {table} ({columns}) SELECT {values} FROM json_each($rows)", ("$rows", Tables.GetValueOrDefault(table, "[]")));
         }
 
         transaction.Commit();

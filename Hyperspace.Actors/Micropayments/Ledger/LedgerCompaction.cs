@@ -17,13 +17,15 @@ internal sealed class LedgerCompaction : IDisposable
     /// <summary>The account that holds the combined total of all fully compacted sessions.</summary>
     public const string ExpiredSessions = "session:expired";
 
-    // Above this number of rows, the older half of the daily income becomes monthly income.
-    private const int MaxIncomeRows = 50_000;
+    // Above this number of rows, the older half of the daily income and spending becomes monthly totals.
+    private const int MaxDailyRows = 50_000;
+    private const string Days = "(SELECT day FROM income UNION ALL SELECT day FROM spending)";
 
     private readonly LedgerFile _totals;
     private readonly long _position;
     private List<string> _sessions = [];
-    private long _firstDailyIncome;
+    private List<long> _refundedLater = [];
+    private long _firstDay;
     private long _lastRoundMs;
 
     private LedgerCompaction(LedgerFile totals, long position)
@@ -97,12 +99,18 @@ internal sealed class LedgerCompaction : IDisposable
         );
         _sessions.RemoveAll(account => live.Prepared.Scalar("SELECT 1 FROM lines WHERE account = $0 AND id >= $1 LIMIT 1", account, firstLine) is not null);
         _lastRoundMs = _totals.QueryInt64("SELECT coalesce(max(start_ms), -1) FROM rounds");
-        if (_totals.QueryInt64("SELECT count(*) FROM income") > MaxIncomeRows)
+
+        // A rebuild must find the request of each refund that follows the checkpoint.
+        _refundedLater = new SpendingTable(live).FindRefundedSince(LedgerPage.GetFirstEntryNumber(_position + 1));
+
+        // Rows of expired sessions must not count toward the limit.
+        new SpendingTable(_totals).Merge(_sessions, day: 0);
+        if (_totals.QueryInt64($"SELECT count(*) FROM {Days}") > MaxDailyRows)
         {
-            _firstDailyIncome = live.QueryInt64(
+            _firstDay = live.QueryInt64(
                 "SELECT min($day, coalesce(min(time_ms) / $msPerDay, $day)) FROM entries WHERE number >= $number",
                 ("$msPerDay", TimeSpan.MillisecondsPerDay),
-                ("$day", _totals.QueryInt64("SELECT day FROM income ORDER BY day DESC LIMIT 1 OFFSET $rows", ("$rows", MaxIncomeRows / 2))),
+                ("$day", _totals.QueryInt64($"SELECT day FROM {Days} ORDER BY day DESC LIMIT 1 OFFSET $rows", ("$rows", MaxDailyRows / 2))),
                 ("$number", LedgerPage.GetFirstEntryNumber(_position + 1))
             );
         }
@@ -117,7 +125,10 @@ internal sealed class LedgerCompaction : IDisposable
         using var transaction = file.Prepared.BeginTransaction();
         DeleteEntries(file);
         MergeSessions(file);
-        new IncomeTable(file).MergeDaysBefore(_firstDailyIncome);
+        new IncomeTable(file).MergeDaysBefore(_firstDay);
+        var spending = new SpendingTable(file);
+        spending.Merge(_sessions, _firstDay);
+        spending.DeleteRequestsBefore(LedgerPage.GetFirstEntryNumber(_position + 1), _refundedLater);
         file.Execute(
             "DELETE FROM rounds WHERE start_ms <= $round; UPDATE position SET checkpoint = $position",
             ("$round", _lastRoundMs),

@@ -29,7 +29,7 @@ internal sealed class LedgerFile : IDisposable
     public const string IsChannelLine = "kind <= 2";
 
     // Increment when the tables or the meaning of an entry change.
-    private const int Version = 4;
+    private const int Version = 5;
 
     // Also changes when a new event type is added, so that the ledger is rebuilt with the events that an older version skipped.
     private static readonly long SchemaHash =
@@ -63,6 +63,7 @@ internal sealed class LedgerFile : IDisposable
           account TEXT NOT NULL, currency TEXT NOT NULL, debits TEXT NOT NULL, credits TEXT NOT NULL,
           PRIMARY KEY (account, currency)) WITHOUT ROWID;
         {IncomeTable.Schema}
+        {SpendingTable.Schema}
         CREATE TABLE books (id TEXT PRIMARY KEY, sequence_nr INTEGER NOT NULL, book TEXT) WITHOUT ROWID;
         CREATE TABLE skipped (manifest TEXT PRIMARY KEY, count INTEGER NOT NULL) WITHOUT ROWID;
         CREATE TABLE gaps (id TEXT PRIMARY KEY, sequence_nr INTEGER NOT NULL) WITHOUT ROWID;

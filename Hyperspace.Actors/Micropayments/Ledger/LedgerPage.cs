@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts.Micropayments;
 
@@ -13,6 +14,7 @@ internal sealed class LedgerPage(LedgerFile file)
     private readonly Dictionary<string, (long SequenceNr, Book? Book)> _books = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Account, string Currency), (Int128 Debits, Int128 Credits)> _balances = [];
     private readonly IncomeTable _income = new(file);
+    private readonly SpendingTable _spending = new(file);
     private readonly Dictionary<string, long> _skipped = new(StringComparer.Ordinal);
 
     /// <summary>The maximum number of events in one journal row.</summary>
@@ -41,7 +43,9 @@ internal sealed class LedgerPage(LedgerFile file)
     {
         var id = Postings.GetBookId(row.PersistenceId, evt);
         var (sequenceNr, book) = LoadBook(id);
-        if (Postings.FromEvent(row.PersistenceId, book, evt) is not { } posting)
+        var number = GetFirstEntryNumber(row.Ordering) + part;
+        var refunded = (book, evt) is (PayerBook payer, PayerChannelEvents.Refunded e) ? _spending.MarkRefunded(payer.Payee, e.RequestId, number) : null;
+        if (Postings.FromEvent(row.PersistenceId, book, evt, refunded) is not { } posting)
         {
             return null;
         }
@@ -56,6 +60,7 @@ internal sealed class LedgerPage(LedgerFile file)
         {
             Write(row, part, entry, posting.Transaction);
             _income.Add(row.Time, posting, entry);
+            _spending.Add(row.Time, number, posting, entry);
         }
 
         return posting;
@@ -79,6 +84,7 @@ internal sealed class LedgerPage(LedgerFile file)
     public void Flush()
     {
         _income.Flush();
+        _spending.Flush();
         foreach (var ((account, currency), (debits, credits)) in _balances)
         {
             file.Prepared.Execute("INSERT OR REPLACE INTO balances VALUES ($0, $1, $2, $3)", account, currency, FormatAmount(debits), FormatAmount(credits));

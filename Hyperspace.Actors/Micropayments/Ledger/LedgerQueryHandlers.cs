@@ -24,8 +24,8 @@ internal static class LedgerQueryHandlers
         ?? (object?)queries.GetLines(m.After, m.Limit)
         ?? new Refusal(ErrorCodes.Conflict, "The ledger was compacted after the previous page was read, so lines may be missing. Start again.");
 
-    public static object Handle(IncomeTable income, LedgerCommands.GetIncome m) =>
-        ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit, m.TokenId);
+    public static object Handle(IncomeTable income, SpendingTable spending, LedgerCommands.GetIncome m) =>
+        ValidateLimit(m.Limit) ?? Validate(m) ?? (object)(m.IsSpending ? spending.Sum(m) : income.Sum(m.By, m.Since, m.Limit, m.TokenId, m.Until));
 
     public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m, params IEnumerable<ReceivedSettlement> fromCircles)
     {
@@ -41,6 +41,21 @@ internal static class LedgerQueryHandlers
 
         return new Refusal(ErrorCodes.InvalidParams, $"Invalid round '{m.Round}': expected the round's start time in UTC, such as 20261123T075000Z.");
     }
+
+    private static Refusal? Validate(LedgerCommands.GetIncome m) =>
+        m switch
+        {
+            { IsSpending: true, By: IncomeBy.Buyer } => new(ErrorCodes.InvalidParams, "Spending has no buyer. Group it by tool, seller, session or day."),
+            { IsSpending: false, By: IncomeBy.Seller or IncomeBy.Session } => new(
+                ErrorCodes.InvalidParams,
+                "Income has no seller or session. Group it by tool, buyer or day, or pass 'spending'."
+            ),
+            { Since: { } since, Until: { } until } when until.UtcDateTime.Date < since.UtcDateTime.Date => new(
+                ErrorCodes.InvalidParams,
+                "The period ends before it starts. Swap 'since' and 'until'."
+            ),
+            _ => null,
+        };
 
     private static Refusal? ValidateLimit(int limit) =>
         limit is >= 1 and <= LedgerQueries.MaxRows

@@ -20,6 +20,7 @@ internal sealed class LedgerStore : IDisposable
         Projection = new LedgerProjection(journal, file);
         Queries = new LedgerQueries(file);
         Income = new IncomeTable(file);
+        Spending = new SpendingTable(file);
         Settlements = new SettlementTable(file, self);
     }
 
@@ -30,6 +31,8 @@ internal sealed class LedgerStore : IDisposable
     public LedgerQueries Queries { get; }
 
     public IncomeTable Income { get; }
+
+    public SpendingTable Spending { get; }
 
     public SettlementTable Settlements { get; }
 

@@ -65,7 +65,7 @@ internal static class PayeePostings
                 Tool = e.Tool,
                 Calls = e.TotalMicro == e.AmountMicro ? 1 : 0,
             },
-            PayeeChannelEvents.Refunded e => PostChange(book, book with { SpentMicro = book.SpentMicro - e.AmountMicro }, "given back: " + e.RequestId) with
+            PayeeChannelEvents.Refunded e => PostChange(book, book with { SpentMicro = book.SpentMicro - e.AmountMicro }, DescribeRefund(e)) with
             {
                 Tool = e.Tool,
                 Calls = e.IsPartial ? 0 : -1,
@@ -110,6 +110,10 @@ internal static class PayeePostings
             or PayeeChannelEvents.ClosingFailed => new Posting(book),
             _ => null,
         };
+
+    // A sale's memo is its request, so the refund names both.
+    private static string DescribeRefund(PayeeChannelEvents.Refunded e) =>
+        e.Tool is null ? $"refund: {e.RequestId}" : $"refund: {IncomeTable.WithoutToken(e.Tool)} {e.RequestId}";
 
     private static Posting PostChange(PayeeBook before, PayeeBook after, string memo)
     {

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -38,7 +39,7 @@ internal static class PayerPostings
     }
 
     /// <summary>Returns the ledger changes for an event on a proposed or open channel, or null if the event is unexpected.</summary>
-    public static Posting? FromEvent(PayerBook book, object evt) =>
+    public static Posting? FromEvent(PayerBook book, object evt, PaidRequest? refunded = null) =>
         evt switch
         {
             PayerChannelEvents.Confirmed e => PostConfirmed(book, e),
@@ -46,7 +47,7 @@ internal static class PayerPostings
             PayerChannelEvents.VoucherIssued e => PostIssued(book, e),
             PayerChannelEvents.VoucherRaised e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostRaised(book, inFlight, e) : null,
             PayerChannelEvents.Resolved e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostResolved(book, inFlight, e) : null,
-            PayerChannelEvents.Refunded e => PostRefunded(book, e),
+            PayerChannelEvents.Refunded e => PostRefunded(book, e, refunded),
             PayerChannelEvents.TopUpEnded { Funded: true } e => FromEvent(book with { Funded = true }, new PayerChannelEvents.Confirmed(e.TransactionHash)),
             PayerChannelEvents.TopUpEnded e => PostToppedUp(book, e),
             PayerChannelEvents.Closed e => PostClosed(book, e),
@@ -85,9 +86,10 @@ internal static class PayerPostings
 
     private static Posting PostIssued(PayerBook book, PayerChannelEvents.VoucherIssued e)
     {
+        var hasNoTool = e.Handle is not null || e.RequestId.StartsWith(PayerChannelState.RecoveredPrefix, StringComparison.Ordinal);
         var after = book with
         {
-            Flying = book.Flying.Add(new VoucherInFlight(e.RequestId, e.PriceMicro, e.SessionId, e.Memo)),
+            Flying = book.Flying.Add(new VoucherInFlight(e.RequestId, e.PriceMicro, e.SessionId, e.Memo) { HasNoTool = hasNoTool }),
             SignedMicro = Math.Max(book.SignedMicro, e.CumulativeMicro),
             Vouchers = book.Vouchers + 1,
         };
@@ -119,30 +121,43 @@ internal static class PayerPostings
 
         // The price was booked as owed. Adjust it to the amount that the payee actually kept, which can be zero or more than the price.
         var owedMicro = (Int128)after.AcceptedMicro - book.AcceptedMicro - inFlight.PriceMicro;
-        var expenseAccount = inFlight.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
-        return new Posting(after, Entry.Create(inFlight.Memo ?? e.RequestId, [.. Owe(book, owedMicro), .. Spend(book, paidMicro, expenseAccount)]));
+        var lines = Spend(book, paidMicro, GetExpenseAccount(inFlight.SessionId));
+        var tool = inFlight.HasNoTool ? null : inFlight.Memo;
+        return new Posting(after, Entry.Create(inFlight.Memo ?? e.RequestId, [.. Owe(book, owedMicro), .. lines]))
+        {
+            Seller = book.Payee,
+            Tool = tool,
+            Calls = 1,
+            Paid = paidMicro > 0 ? new PaidRequest(e.RequestId, tool, inFlight.SessionId, paidMicro) : null,
+        };
     }
 
     /// <summary>
     /// Returns the ledger changes for a refund. A refund reverses both the debt to the payee and the session's expense. If the channel is already closed, the
     /// debt is left unchanged, because the channel's final amount did not include the refunded payment.
     /// </summary>
-    private static Posting PostRefunded(PayerBook book, PayerChannelEvents.Refunded e)
+    private static Posting PostRefunded(PayerBook book, PayerChannelEvents.Refunded e, PaidRequest? request)
     {
         // The previous channel stays current until its replacement is open.
         if (e.EarlierChannelId is null && book is { IsOpen: false, Before: { } before })
         {
-            var posting = PostRefunded(before, e);
+            var posting = PostRefunded(before, e, request);
             return posting with { Book = book with { Before = (PayerBook)posting.Book! } };
         }
 
-        var expenseAccount = e.SessionId is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
+        // A refund that reconciliation finds has no session of its own.
+        var expenseAccount = GetExpenseAccount(request?.SessionId ?? e.SessionId);
         var after = book with { AcceptedMicro = book.AcceptedMicro - e.AmountMicro, SpentMicro = book.SpentMicro - e.AmountMicro };
         var reversal = -(Int128)e.AmountMicro;
         var lines = book.IsClosed
             ? Entry.Transfer(LineKind.Spent, book.Currency, reversal, expenseAccount, Account.Expense)
             : [.. Owe(book, reversal), .. Spend(book, reversal, expenseAccount)];
-        return new Posting(after, Entry.Create("given back: " + e.RequestId, lines));
+        return new Posting(after, Entry.Create($"refund: {request?.Tool ?? e.RequestId}", lines))
+        {
+            Seller = book.Payee,
+            Tool = request?.Tool,
+            Calls = e.AmountMicro == request?.Micro ? -1 : 0,
+        };
     }
 
     /// <summary>
@@ -161,8 +176,10 @@ internal static class PayerPostings
         }
 
         var closed = book with { IsOpen = false, IsClosed = true, Flying = [], SettledMicro = e.SettledMicro };
-        return new Posting(Book: null, Entry.Create("closed", lines), Closed: closed).WithTransaction(book.ChainId, e.TransactionHash);
+        return new Posting(Book: null, Entry.Create("closed", lines), Closed: closed) { Seller = book.Payee }.WithTransaction(book.ChainId, e.TransactionHash);
     }
+
+    private static Account GetExpenseAccount(SessionId? id) => id is { Value.Length: > 0 } session ? Account.Session(session) : Account.Expense;
 
     private static IReadOnlyList<EntryLine> Owe(PayerBook book, Int128 micro) =>
         Entry.Transfer(LineKind.Paid, book.Currency, micro, Account.Channel(book.ChannelId), Account.Peer(book.Payee));

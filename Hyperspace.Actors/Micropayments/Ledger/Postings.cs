@@ -17,11 +17,17 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <param name="Closed">The book of a closed or replaced channel, which is stored separately from the entity's current book.</param>
 internal sealed record Posting(Book? Book, Entry? Entry = null, PayerBook? Closed = null)
 {
-    /// <summary>The tool that earned the income, or null if there is none.</summary>
+    /// <summary>The tool that was sold or bought, or null if there is none.</summary>
     public string? Tool { get; init; }
 
-    /// <summary>The change in the number of calls that this peer has sold. The value is negative for a refund.</summary>
+    /// <summary>The change in the number of calls that this peer has sold or bought. The value is negative for a refund.</summary>
     public int Calls { get; init; }
+
+    /// <summary>The counterparty of the entry's expense, or null if the entry has no expense.</summary>
+    public string? Seller { get; init; }
+
+    /// <summary>The request that the entry pays for over a channel, or null if there is none.</summary>
+    public PaidRequest? Paid { get; init; }
 
     /// <summary>The transaction that moved the entry's money, or null if there is none or its hash is unknown.</summary>
     public LedgerTransaction? Transaction { get; init; }
@@ -77,7 +83,8 @@ internal static class Postings
     /// <param name="persistenceId">The persistence ID of the entity that wrote the event.</param>
     /// <param name="book">The book that is stored under the key from <see cref="GetBookId"/>.</param>
     /// <param name="evt">The event to post.</param>
-    public static Posting? FromEvent(string persistenceId, Book? book, object evt) =>
+    /// <param name="refunded">The request that a refund to this peer refers to, or null if it is unknown.</param>
+    public static Posting? FromEvent(string persistenceId, Book? book, object evt, PaidRequest? refunded = null) =>
         evt switch
         {
             PayeeChannelEvents.Opened e => PayeePostings.FromEvent(persistenceId, e),
@@ -101,7 +108,7 @@ internal static class Postings
             _ => book switch
             {
                 PayeeBook payee => PayeePostings.FromEvent(payee, evt),
-                PayerBook payer => PayerPostings.FromEvent(payer, evt),
+                PayerBook payer => PayerPostings.FromEvent(payer, evt, refunded),
                 IntentBook intent => FromEvent(intent, evt),
                 ChargeBook charge => ChargePostings.FromEvent(charge, evt),
                 FetchBook fetch => FetchPostings.FromEvent(fetch, evt),

@@ -72,16 +72,16 @@ internal static class LedgerMethods
     private static async Task<IReadOnlyList<Dto.Income>> GetIncomeAsync(PeerActors actors, Dto.LedgerIncome request, CancellationToken ct)
     {
         var by = Enum.Parse<IncomeBy>(request.By, ignoreCase: true);
-        var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit, RequestScope.Caller.ProviderId);
+        var query = new LedgerCommands.GetIncome(by, request.Since, request.Limit, RequestScope.Caller.ProviderId, request.Until, request.Spending);
         var income = await actors.AskAsync<ActorKeys.Ledger, LedgerIncome>(query, cancellationToken: ct);
         return ApiResults.MapAll(income.Sums, s => new Dto.Income(
             s.Name,
             s.Amount.Currency,
             ToApi(s.Amount),
             s.Calls,
-            ToApi(s.Paid),
-            ToApi(s.Owed),
-            ToApi(s.Claimable)
+            s.Paid is { } paid ? ToApi(paid) : null,
+            s.Owed is { } owed ? ToApi(owed) : null,
+            s.Claimable is { } claimable ? ToApi(claimable) : null
         ));
     }
 

@@ -43,22 +43,26 @@ internal static class LedgerCommand
         };
 
     public static Command Income() =>
-        new ApiCommand<LedgerIncome>("income", "Show your earnings, and how much of them you have received.")
-            .With(r => r.By, r => r.Limit)
-            .Option(r => r.Since, help: "The first UTC date to include, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Utc))
+        new ApiCommand<LedgerIncome>("income", "Show your earnings or your spending, net of refunds.")
+            .With(r => r.Spending, r => r.By, r => r.Limit)
+            .Option(r => r.Since, help: "The first UTC date to include, such as 2026-12-01.", parse: text => Values.Date(text, DateTimeKind.Utc))
+            .Option(r => r.Until, help: "The last UTC date to include, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Utc))
             .Runs(ShowIncomeAsync);
 
-    private static Task ShowIncomeAsync(CommandContext cli, LedgerIncome request) =>
-        cli.TableAsync(
+    private static Task ShowIncomeAsync(CommandContext cli, LedgerIncome request)
+    {
+        var verb = request.Spending ? "spent" : "earned";
+        var table = new Table<Income>($"This peer has {verb} nothing {((request.Since ?? request.Until) is null ? "yet" : "in this period")}.")
+            .Label(request.By.ToUpperInvariant(), income => PeerNames.Replace(income.Name ?? "(other)"))
+            .Number("CALLS", income => income.Calls)
+            .Number(verb.ToUpperInvariant(), income => Quantities.Money(income.Amount, income.Currency));
+        return cli.TableAsync(
             request,
-            new Table<Income>("This peer has earned nothing yet.")
-                .Label(request.By.ToUpperInvariant(), income => PeerNames.Replace(income.Name ?? "(other)"))
-                .Number("CALLS", income => income.Calls)
-                .Number("EARNED", income => Quantities.Money(income.Amount, income.Currency))
-                .Number("PAID", income => income.Paid)
-                .Number("CLAIMABLE", income => income.Claimable)
-                .Number("OWED", income => income.Owed)
+            request.Spending
+                ? table
+                : table.Number("PAID", income => income.Paid).Number("CLAIMABLE", income => income.Claimable).Number("OWED", income => income.Owed)
         );
+    }
 
     private static Task ShowCreditAsync(CommandContext cli, IRequest<IReadOnlyList<Credit>> request) =>
         cli.TableAsync(

@@ -133,6 +133,7 @@ internal static class CommandExamples
         "session cancel SESSION_ID",
         "fetch https://api.example.com/report --max-price 0.05",
         "income --by day",
+        "income --spending --by seller --since 2026-12-01 --until 2026-12-31",
         "wallet",
         "wallet fund",
         "wallet fund --testnet --data ./test-peer",

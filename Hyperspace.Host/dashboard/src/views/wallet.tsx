@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks'
 import type { WalletChain } from '../../../../sdk/typescript/src/api'
 import { Card, Empty, Money, Peer, QueryResult } from '../components'
 import { useQuery } from '../data'
@@ -12,6 +13,7 @@ const msPerDay = 86_400_000
 
 export function Wallet({ rest: [account] }: { rest: string[] }) {
   const hasEarned = !!useQuery(() => peer.ledger.income({ limit: 1 }), 0, 5000).data?.length
+  const hasSpent = !!useQuery(() => peer.ledger.income({ spending: true, limit: 1 }), 0, 10_000).data?.length
   const wallet = useQuery(() => peer.wallet.get(), 0, refreshInterval)
   const problems = wallet.data ? [...wallet.data.chains.flatMap(chain => chain.problems), ...wallet.data.problems] : []
   return (
@@ -34,6 +36,7 @@ export function Wallet({ rest: [account] }: { rest: string[] }) {
           <Buyers />
         </div>
       )}
+      {hasSpent && <Spending />}
       <Card title="This peer's wallet" note={<button onClick={wallet.refresh}>Refresh</button>}>
         <QueryResult of={wallet}>
           {({ address, chains }) => (
@@ -153,6 +156,66 @@ function Buyers() {
                 ))}
               </tbody>
             </table>
+          )
+        }
+      </QueryResult>
+    </Card>
+  )
+}
+
+const groups = { tool: 'Tool', seller: 'Seller', session: 'Session' }
+const maxGroups = 20
+
+/** Returns the first and last UTC day of a month, counted back from the current month. */
+function getMonth(back: number) {
+  const [year, month] = [new Date().getUTCFullYear(), new Date().getUTCMonth() - back]
+  return { since: new Date(Date.UTC(year, month, 1)).toISOString(), until: new Date(Date.UTC(year, month + 1, 0)).toISOString() }
+}
+
+function Spending() {
+  const [by, setBy] = useState<keyof typeof groups>('tool')
+  const [back, setBack] = useState(0)
+  const spending = useQuery(() => peer.ledger.income({ spending: true, by, limit: maxGroups, ...getMonth(back) }), `${by} ${back}`, 10_000)
+  const choices = (
+    <span>
+      <select aria-label="Group" value={by} onChange={e => setBy(e.currentTarget.value as typeof by)}>
+        {Object.keys(groups).map(name => <option key={name} value={name}>By {name}</option>)}
+      </select>{' '}
+      <select aria-label="Period" value={back} onChange={e => setBack(Number(e.currentTarget.value))}>
+        <option value={0}>This month</option>
+        <option value={1}>Last month</option>
+      </select>
+    </span>
+  )
+  return (
+    <Card title="Top spending" note={choices}>
+      <QueryResult of={spending}>
+        {sums =>
+          sums.length === 0 ? (
+            <Empty title="No spending in this month" />
+          ) : (
+            <div class="scroll" tabIndex={0} role="region" aria-label="Spending">
+              <table>
+                <thead>
+                  <tr>
+                    <th>{groups[by]}</th>
+                    <th class="number">Calls</th>
+                    <th class="number">Spent, net of refunds</th>
+                  </tr>
+                </thead>
+                <tbody>
+                  {sums.map(sum => (
+                    <tr key={`${sum.name} ${sum.currency}`}>
+                      <td>{by === 'seller' && sum.name ? <Peer id={sum.name} /> : (sum.name ?? 'Other')}</td>
+                      <td class="number">{number(sum.calls)}</td>
+                      <td class="number">
+                        <Money of={sum.amount} currency={sum.currency} />
+                      </td>
+                    </tr>
+                  ))}
+                </tbody>
+              </table>
+            </div>
           )
         }
       </QueryResult>

@@ -99,6 +99,42 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
     public Task Burst_of_any_method_succeeds() => BurstAsync(tasks: 100, notes: 150);
 
     [ThoroughFact]
+    public async Task Spending_is_reported_net_of_refunds_and_hidden_from_tokens()
+    {
+        const decimal Price = 0.001m;
+        bed.Package.SkipIfUnavailable();
+        await using var seller = await Client.Testing.TestPeer.StartAsync(["--embedder", "none"], SdkTestbed.Program);
+        var sellerInfo = await seller.Client.CallAsync(new NodeInfo());
+        var since = TimeProvider.System.GetUtcNow();
+        await EachAsync(sdk => seller.Client.ServeAsync(sdk.Name, (string page) => page == "torn" ? throw new IOException(page) : page, Price, "public"));
+        await Owner.CallAsync(new NodeConnect(sellerInfo.Listen[0]));
+        await EachAsync(async sdk =>
+        {
+            var session = (await sdk.CallAsync(new StateBegin(1m)))[0].Id;
+            foreach (var (page, status) in new[] { ("whole", "completed"), ("torn", "failed") })
+            {
+                var task = new RecursiveRun(ApiJson.From(page), sdk.Name, SessionId: session, Audience: "public");
+                Assert.Equal(status, (await sdk.CallAsync(task))[0].Status);
+            }
+
+            var report = new LedgerIncome(Since: since, Until: since.AddDays(1), Spending: true);
+            var isToken = bed.Drivers.IndexOf(sdk) >= SdkTestbed.LocalDrivers;
+            if (isToken)
+            {
+                Assert.Equal("OPERATION_DENIED", (await Assert.ThrowsAsync<HyperspaceException>(() => sdk.CallAsync(report))).Code);
+            }
+
+            foreach (var (by, name) in new[] { ("tool", $"task.{sdk.Name}"), ("session", session) })
+            {
+                var sums = isToken ? await Owner.CallAsync(report with { By = by }) : (await sdk.CallAsync(report with { By = by }))[0];
+                Assert.Equal([("0.001", 1)], sums.Where(sum => sum.Name == name).Select(sum => (sum.Amount.Text, sum.Calls)));
+            }
+        });
+        var total = Assert.Single(await Owner.CallAsync(new LedgerIncome("seller", Spending: true)), sum => sum.Name == sellerInfo.PeerId);
+        Assert.Equal(bed.Drivers.Count, total.Calls);
+    }
+
+    [ThoroughFact]
     [Nightly]
     public Task Burst_beyond_every_limit_of_the_peer_succeeds() => BurstAsync(tasks: 5_000, notes: 6_000);
 

@@ -98,7 +98,7 @@ public class LedgerProjectionTests
 
         ledger.Income.MergeDaysBefore(long.MaxValue);
         var month = Assert.Single(ledger.Income.Sum(IncomeBy.Day, null, 10).Sums);
-        Assert.Equal(("2026-01-01", 3, "15"), (month.Name, month.Calls, month.Paid.Units));
+        Assert.Equal(("2026-01-01", 3, "15"), (month.Name, month.Calls, month.Paid!.Units));
     }
 
     [Fact]
@@ -161,7 +161,7 @@ public class LedgerProjectionTests
         Assert.Equal([("47", "3")], PaidAndOwed(IncomeBy.Buyer));
         Assert.True(Audit(journal, ledger).Ok);
 
-        IEnumerable<(string, string)> PaidAndOwed(IncomeBy by) => ledger.Income.Sum(by, null, 10).Sums.Select(s => (s.Paid.Units, s.Owed.Units));
+        IEnumerable<(string, string)> PaidAndOwed(IncomeBy by) => ledger.Income.Sum(by, null, 10).Sums.Select(s => (s.Paid!.Units, s.Owed!.Units));
 
         static IEnumerable<(string?, string, long)> Sums(LedgerIncome income) => income.Sums.Select(s => (s.Name, s.Amount.Units, s.Calls));
 
@@ -355,6 +355,7 @@ public class LedgerProjectionTests
                 .Balances.GroupBy(b => b.Account.StartsWith("session:", StringComparison.Ordinal) ? "sessions" : b.Account)
                 .Select(account => $"{account.Key} {account.Sum(b => (long)LedgerPage.ParseAmount(b.Balance.Units))}")
                 .Concat(ledger.Income.Sum(IncomeBy.Buyer, null, 10).Sums.Select(sum => sum.ToString()))
+                .Concat(ledger.Spending.Sum(new(IncomeBy.Tool, null, 10)).Sums.Select(sum => sum.ToString()))
         );
 
     private static LedgerAudit Audit(JournalFile journal, LedgerStore ledger) => new LedgerAuditor(journal.Options).Run(null, Statements(ledger), default);

@@ -47,7 +47,7 @@ public sealed class RefundTests() : RealTimeTest(usesTcp: true)
             var lines = Result(await peer.RequestAsync("ledger.statement", new JsonObject { ["account"] = "peer:" + other, ["limit"] = 1000 }))[
                 "lines"
             ]!.AsArray();
-            Assert.StartsWith("given back: ", lines[^1]!["memo"]!.GetValue<string>(), StringComparison.Ordinal);
+            Assert.StartsWith("refund: count", lines[^1]!["memo"]!.GetValue<string>(), StringComparison.Ordinal);
             Assert.Equal(0, Money(lines[^1]!["amount"]) + Money(lines[^2]!["amount"]));
             Assert.True(Result(await peer.RequestAsync("ledger.audit"))["ok"]!.GetValue<bool>());
         }
