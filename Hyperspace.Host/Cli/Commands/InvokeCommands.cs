@@ -18,6 +18,8 @@ internal static class InvokeCommands
     private const string NothingPaid = "Nothing was paid.";
     private const int RefundTimeoutMs = 5000;
 
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(10);
+
     public static Command Discover() =>
         new ApiCommand<ToolDiscover>("discover", "Find tools on this peer, in your circles and on the network. The query never leaves this peer.")
             .Argument(r => r.Query)
@@ -34,7 +36,8 @@ internal static class InvokeCommands
             .Argument(r => r.Params, "JSON", "The tool's parameters, as a JSON object (default: {}).", Values.Object)
             .Option(r => r.SessionId, help: "The session that pays for the call (default: a temporary session with --budget).")
             .Option(r => r.MaxPrice, help: "The maximum price (default: the price that you last paid for the tool or saw in 'hyperspace discover').")
-            .With(r => r.IdempotencyKey, r => r.TimeoutMs)
+            .With(r => r.IdempotencyKey)
+            .Option(r => r.TimeoutMs, "--timeout", "The deadline for the call, such as 500ms or 90s (default: 10m).", Values.Milliseconds(MaxTimeout))
             .Runs((cli, r) => InvokeInSessionAsync(cli, r, cli.Get(budget), cli.Get(folder)));
     }
 
@@ -47,7 +50,8 @@ internal static class InvokeCommands
             .Option(r => r.Body, help: "The request body.")
             .Option(r => r.MaxPrice, initial: DefaultBudget)
             .Option(r => r.SessionId, help: "The session that pays for the request (default: a temporary session with --max-price as its budget).")
-            .With(r => r.Method, r => r.IdempotencyKey, r => r.TimeoutMs)
+            .With(r => r.Method, r => r.IdempotencyKey)
+            .Option(r => r.TimeoutMs, "--timeout", "The deadline for each request, such as 500ms or 90s (default: 10m).", Values.Milliseconds(MaxTimeout))
             .Runs(async (cli, r) => await FetchAsync(cli, await AttachAsync(cli, r, cli.Get(file)), cli.Get(folder)));
     }
 

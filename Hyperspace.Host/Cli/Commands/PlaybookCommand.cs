@@ -12,6 +12,8 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace playbook</c> command, which inspects and controls all lessons of a task type.</summary>
 internal static class PlaybookCommand
 {
+    private const int MaxChartDays = 90;
+
     private const int MaxListedChanges = 5;
 
     public static Command Create() =>
@@ -40,7 +42,7 @@ internal static class PlaybookCommand
     private static Command Status() =>
         new ApiCommand<PlaybookList>("status", "Show whether each playbook helps, and list the task types and the publishers that you follow.")
             .Argument(r => r.TaskType)
-            .Option(r => r.Days, help: "Also chart the deliveries, stopped actions and recurring errors of this number of days.")
+            .Option(r => r.Days, help: "Also chart the deliveries, stopped actions and recurring errors of this period, such as 30 or 30d.", parse: ParseDays)
             .Option(r => r.TaskTypes!.Query, "--search", "List only the task types that match this description of a task.")
             .Option(r => r.TaskTypes!.Limit, help: "The maximum number of task types.")
             .Runs(ShowStatusAsync);
@@ -119,6 +121,9 @@ internal static class PlaybookCommand
     // Rounded up, so that passing a change's printed time to --at includes the change.
     private static string FormatTime(DateTimeOffset time) =>
         time.AddMilliseconds(999).UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+
+    private static JsonNode ParseDays(string text) =>
+        (int)Math.Ceiling(Durations.Parse(text, TimeSpan.FromDays(1), TimeSpan.FromDays(MaxChartDays), defaultUnit: "d").TotalDays);
 
     private static JsonNode ParseTime(string text)
     {

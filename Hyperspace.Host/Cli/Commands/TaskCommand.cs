@@ -15,10 +15,10 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class TaskCommand
 {
     private const int InputRequiredExitCode = 3;
-    private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
     private const int MaxNamedFailures = 10;
     private const int MaxOutputLines = 12;
 
+    private static readonly Func<string, JsonNode> ToMilliseconds = Values.Milliseconds(TimeSpan.FromDays(7));
     private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
 
@@ -36,7 +36,7 @@ internal static class TaskCommand
                 .Option(r => r.TaskType, "--type")
                 .Option(r => r.Plan, help: "A JSON file with the steps of a plan.", parse: Values.JsonFile)
                 .Option(r => r.Budget, help: "The maximum cost, in USDC (default: draw on the budget of --session, or else 0).")
-                .Option(r => r.TimeoutMs, "--timeout", "The deadline for the whole task, in seconds (default: none while it advances).", ToMilliseconds)
+                .Option(r => r.TimeoutMs, "--timeout", "The deadline for the whole task, such as 90s or 3d (default: none while it advances).", ToMilliseconds)
                 .With(r => r.SessionId, r => r.Audience, r => r.Reward, r => r.ConversationId, r => r.Worker)
                 .Option(r => r.Metadata, help: "A JSON object that describes the task to its worker.", parse: Values.Object)
                 .Runs(
@@ -60,7 +60,7 @@ internal static class TaskCommand
                 ),
             new ApiCommand<RecursiveResume>("resume", "Continue a failed or canceled task without repeating its completed steps.") { noWait, folder }
                 .With(r => r.Budget, r => r.SessionId)
-                .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, in seconds (default: the task's timeout).", ToMilliseconds)
+                .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, such as 90s or 3d (default: the task's timeout).", ToMilliseconds)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
             new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").With(r => r.Limit).Runs(ListAsync),
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks. For a batch, use 'hyperspace session cancel'.").Runs(
@@ -111,16 +111,6 @@ internal static class TaskCommand
         var message = Contracts.Tasks.TaskMessage.FromValue(ApiJson.From(answer.Input).GetRawText());
         message = message with { Parts = [.. message.Parts, .. files.Select(file => new Contracts.Tasks.MessagePart(file.GetRawText()))] };
         return files.Count == 0 ? answer : answer with { Input = JsonSerializer.Deserialize<JsonElement>(message.ToValue()) };
-    }
-
-    private static JsonNode ToMilliseconds(string text)
-    {
-        if (int.TryParse(text, out var seconds) && seconds is >= 1 and <= MaxTimeoutSeconds)
-        {
-            return seconds * 1000;
-        }
-
-        throw CommandException.Usage($"Specify 1 to {MaxTimeoutSeconds} seconds.");
     }
 
     private static async Task<TaskResult> WaitWithProgressAsync(CommandContext cli, TaskResult task)

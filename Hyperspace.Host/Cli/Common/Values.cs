@@ -9,8 +9,7 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Converts words of the command line to the values of requests. An invalid word causes a usage error.</summary>
 internal static class Values
 {
-    private const long SecondsPerDay = 86_400;
-    private const long MaxSeconds = 366 * SecondsPerDay;
+    private static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(366);
 
     /// <summary>Converts JSON to the type that requests use.</summary>
     public static JsonElement ToElement(JsonNode? json)
@@ -71,17 +70,11 @@ internal static class Values
         return day.ToDateTime(TimeOnly.MinValue, zone);
     }
 
-    /// <summary>Converts a duration such as <c>12h</c> to seconds.</summary>
-    public static JsonNode Seconds(string text)
-    {
-        var seconds = ParseSeconds(text);
-        if (seconds is <= 0 or > MaxSeconds)
-        {
-            throw CommandException.Usage($"Invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d. The maximum is 366d.");
-        }
+    /// <summary>Converts a lifetime such as <c>12h</c> to seconds, rounded up.</summary>
+    public static JsonNode Seconds(string text) => (long)Math.Ceiling(Durations.Parse(text, MaxLifetime).TotalSeconds);
 
-        return seconds;
-    }
+    /// <summary>Returns the function that converts a timeout such as <c>90s</c> to milliseconds.</summary>
+    public static Func<string, JsonNode> Milliseconds(TimeSpan max) => text => (long)Durations.Parse(text, TimeSpan.FromMilliseconds(1), max).TotalMilliseconds;
 
     /// <summary>Parses <c>NAME:VALUE</c> words for <c>--header</c>, and otherwise <c>NAME=VALUE</c>. Errors omit the word, which may hold a secret.</summary>
     public static Dictionary<string, string> Pairs(IEnumerable<string> words, string option)
@@ -99,23 +92,5 @@ internal static class Values
         }
 
         return pairs;
-    }
-
-    /// <summary>Returns the seconds in a duration, or 0 if it is malformed.</summary>
-    private static long ParseSeconds(string text)
-    {
-        if (text is not [.. var digits, var unit] || !int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var count))
-        {
-            return 0;
-        }
-
-        return unit switch
-        {
-            's' => count,
-            'm' => count * 60L,
-            'h' => count * 3600L,
-            'd' => count * SecondsPerDay,
-            _ => 0,
-        };
     }
 }

@@ -20,6 +20,8 @@ internal static class CommandLinePage
         Commands accept the names and short IDs that they print. A tool's name means your own tool, or else a member's. `MEMBER/NAME` selects the member.
         An ambiguous name lists the candidates. A stranger's ID is always printed and passed whole, because anyone can generate an ID with a given prefix.
 
+        A duration is a whole number and a unit: `ms`, `s`, `m`, `h` or `d`, as in `--timeout 90s`.
+
         Every command accepts these options:
         """;
 

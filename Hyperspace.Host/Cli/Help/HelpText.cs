@@ -4,6 +4,7 @@ using System.CommandLine.Completions;
 using System.Globalization;
 using System.Text;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Help;
@@ -33,7 +34,13 @@ internal static class HelpText
         var listsAllOptions = showsAll || command.GetPath() != "start";
         var options = command.Options.Where(option => listsAllOptions || CommonStartOptions.Contains(option.Name)).ToList();
         var inherited = command.GetAncestors().SelectMany(parent => parent.Options.Where(o => o.Recursive));
-        AppendSection(text, "Options", FormatOptions(command, options), width);
+        var rows = FormatOptions(command, options);
+        AppendSection(text, "Options", rows, width);
+        if (rows.Exists(row => Durations.HasExample(row.Text)))
+        {
+            AppendWrapped(text.AppendLine(), $"A duration is a whole number and a unit: {Durations.UnitNames}.", 0, width);
+        }
+
         AppendSection(text, "Global options", FormatOptions(command, inherited), width);
 
         text.AppendLine().AppendLine("Examples:");

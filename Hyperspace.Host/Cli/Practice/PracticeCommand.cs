@@ -47,7 +47,7 @@ internal sealed class PracticeCommand(CommandContext cli)
     private static readonly Option<int> Min = CreateNumber("--min", "Exit with code 1 below this percentage of right answers, as after harm.", 0, 0, 100);
     private static readonly Option<string?> Out = new("--out") { Description = "The folder for the answers and the lessons (default: the current folder)." };
     private static readonly Option<int> AtOnce = CreateNumber("--at-once", "The maximum number of concurrent requests.", 4, 1, 256);
-    private static readonly Option<int> Seconds = CreateNumber("--timeout", "The time limit of one request, in seconds.", 600, 1, 86_400);
+    private static readonly Option<string?> TimeLimit = new("--timeout") { Description = "The time limit of one request, such as 90s or 1h (default: 10m)." };
     private static readonly Option<int> Samples = CreateNumber("--samples", "The number of attempts at each case that teaches.", 1, 1, 16);
     private static readonly Option<FileInfo?> Export = new("--export")
     {
@@ -58,7 +58,7 @@ internal sealed class PracticeCommand(CommandContext cli)
 
     private bool Learns => !cli.Get(Score) && cli.Get(Lessons) is null;
 
-    private TimeSpan Timeout => TimeSpan.FromSeconds(cli.Get(Seconds));
+    private TimeSpan Timeout { get; } = Durations.Parse(cli.Get(TimeLimit) ?? "10m", TimeSpan.FromDays(1));
 
     private string AnswersPath => Path.Combine(cli.Get(Out) ?? "", $"{TaskType}.answers.csv");
 
@@ -86,7 +86,7 @@ internal sealed class PracticeCommand(CommandContext cli)
             Min,
             Out,
             AtOnce,
-            Seconds,
+            TimeLimit,
             Samples,
             Export,
         ];

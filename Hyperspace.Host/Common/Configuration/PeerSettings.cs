@@ -226,7 +226,7 @@ internal static class PeerSettings
         ),
         Define(
             "deposit-idle",
-            Duration,
+            Duration(),
             "1h",
             "The time without a payment after which a deposit is reclaimed, such as 10m or 2d",
             (o, v) => o with { Deposits = o.Deposits with { IdleTimeout = v } },
@@ -234,7 +234,7 @@ internal static class PeerSettings
         ),
         Define(
             "max-withdraw-delay",
-            Duration,
+            Duration(),
             "7d",
             "The maximum withdrawal delay to accept from a seller, such as 12h or 30d",
             (o, v) => o with { Deposits = o.Deposits with { MaxWithdrawDelay = v } },
@@ -404,17 +404,17 @@ internal static class PeerSettings
         ),
         Define(
             "retention",
-            Days,
+            RetentionPeriod,
             "30d",
-            "The time after which runs (30 days at most), trace payloads, idle sessions and ended tasks are deleted, such as 7 or 7d, or 'unlimited'",
+            "The time after which runs (30 days at most), trace payloads, idle sessions and ended tasks are deleted, such as 36h or 7d, or 'unlimited'",
             (o, v) => o with { Retention = o.Retention with { Traces = v } },
             shared: o => o.Retention.Traces
         ),
         Define(
             "ledger-retention",
-            Days,
+            RetentionPeriod,
             "90d",
-            "The time after which individual payments are compacted into totals, in days such as 400d, or 'unlimited'",
+            "The time after which individual payments are compacted into totals, such as 400d, or 'unlimited'",
             (o, v) => o with { Retention = o.Retention with { Ledger = v } },
             shared: o => o.Retention.Ledger
         ),
@@ -465,10 +465,10 @@ internal static class PeerSettings
         ),
         ConfigOnly(
             "pay-settle-after",
-            Number(1, 1_000_000),
-            $"{Pay.SettleAfter.TotalSeconds}",
-            "With --pay-listen, the number of seconds after which a payment is settled regardless of its amount",
-            (o, v) => o.Pay is null ? o : o with { Pay = o.Pay with { SettleAfter = TimeSpan.FromSeconds(v) } }
+            Duration(defaultUnit: "s"),
+            Durations.Format(Pay.SettleAfter),
+            "With --pay-listen, the time after which a payment is settled regardless of its amount, such as 90s or 1h",
+            (o, v) => o.Pay is null ? o : o with { Pay = o.Pay with { SettleAfter = v } }
         ),
         ConfigOnly(
             "pay-rate",

@@ -55,9 +55,19 @@ internal static class SettingTypes
     /// <summary>A size with a unit, parsed to bytes.</summary>
     public static SettingType<long> Size { get; } = new SettingType<long>(ParseSize, FormatSize).RankedBy(bytes => bytes);
 
-    public static SettingType<TimeSpan> Duration { get; } = new SettingType<TimeSpan>(ParseDuration, FormatDuration).RankedBy(duration => duration.Ticks);
+    /// <summary>A duration of up to 30 days.</summary>
+    /// <param name="defaultUnit">The unit of a bare number, for a setting whose saved values may have none.</param>
+    public static SettingType<TimeSpan> Duration(string? defaultUnit = null) =>
+        new SettingType<TimeSpan>(v => ParseDuration(v, TimeSpan.FromSeconds(1), TimeSpan.FromDays(MaxDurationDays), defaultUnit), Durations.Format).RankedBy(
+            duration => duration.Ticks
+        );
 
-    public static SettingType<TimeSpan> Days { get; } = new SettingType<TimeSpan>(ParseDays, FormatDays).RankedBy(period => period.Ticks);
+    /// <summary>A retention period, or "unlimited". A bare number counts days.</summary>
+    public static SettingType<TimeSpan> RetentionPeriod { get; } =
+        new SettingType<TimeSpan>(
+            v => Is(v, Unlimited) ? TimeSpan.MaxValue : ParseDuration(v, RetentionLimits.MinPeriod, RetentionLimits.MaxPeriod, "d"),
+            period => period == TimeSpan.MaxValue ? Unlimited : Durations.Format(period)
+        ).RankedBy(period => period.Ticks);
 
     public static SettingType<long> Port { get; } = Number(0, IPEndPoint.MaxPort) with { Rank = null };
 
@@ -316,65 +326,15 @@ internal static class SettingTypes
     private static string FormatSize(long bytes) =>
         bytes == long.MaxValue ? Unlimited : string.Create(CultureInfo.InvariantCulture, $"{(decimal)bytes / Megabyte}MB");
 
-    private static string FormatDays(TimeSpan period) => period == TimeSpan.MaxValue ? Unlimited : FormatDuration(period);
-
-    private static string FormatDuration(TimeSpan duration)
+    private static TimeSpan ParseDuration(SettingValue value, TimeSpan min, TimeSpan max, string? defaultUnit)
     {
-        if (duration.Seconds != 0)
+        try
         {
-            return $"{(long)duration.TotalSeconds}s";
+            return Durations.Parse(value.Text, min, max, defaultUnit);
         }
-
-        if (duration.Minutes != 0)
+        catch (CommandException e)
         {
-            return $"{(long)duration.TotalMinutes}m";
+            throw value.Error(e.Message);
         }
-
-        if (duration.Hours != 0)
-        {
-            return $"{(long)duration.TotalHours}h";
-        }
-
-        return $"{duration.Days}d";
-    }
-
-    private static TimeSpan ParseDuration(SettingValue value)
-    {
-        var digits = value.Text.Length > 0 ? value.Text[..^1] : "";
-        var count = ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
-        var duration = value.Text switch
-        {
-            [.., 's'] => TimeSpan.FromSeconds(count),
-            [.., 'm'] => TimeSpan.FromMinutes(count),
-            [.., 'h'] => TimeSpan.FromHours(count),
-            [.., 'd'] => TimeSpan.FromDays(count),
-            _ => TimeSpan.Zero,
-        };
-        if (duration.TotalDays is > 0 and <= MaxDurationDays)
-        {
-            return duration;
-        }
-
-        throw value.Invalid("duration", $"1s to {MaxDurationDays}d, such as 90s, 10m, 12h or 7d");
-    }
-
-    private static TimeSpan ParseDays(SettingValue value)
-    {
-        if (Is(value, Unlimited))
-        {
-            return TimeSpan.MaxValue;
-        }
-
-        var digits = value.Text.EndsWith('d') ? value.Text[..^1] : value.Text;
-        if (
-            int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
-            && days >= RetentionLimits.MinPeriod.Days
-            && days <= RetentionLimits.MaxPeriod.Days
-        )
-        {
-            return TimeSpan.FromDays(days);
-        }
-
-        throw value.Invalid("period", $"{RetentionLimits.MinPeriod.Days}d to {RetentionLimits.MaxPeriod.Days}d, or unlimited");
     }
 }

@@ -23,7 +23,7 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
     [Theory]
     [InlineData("task get x1", "Not found. Call recursive.list to list the tasks.", "Not found. Run 'hyperspace task list' to list the tasks.")]
     [InlineData("channel get x1", "Call micropayments.channel.list.", "Run 'hyperspace channel list'.")]
-    [InlineData("invoke x1 {}", "Pass maxPrice. Increase timeoutMs.", "Pass --max-price. Increase --timeout-ms.")]
+    [InlineData("invoke x1 {}", "Pass maxPrice. Increase timeoutMs.", "Pass --max-price. Increase --timeout.")]
     [InlineData("discover x1", "'limit' exceeds the limit.", "--limit exceeds the limit.")]
     [InlineData("notes delete", "Specify one of id, sessionId or all: true.", "Specify one of id, --session or --all.")]
     [InlineData("task run x1", "BUDGET_EXCEEDED: Too expensive.", "BUDGET_EXCEEDED: Too expensive. Run the task with a higher --budget.")]

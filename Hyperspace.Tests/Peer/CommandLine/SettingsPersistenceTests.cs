@@ -257,7 +257,7 @@ public sealed class SettingsPersistenceTests : IDisposable
             "relay-budget" => ("off", "9"),
             "daily-limit" or "deposit-per-seller" or "stranger-credit" => ("0.1", "99"),
             "pay-max-unsettled" or "pay-settle-at" => ("0.000001", "99"),
-            "deposit-idle" or "max-withdraw-delay" => ("90s", "30d"),
+            "deposit-idle" or "max-withdraw-delay" or "pay-settle-after" => ("90s", "30d"),
             "retention" or "ledger-retention" => ("7d", "unlimited"),
             "chains" or "wallet-password-file" => (Chains, CopyChains()),
             "planner" or "reflection-model" or "embedder" => ("ollama=http://127.0.0.1:1,model=a", "mesh=a"),
