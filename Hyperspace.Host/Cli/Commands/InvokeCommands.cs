@@ -62,6 +62,7 @@ internal static class InvokeCommands
                 .Argument(r => r.Budget.Max, "BUDGET")
                 .With(r => r.Budget.Currency, r => r.AgentId)
                 .Shows(PrintSession),
+            new ApiCommand<StateList>("list", "List sessions, newest first.").With(r => r.Limit).Shows(PrintSessions),
             new ApiCommand<StateGet>("get", "Show a session and its trace.").Shows(PrintSession),
             new ApiCommand<StateEnd>("end", "End a session. Its tasks and running calls continue.").Shows(PrintSession),
             new ApiCommand<StateCancel>("cancel", "End a session, and cancel its tasks and waiting calls.").Shows(PrintSession),
@@ -235,6 +236,15 @@ internal static class InvokeCommands
         var paid = result.Receipt is { } receipt ? $"; {result.Payment}: {receipt.Amount} {receipt.Currency} to {receipt.Payee} by {receipt.Wire}" : "";
         Print.Notices($"{result.Status} in {result.DurationMs} ms{paid}{(result.Reason is null ? "" : $" ({result.Reason})")}");
     }
+
+    private static void PrintSessions(IReadOnlyList<ListedSession> sessions) =>
+        new Table<ListedSession>("This peer has no sessions. To begin one, run 'hyperspace session begin BUDGET'.")
+            .Label("ID", session => session.Id)
+            .Text("AGENT", session => session.AgentId)
+            .Label("STATUS", session => session.Status)
+            .Label("STARTED", session => session.StartedAt)
+            .Optional("SPENT", session => Quantities.Money(session.Budget.Spent, session.Budget.Currency))
+            .Print(sessions);
 
     private static void PrintSession(Session session)
     {

@@ -28,6 +28,7 @@ internal static class TaskCommand
     {
         var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
         var folder = ResultFiles.CreateOutOption();
+        var copies = ResultFiles.CreateOutOption("The directory in which to save the files of the result or of a question (default: save none).");
         var files = new Option<string[]>("--file") { Description = "A file to send. Repeat the option for several.", HelpName = "PATH" };
         return new("task", "Delegate tasks to other agents, or serve their tasks.")
         {
@@ -47,10 +48,10 @@ internal static class TaskCommand
                 .Argument(r => r.Task, parse: Values.JsonOrText)
                 .With(r => r.Audience)
                 .Shows(plan => Print.Verbatim(JsonSerializer.Serialize(plan, Indented))),
-            new ApiCommand<RecursiveGet>("get", "Show a task's status and result.") { folder }
+            new ApiCommand<RecursiveGet>("get", "Show a task's status and result.") { copies }
                 .With(r => r.Wait)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, r.Wait)),
-            new ApiCommand<RecursiveAnswer>("answer", "Answer a task's question, or approve or deny a step.") { noWait, files, folder }
+            new ApiCommand<RecursiveAnswer>("answer", "Answer a task's question, or approve or deny a step.") { noWait, files, copies }
                 .Argument(r => r.TaskId)
                 .Argument(r => r.Input, "ANSWER", parse: Values.JsonOrText)
                 .Option(r => r.StepId, help: "The step that asked (default: the step with the only open question).")
@@ -62,7 +63,10 @@ internal static class TaskCommand
                 .With(r => r.Budget, r => r.SessionId)
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, such as 90s or 3d (default: the task's timeout).", ToMilliseconds)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, waits: !cli.Get(noWait))),
-            new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").With(r => r.Limit).Runs(ListAsync),
+            new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.")
+                .With(r => r.Status, r => r.SessionId, r => r.Limit)
+                .Option(r => r.Before, help: "List the tasks that are older than this task, for the next page.")
+                .Runs(ListAsync),
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks. For a batch, use 'hyperspace session cancel'.").Runs(
                 async (cli, r) => await ShowAsync(cli, await cli.CallAsync(r), saveFiles: () => { })
             ),
@@ -89,8 +93,20 @@ internal static class TaskCommand
                 "input-required" => InputRequiredExitCode,
                 _ => 0,
             };
-            await ShowAsync(cli, task, await ResultFiles.DownloadAsync(cli, task.Output, task.Blocks, cli.Get(folder)));
+
+            // Only a command that starts work and waits for it has been asked for the result.
+            var isResult = request is RecursiveRun or RecursiveResume && waits && task.Status == "completed";
+            await ShowAsync(cli, task, await SaveOrListFilesAsync(cli, task, cli.Get(folder) ?? cli.Get(copies), isResult));
         }
+    }
+
+    /// <summary>Saves the files of a task's output and questions if they were asked for. Returns the action that prints a line for each file.</summary>
+    private static async Task<Action> SaveOrListFilesAsync(CommandContext cli, TaskResult task, DirectoryInfo? folder, bool isResult)
+    {
+        var values = ApiJson.From(task.Questions.Select(question => question.Data).Prepend(task.Output));
+        return isResult || folder is not null
+            ? await ResultFiles.DownloadAsync(cli, values, task.Blocks, folder)
+            : () => ResultFiles.List(values, $"hyperspace task get {ShortIds.ForTask(task.TaskId)} --out .");
     }
 
     private static async Task<List<JsonElement>> UploadAsync(CommandContext cli, string[] paths)
@@ -172,7 +188,7 @@ internal static class TaskCommand
         PrintValues(references.Where(text => task.Files.Count == 0 && !$"{task.Text}{task.Output}".Contains(text ?? "", StringComparison.Ordinal)));
         foreach (var question in task.Questions)
         {
-            PrintValues(question.Data, question.Text);
+            PrintValues([.. WithoutFiles(question.Data), question.Text]);
             var answer = question.Approval ? "yes|no" : "ANSWER";
             Print.Notices($"To continue, run: hyperspace task answer {ShortIds.ForTask(task.TaskId)} {answer} --step {question.StepId}");
         }
@@ -188,15 +204,19 @@ internal static class TaskCommand
         var lines = isLargePlan && isByStep && !Terminal.IsOutputRedirected ? JsonSerializer.Serialize(task.Output, Indented).Split(Indented.NewLine) : [];
         if (lines.Length <= MaxOutputLines)
         {
-            // A file's line follows when it is saved.
-            var parts = task.Output is { } value ? Contracts.Tasks.TaskMessage.FromValue(value.GetRawText()).Parts.Where(part => part.File is null) : [];
-            PrintValues([task.Text, .. parts.Select(part => part.Link?.Url ?? (object)JsonSerializer.Deserialize<JsonElement>(part.Content))]);
+            PrintValues([task.Text, .. WithoutFiles(task.Output)]);
             return;
         }
 
         PrintValues(lines.Take(MaxOutputLines));
         Print.Notices($"{lines.Length - MaxOutputLines} more lines. For all of them, run: hyperspace task get {ShortIds.ForTask(task.TaskId)} --json");
     }
+
+    // A file has a line of its own.
+    private static IEnumerable<object> WithoutFiles(JsonElement? message) =>
+        (message is { } value ? Contracts.Tasks.TaskMessage.FromValue(value.GetRawText()).Parts : [])
+            .Where(part => part.File is null)
+            .Select(part => part.Link?.Url ?? (object)JsonSerializer.Deserialize<JsonElement>(part.Content));
 
     private static void PrintSummary(ParseResult parsed, TaskResult task)
     {
@@ -258,13 +278,34 @@ internal static class TaskCommand
             }
         }
 
-        var table = new Table<ListedTask>("This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
+        var isFiltered = (request.Status ?? request.SessionId ?? request.Before) is not null;
+        var table = new Table<ListedTask>(isFiltered ? "No tasks match." : "This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
             .Label("ID", task => ShortIds.ForTask(task.TaskId))
-            .Text("TASK", task => inputs[task.TaskId] is { } input ? Print.Shorten(Contracts.Tasks.TaskMessage.FromValue(input.GetRawText()).Summary) : null)
+            .Text("TASK", task => inputs[task.TaskId] is { } input ? Print.Shorten(Describe(input)) : null)
             .Label("STATUS", task => task.Status)
             .Label("STARTED", task => task.StartedAt)
             .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)
             .Optional("TYPE", task => task.TaskType);
         await cli.PrintAsync(tasks, table.Print);
+        if (!cli.IsJson && tasks.Count == request.Limit && await cli.CallAsync(request with { Before = tasks[^1].TaskId, Limit = 1 }) is [_])
+        {
+            Print.Notices($"Next page: --before {ShortIds.ForTask(tasks[^1].TaskId)}");
+        }
+    }
+
+    /// <summary>Returns the texts and file names in a task's input, as the dashboard does. Returns the JSON if there are none.</summary>
+    private static string Describe(JsonElement input)
+    {
+        return string.Join(" · ", GetTexts(input)) is { Length: > 0 } texts ? texts : input.GetRawText();
+
+        static IEnumerable<string> GetTexts(JsonElement value) =>
+            value.ValueKind switch
+            {
+                JsonValueKind.String => [value.GetString()!],
+                JsonValueKind.Object when Contracts.Tasks.FileRef.Parse(value) is { } file => [ResultFiles.GetName(file)],
+                JsonValueKind.Object => value.EnumerateObject().SelectMany(member => GetTexts(member.Value)),
+                JsonValueKind.Array => value.EnumerateArray().SelectMany(GetTexts),
+                _ => [],
+            };
     }
 }

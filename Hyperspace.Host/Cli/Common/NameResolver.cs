@@ -38,6 +38,7 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
                 RecursiveAnswer r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 RecursiveResume r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 RecursiveCancel r => r with { TaskId = await FindTaskAsync(r.TaskId) },
+                RecursiveList { Before: { } task } r => r with { Before = await FindTaskAsync(task) },
                 RecursiveRate r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 MicropaymentsChannelOpen r => r with { Payee = await FindPeerAsync(r.Payee) },
                 MicropaymentsChannelPay r => r with { ChannelId = await FindChannelAsync(r.ChannelId) },

@@ -49,11 +49,11 @@ internal static class ResultFiles
     /// Creates the <c>--out</c> option. The output directory is created while the option is validated, so an invalid path is reported before any payment is
     /// made.
     /// </summary>
-    public static Option<DirectoryInfo?> CreateOutOption()
+    public static Option<DirectoryInfo?> CreateOutOption(string? help = null)
     {
         var option = new Option<DirectoryInfo?>("--out")
         {
-            Description = "The directory in which to save images, audio and other files from the result (default: the current directory).",
+            Description = help ?? "The directory in which to save images, audio and other files from the result (default: the current directory).",
             CustomParser = CommonOptions.ParseDirectory,
         };
         option.Validators.Add(r =>
@@ -109,6 +109,21 @@ internal static class ResultFiles
 
         return lines.Count > 0 ? () => lines.ForEach(Terminal.Out.WriteLine) : () => SaveBlocks(blocks, folder);
     }
+
+    /// <summary>Prints a line for each file in a value, and then the command that saves them.</summary>
+    public static void List(JsonElement value, string command)
+    {
+        var files = FileRef.FindAll(value.GetRawText());
+        foreach (var file in files)
+        {
+            Terminal.Out.WriteLine(Print.EscapeLine($"{GetName(file)} ({file.MimeType ?? "unknown type"}, {file.Size} bytes)"));
+        }
+
+        Print.Notices(files.Count == 0 ? null : $"To save {(files.Count == 1 ? "the file" : "the files")}, run: {command}");
+    }
+
+    /// <summary>Returns a file's name for display, without folders and leading dots.</summary>
+    public static string GetName(FileRef file) => file.Name?.Split('/', '\\')[^1].TrimStart('.') is { Length: > 0 } name ? name : "file";
 
     private static void SaveBlocks(IEnumerable<JsonElement> blocks, DirectoryInfo? folder)
     {

@@ -219,6 +219,41 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         }
     }
 
+    [Fact]
+    public async Task Commands_list_a_sessions_tasks_and_save_files_only_on_request()
+    {
+        using var folders = new Clusters.TemporaryDirectories();
+        var (folder, inputs) = (folders.Next(), folders.Next());
+        var (scan, plan) = (Path.Combine(inputs, "scan.txt"), Path.Combine(inputs, "plan.json"));
+        await File.WriteAllTextAsync(scan, "hello");
+        await File.WriteAllTextAsync(plan, """{"steps":[{"id":"ok","approval":"Publish?"}]}""");
+        var session = Text((await CallAsync("state.begin", new { budget = 1 }))["id"]);
+        List<string> ids = [];
+        foreach (var text in (string[])["first", "second"])
+        {
+            var asking = await RunAsync("task", "run", text, "--file", scan, "--plan", plan, "--session", session);
+            Assert.Contains("scan.txt (text/plain, 5 bytes)", asking.Output, StringComparison.Ordinal);
+            ids.Add(Text((await CallAsync("recursive.list", new { sessionId = session }))[0]!["taskId"]));
+        }
+
+        Assert.Contains(session, (await RunAsync("session", "list")).Output, StringComparison.Ordinal);
+        var first = await RunAsync("task", "list", "--session", session, "--limit", "1");
+        Assert.Contains("second · scan.txt", first.Output, StringComparison.Ordinal);
+        Assert.Contains($"--before {ids[1]}", first.Errors, StringComparison.Ordinal);
+        var last = await RunAsync("task", "list", "--session", session, "--limit", "1", "--before", ids[1][^8..]);
+        Assert.Equal((true, ""), (last.Output.Contains("first · scan.txt", StringComparison.Ordinal), last.Errors));
+        Assert.DoesNotContain("scan.txt", (await RunAsync("task", "list", "--session", session, "--status", "failed")).Output, StringComparison.Ordinal);
+
+        await RunAsync("task", "get", ids[0], "--out", inputs);
+        Assert.Equal("hello", await File.ReadAllTextAsync(Path.Combine(inputs, "result-1.txt")));
+        Assert.Contains("--out", (await RunAsync("task", "answer", ids[0], "yes")).Errors, StringComparison.Ordinal);
+        await RunAsync("task", "get", ids[0]);
+        await RunAsync("task", "cancel", ids[1]);
+        Assert.Empty(Directory.GetFiles(folder));
+
+        Task<CliResult> RunAsync(params string[] arguments) => Cli.RunInAsync(folder, null, [.. arguments, "--data", peers.Caller.DataDirectory]);
+    }
+
     [ThoroughFact]
     public async Task Program_rejects_its_input_with_exit_code_65_and_is_not_run_again()
     {

@@ -25,7 +25,7 @@ export function Files({ of }: { of: unknown }) {
   return files.length === 0 ? null : (
     <p class="files">
       {files.slice(0, maxShown).map((file, i) => <Download key={i} file={file} />)}
-      {files.length > maxShown && <small class="muted">and {files.length - maxShown} more, which <code>hyperspace task get</code> saves</small>}
+      {files.length > maxShown && <small class="muted">and {files.length - maxShown} more, which <code>hyperspace task get --out</code> saves</small>}
     </p>
   )
 }
