@@ -40,7 +40,7 @@ public sealed class IndependentPeerTests
             var worker = (await ReadAsync("Serving")).Split(' ')[1];
             await Eventually.PollAsync(() => ours.CallAsync(new LedgerIncome()), income => income is [{ Amount.Text: "0.002", Calls: 1 }]);
             var runs = await Eventually.PollAsync(() => ours.CallAsync(new RunsList("research", IncludePublic: true)), runs => runs.Count > 0);
-            Assert.Contains(runs[0].RunId, learned, StringComparison.Ordinal);
+            Assert.Contains(runs[0].RunId!, learned, StringComparison.Ordinal);
             await Eventually.PollAsync(
                 () => ours.CallAsync(new LessonsList("research", IncludePublic: true)),
                 page => page.PublicLessons is [var lesson] && learned.Contains(lesson.Id, StringComparison.Ordinal)

@@ -1182,23 +1182,23 @@ class Hit(Record):
 
 
 class Income(Record):
-    """The total income for one tool, buyer or day."""
+    """The total income or spending for one tool, buyer, seller, session or day."""
 
     name: Optional[str]
-    """The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by an older version
-    that did not store the tool."""
+    """The tool, buyer, seller, session or date (such as 2026-12-31). The tool of a paid fetch is its URL. Null for amounts without a
+    known tool or session. The session "expired" combines those that are older than --ledger-retention."""
     currency: str
     """The currency of the amount."""
     amount: Union[float, str]
-    """The amount earned, net of refunds."""
+    """The amount earned or spent, net of refunds."""
     calls: int
-    """The number of calls that earned the amount."""
-    paid: Union[float, str]
-    """The part of the amount that was received as money: settled on chain, or recorded with ledger.received."""
-    owed: Union[float, str]
-    """The part of the amount that is neither received nor held in escrow, such as payments on credit."""
-    claimable: Union[float, str]
-    """The part of the amount that an escrow holds until this peer claims it."""
+    """The number of paid calls, less those that were fully refunded."""
+    paid: Optional[Union[float, str]]
+    """The part of the income that was received as money: settled on chain, or recorded with ledger.received. Null for spending."""
+    owed: Optional[Union[float, str]]
+    """The part of the income that is neither received nor held in escrow, such as payments on credit. Null for spending."""
+    claimable: Optional[Union[float, str]]
+    """The part of the income that an escrow holds until this peer claims it. Null for spending."""
 
 
 class IncomingCall(Record):

@@ -326,7 +326,7 @@ export interface Api {
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
     /** Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own ledger. No payment is made. */
     debts(params?: LedgerDebtsParams, options?: CallOptions): Promise<Debt[]>
-    /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider token receives only the income of its own offers. */
+    /** Returns this peer's income or spending for a period, net of refunds. A refund counts on the day that it was made. A provider token receives only the income of its own offers, and no spending. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
     /** Sets another peer's credit limit, which is how much that peer may owe without backing the debt with funds in escrow. The deposits of existing channels are not affected. */
     limit(params: LedgerLimitParams, options?: CallOptions): Promise<Credit[]>
@@ -1021,12 +1021,16 @@ export interface LedgerDebtsParams {
 
 /** The parameters of ledger.income. */
 export interface LedgerIncomeParams {
-  /** The field to group by. Days are in UTC. Default: "tool". */
-  by?: "tool" | "buyer" | "day" | null | undefined
-  /** Includes only income from the UTC day of this timestamp onward. If omitted, all income is included. */
+  /** The field to group by. Only income has a buyer, and only spending has a seller and a session. Days are in UTC. Default: "tool". */
+  by?: "tool" | "buyer" | "seller" | "session" | "day" | null | undefined
+  /** Starts the period with the UTC day of this timestamp. If omitted, the period has no start. */
   since?: string | null | undefined
   /** The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day. Default: 100. */
   limit?: number | null | undefined
+  /** Ends the period with the UTC day of this timestamp, which is included. If omitted, the period has no end. */
+  until?: string | null | undefined
+  /** Whether to report spending instead of income. Default: false. */
+  spending?: boolean | null | undefined
 }
 
 /** The parameters of ledger.limit. */
@@ -3231,22 +3235,22 @@ export interface Hit {
   source: string
 }
 
-/** The total income for one tool, buyer or day. */
+/** The total income or spending for one tool, buyer, seller, session or day. */
 export interface Income {
-  /** The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by an older version that did not store the tool. */
+  /** The tool, buyer, seller, session or date (such as 2026-12-31). The tool of a paid fetch is its URL. Null for amounts without a known tool or session. The session "expired" combines those that are older than --ledger-retention. */
   name: string | null
   /** The currency of the amount. */
   currency: string
-  /** The amount earned, net of refunds. */
+  /** The amount earned or spent, net of refunds. */
   amount: number | string
-  /** The number of calls that earned the amount. */
+  /** The number of paid calls, less those that were fully refunded. */
   calls: number
-  /** The part of the amount that was received as money: settled on chain, or recorded with ledger.received. */
-  paid: number | string
-  /** The part of the amount that is neither received nor held in escrow, such as payments on credit. */
-  owed: number | string
-  /** The part of the amount that an escrow holds until this peer claims it. */
-  claimable: number | string
+  /** The part of the income that was received as money: settled on chain, or recorded with ledger.received. Null for spending. */
+  paid: number | string | null
+  /** The part of the income that is neither received nor held in escrow, such as payments on credit. Null for spending. */
+  owed: number | string | null
+  /** The part of the income that an escrow holds until this peer claims it. Null for spending. */
+  claimable: number | string | null
 }
 
 /** A call that this peer served. It is deleted after the retention period for traces. */

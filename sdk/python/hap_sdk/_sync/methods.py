@@ -748,19 +748,24 @@ class LedgerMethods(Methods):
     def income(
         self,
         *,
-        by: Optional[Literal["tool", "buyer", "day"]] = None,
+        by: Optional[Literal["tool", "buyer", "seller", "session", "day"]] = None,
         since: Optional[str] = None,
         limit: Optional[int] = None,
+        until: Optional[str] = None,
+        spending: Optional[bool] = None,
     ) -> List[api.Income]:
-        """Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. A provider
-        token receives only the income of its own offers.
+        """Returns this peer's income or spending for a period, net of refunds. A refund counts on the day that it was made. A provider
+        token receives only the income of its own offers, and no spending.
 
-        by: The field to group by. Days are in UTC. Default: tool.
-        since: Includes only income from the UTC day of this timestamp onward. If omitted, all income is included.
+        by: The field to group by. Only income has a buyer, and only spending has a seller and a session. Days are in UTC. Default:
+            tool.
+        since: Starts the period with the UTC day of this timestamp. If omitted, the period has no start.
         limit: The maximum number of groups to return. The largest totals come first, or the most recent days when grouping by day.
             Default: 100.
+        until: Ends the period with the UTC day of this timestamp, which is included. If omitted, the period has no end.
+        spending: Whether to report spending instead of income. Default: False.
         """
-        params = {"by": by, "since": since, "limit": limit}
+        params = {"by": by, "since": since, "limit": limit, "until": until, "spending": spending}
         return self._caller.call("ledger.income", params, api.Income)
 
     def limit(self, peer: str, *, limit: Optional[api.Amount] = None, currency: Optional[str] = None) -> List[api.Credit]:
