@@ -18,6 +18,11 @@ internal static partial class ContextRules
     // The arguments between a program and its option. They end with the command or the clause.
     private const string Arguments = """(\.exe)?[ "'\\]((?!\w[.,]\ )[^\n|;&`]|\\\r?\n){0,200}?""";
 
+    // A name in source code consists of words. Only an algorithm has digits, unlike "p4ssw0rd" or "hunter2".
+    private const string Identifier = """
+        (?>((?![a-z][A-Z][a-z]?[A-Z])[A-Za-z_] | (?<=b)(16|32|64) | (?<=(?i:base|sha|md|uuid|oauth|utf|pbkdf|argon))[0-9]{1,3} | (?<=[Ee]d)25519){1,48})
+        """;
+
     /// <summary>The rules, which apply to every audience.</summary>
     public static IReadOnlyList<RedactionRule> All { get; } =
     [
@@ -40,13 +45,17 @@ internal static partial class ContextRules
 
     private static Range? FindSecret(string text, Match match, Func<string, Match, NamedValue, bool> isSecret)
     {
-        if (NamedValue.ParseAt(text, match.Index + match.Length) is not { } value || IsPlaceholder(value.Head))
+        var decoder = Decoder.Match(text, match.Index + match.Length);
+        if (NamedValue.ParseAt(text, match.Index + match.Length + decoder.Length) is not { } value || IsPlaceholder(value.Head))
         {
             return null;
         }
 
         var isStringLiteral = value.Quote is '"' or '\'';
-        if (!isStringLiteral && Code.IsMatch(value.Head))
+        var isCode = isStringLiteral
+            ? decoder.Success && !IsRandom(value.Head, MinPasswordLength)
+            : Code.IsMatch(value.Head) || Expression.IsMatch(text, value.Start);
+        if (isCode)
         {
             return null;
         }
@@ -261,6 +270,25 @@ internal static partial class ContextRules
         Options
     )]
     private static partial Regex Code { get; }
+
+    // A type, a variable that ends a statement, or a call or index in the place of an expression. Unlike a password with a bracket, a call consists of names
+    // and short numbers, and is closed or continues on the next line.
+    [GeneratedRegex(
+        $$"""
+            \G( (str(ing)?|bytes|None)[),:]{1,3}(?![^\s"]) | (?i:n?(var)?char)\([0-9]{1,4}\)
+              | (?<=\ =\ )[a-z]{2,24}([A-Z][a-z]{2,24}){1,8};(?![^\s"]) | (?<=[=:]\ )[a-z]{1,24}(\.[A-Za-z]{1,40}){1,8}![,;)]
+              | ( (?<=\ :?=\ )(?![A-Z][a-z]{1,24}[(\[][0-9] | [a-z]{1,24}[(\[][0-9]{4})                     # An assignment, but not "Winter(26)"
+                | (?<=:\ |\w=)(?=\w{1,40}[.(][A-Za-z_])(?=[^\n]{1,200}([)\]][,)]|[({,]\r?\n)) )            # A property or a named argument
+                [$\#]?{{Identifier}}((\??\.\#?|::|->){{Identifier}}){0,8}!?(?=[(\[])(?=[^\n]{0,200}([)\]]|[(\[{,]\r?\n))
+                (?>((\$|=>?|->|\b){{Identifier}}\b | =?-?\b[0-9]{1,4}\b | [)\]](?![\w$]) | =(?=["'\\]) | [.,:;(\[{}]){1,48})(?![^\s"'`\\]) )
+            """,
+        Options
+    )]
+    private static partial Regex Expression { get; }
+
+    // The argument of a decoder is the value, as in "secret = base64decode('c2VjcmV0')".
+    [GeneratedRegex("""\G[\w.:]{0,48}(?i:decode(string)?|from_?(hex|base64)?(string)?|atob|unhexlify)\((?=b?\\{0,8}["'])""", Options)]
+    private static partial Regex Decoder { get; }
 
     [GeneratedRegex(@"[0-9] | \w[!@#$%^&*+] | [a-z][A-Z]{2,8}[a-z] | ([A-Z][a-z]{1,2}){3}[A-Z] | [a-z]{20}", Options)]
     private static partial Regex Mixed { get; }

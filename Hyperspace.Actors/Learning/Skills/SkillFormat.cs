@@ -128,7 +128,7 @@ public static partial class SkillFormat
         let isMarkdown = file.Path.EndsWith(".md", StringComparison.Ordinal)
         from found in KeyStore.IsMatch(file.Path) ? [("private-key", 0, "")] : Redactor.FindCredentials(text)
         where !isBinaryFormat || found.Kind is "private-key" or "api-key"
-        where found.Kind != "secret" || !(Reference.IsMatch(found.Value) || (!Settings.IsMatch(file.Path) && Expression.IsMatch(text, found.Index)))
+        where found.Kind != "secret" || !(Reference.IsMatch(found.Value) || (isMarkdown && Label.IsMatch(text, found.Index)))
         where !Placeholder.IsMatch(found.Value)
         where !(isMarkdown && (SampleValue.IsMatch(found.Value) || SecretName.IsMatch(found.Value) || Elided.IsMatch(text, found.Index)))
         let line = text.AsSpan(0, found.Index).Count('\n') + 1
@@ -232,24 +232,15 @@ public static partial class SkillFormat
     [GeneratedRegex(@"(?i)\.(p12|pfx|jks|keystore|keytab|kdbx)$", RegexOptions.CultureInvariant)]
     private static partial Regex KeyStore { get; }
 
-    // These formats have no expressions, so an unquoted value is a literal.
-    [GeneratedRegex(@"(?i)\.(env(\.\w+)?|ya?ml|ini|cfg|conf|properties)$", RegexOptions.CultureInvariant)]
-    private static partial Regex Settings { get; }
-
-    // Skills quote code. Unlike a password with a bracket, a call is closed or continues on the next line, and no letter or symbol follows it.
+    // A slash command, a resource's name, the end of a bold label, or an option's description.
     [GeneratedRegex(
         """
             \G(?<!["'])
-            ( (str(ing)?|bytes|None)[),:]{1,3}(\s|$) | [a-z]+([A-Z][a-z]+)+;(?<=\ =\ \w+;) | [a-z]+(\.[A-Za-z]+)+![,;)]
-            | (?![A-Z]?[a-z]+[(\[][0-9]{4} | [A-Z]\w{0,40}[0-9]\w{0,40}[(\[])
-              ((?<=\ )|(?=\w+\.|\w+\([A-Za-z_])) [$\#]?[A-Za-z_]\w{0,40}((\.\#?|::|->)[A-Za-z_]\w{0,40}){0,8}!?
-              (?=[^\n]{0,200}([)\]]|[(\[{,]\r?\n)) [(\[] (?!\S{0,64}[)\]][\w!@\#$%^&*])
-            | (?<=[\n`]/[a-z]{1,16}:)[a-z-]+[\s`] | (?<=\barn:[\w:*-]{1,80}:secret:)   # A slash command, or a resource's name
-            | [A-Za-z]+[:.]?\*\*:?\s | (?<=`--[\w-]{1,40}`:\ )[A-Za-z]+\ [A-Za-z] )   # The end of a bold label, or an option's description
+            ( (?<=[\n`]/[a-z]{1,16}:)[a-z-]+[\s`] | (?<=\barn:[\w:*-]{1,80}:secret:) | [A-Za-z]+[:.]?\*\*:?\s | (?<=`--[\w-]{1,40}`:\ )[A-Za-z]+\ [A-Za-z] )
             """,
         RegexOptions.IgnorePatternWhitespace
     )]
-    private static partial Regex Expression { get; }
+    private static partial Regex Label { get; }
 
     // A variable or function of a template or a shell, or a path of variables.
     [GeneratedRegex(@"^(\$[A-Za-z_]+\$$|%%[A-Za-z]$|%\w+\([A-Z_]+\)%$|@[a-z]+\(['"")]|\w{1,12}(/(\{[a-z-]+\}|\$[A-Z_]+))+(/[a-z]+)*/?$)")]

@@ -276,6 +276,8 @@ public class RedactionTests
     [InlineData("password ")]
     [InlineData("password\\")]
     [InlineData("password=a,")]
+    [InlineData("token = a.b(")]
+    [InlineData("token=a.b(")]
     [InlineData("password-name: ")]
     [InlineData("password_")]
     [InlineData("Authorization: ")]
