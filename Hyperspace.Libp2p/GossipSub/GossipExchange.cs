@@ -76,7 +76,7 @@ internal sealed class GossipExchange(
 
     public void OnIHave(PeerState peer, List<IHave>? announcements, long now)
     {
-        if (announcements is null || peer.Score < parameters.Score.GossipThreshold)
+        if (announcements is null || peer.IsThrottled || peer.Score < parameters.Score.GossipThreshold)
         {
             return;
         }

@@ -56,6 +56,11 @@ public static class GossipSubLimits
     /// <summary>The maximum number of IDONTWANT ids accepted per peer per heartbeat. Further ids are ignored.</summary>
     public const int MaxIDontWantIds = 512;
 
+    /// <summary>
+    /// The number of ignored messages that are verified per peer per heartbeat, on average. Beyond it, the peer's messages are dropped without a penalty.
+    /// </summary>
+    public const int MaxIgnoredMessages = 256;
+
     /// <summary>The maximum payload size of a message, in bytes. The size is limited because a message is forwarded several times at every hop.</summary>
     public const int MaxMessageSize = 1 << 20;
 

@@ -322,10 +322,28 @@ internal sealed class GossipSubRouter
         message.Authenticity == Authenticity.Unchecked
         && _topology.Peers.TryGetValue(from, out var peer)
         && peer.Score >= _parameters.Score.GraylistThreshold
+        && !peer.IsThrottled
         && _topology.Topics.TryGetValue(message.Topic, out var topic)
         && topic.Joined
         && message.Data.Length <= GossipSubLimits.MaxMessageSize
         && !_seen.Contains(message.Key);
+
+    /// <summary>Counts messages that cost a signature check, but are neither delivered nor penalized.</summary>
+    public void CountIgnored(PeerId from, int count)
+    {
+        if (count == 0 || !_topology.Peers.TryGetValue(from, out var peer))
+        {
+            return;
+        }
+
+        var wasThrottled = peer.IsThrottled;
+        peer.IgnoredCount += count;
+        if (peer.IsThrottled && !wasThrottled)
+        {
+            // The requested messages will be dropped, which must not count as a broken promise.
+            _promises.RemovePeer(from);
+        }
+    }
 
     /// <summary>Penalizes a peer whose RPC was malformed or exceeded the size limit.</summary>
     public void OnMalformedRpc(PeerId from)
@@ -349,16 +367,21 @@ internal sealed class GossipSubRouter
                 break;
             default:
                 _score.OnIgnored(message.Key);
+                CountIgnored(from, 1);
                 break;
         }
     }
 
-    /// <summary>Ages the scores and the seen messages. Call this for each heartbeat that was skipped while the router was idle.</summary>
+    /// <summary>Ages the scores, and the seen and ignored messages. Call this for each heartbeat that was skipped while the router was idle.</summary>
     public void Age(long now)
     {
         _score.Decay(now);
         _seen.Advance(now);
         _rejected.Advance(now);
+        foreach (var peer in _topology.Peers.Values)
+        {
+            peer.IgnoredCount = Math.Max(0, peer.IgnoredCount - GossipSubLimits.MaxIgnoredMessages);
+        }
     }
 
     /// <summary>
@@ -573,8 +596,14 @@ internal sealed class GossipSubRouter
             return;
         }
 
-        if (message.Authenticity == Authenticity.Unsupported || message.From.SequenceEqual(_local.Bytes.Span))
+        if (message.Authenticity == Authenticity.Unsupported || peer.IsThrottled)
         {
+            return;
+        }
+
+        if (message.From.SequenceEqual(_local.Bytes.Span))
+        {
+            CountIgnored(peer.Peer, 1);
             return;
         }
 

@@ -583,6 +583,7 @@ public sealed class GossipSubService : IPubSub, ISwitchObserver, IAsyncDisposabl
                 _router.Receive(peer, rpc, now, _effects);
             }
 
+            _router.CountIgnored(peer, batch.CountRepeats());
             Dispatch(inbox);
         }
     }

@@ -69,6 +69,9 @@ internal sealed class InboundBatch(GossipSubOptions options)
         }
     }
 
+    /// <summary>Returns the number of selected messages that repeat an ID. Each can cost a signature check, although only the first is validated.</summary>
+    public int CountRepeats() => _unchecked.Count < 2 ? 0 : _unchecked.Count - _unchecked.DistinctBy(message => message.Key).Count();
+
     /// <summary>Verifies the signatures of the selected messages.</summary>
     public void VerifySignatures(GossipSignatureVerifier signatures)
     {

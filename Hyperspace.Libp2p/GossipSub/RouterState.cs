@@ -39,6 +39,12 @@ internal sealed class PeerState(PeerId peer, GossipSubVersion version, bool outb
     /// <summary>The number of IDONTWANT ids received from the peer in this heartbeat.</summary>
     public int IDontWantIdCount { get; set; }
 
+    /// <summary>The number of the peer's messages that were verified in vain. Each heartbeat subtracts the limit, because one RPC can exceed it.</summary>
+    public int IgnoredCount { get; set; }
+
+    /// <summary>Whether the peer's messages are dropped unverified. They are not marked as seen, so another peer can still deliver them.</summary>
+    public bool IsThrottled => IgnoredCount >= GossipSubLimits.MaxIgnoredMessages;
+
     /// <summary>The control RPC to send after the current event is processed, or null if there is none.</summary>
     public GossipRpc? Pending { get; set; }
 

@@ -108,6 +108,51 @@ public class GossipSubRouterTests : RouterFixture
         Assert.Equal(score, ScoreOf(1));
     }
 
+    [Theory]
+    [InlineData(Validation.Accept, 3 * GossipSubLimits.MaxIgnoredMessages)]
+    [InlineData(Validation.Ignore, GossipSubLimits.MaxIgnoredMessages)]
+    public void Only_ignored_messages_limit_the_signature_checks_for_a_peer(Validation verdict, int expectedChecks)
+    {
+        Use(Parameters, topic => topic == Topic);
+        AddSubscribers(1);
+        Subscribe();
+        var checks = 0;
+        for (var i = 1UL; i <= 3 * GossipSubLimits.MaxIgnoredMessages; i++)
+        {
+            var message = GossipKeys.Message(9, Topic, i);
+            foreach (var asked in Message(1, message).Where(effect => effect.Kind == GossipEffectKind.Validate))
+            {
+                checks++;
+                Do((r, e) => r.OnValidated(asked.Peer, message, verdict, Now, e));
+            }
+        }
+
+        Assert.Equal(expectedChecks, checks);
+        Assert.True(ScoreOf(1) >= 0);
+    }
+
+    [Fact]
+    public void Throttled_peer_earns_no_penalty_and_recovers_while_other_peers_deliver()
+    {
+        AddSubscribers(2);
+        Subscribe();
+        var dropped = GossipKeys.Message(9, Topic, 1);
+        var unverified = GossipKeys.Forged(GossipKeys.Message(9, Topic, 2, "x"u8));
+        var announcement = new GossipRpc { IHave = [new(Topic, [unverified.Id])] };
+        Assert.NotEmpty(Receive(1, announcement));
+        Router.CountIgnored(Peer(1), 2 * GossipSubLimits.MaxIgnoredMessages);
+
+        Assert.Empty(Receive(1, announcement));
+        Assert.Equal(0, Router.Sizes.Promises);
+        Assert.Empty(Message(1, dropped));
+        Assert.Contains(Message(2, dropped), effect => effect.Kind == GossipEffectKind.Deliver);
+        Heartbeat();
+        Assert.False(Router.NeedsSignatureCheck(Peer(1), unverified));
+        Heartbeat();
+        Assert.True(Router.NeedsSignatureCheck(Peer(1), unverified));
+        Assert.True(ScoreOf(1) >= 0);
+    }
+
     [Fact]
     public void Publishing_without_a_subscription_uses_a_fanout_that_expires_after_one_minute()
     {
