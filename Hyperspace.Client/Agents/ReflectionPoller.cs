@@ -7,7 +7,7 @@ namespace Hyperspace.Client.Agents;
 internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions options)
 {
     public const int MaxModels = 32;
-    private const int MaxErrorLength = 900;
+    public const int MaxErrorLength = 900;
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(2);
 
@@ -68,7 +68,7 @@ internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions opti
         {
             return await send().ConfigureAwait(false);
         }
-        catch (Exception e) when (_request != ended && IsSharedContextFull(e))
+        catch (Exception e) when (_request != ended && IsSharedContextFull(e.Message))
         {
             _sharesContext = true;
             await WaitForTurnAsync(cancellationToken).ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions opti
     private static void OnTimer(object? poller) => (((WeakReference)poller!).Target as ReflectionPoller)?.Poll();
 
     // llama-server's slots share one context, and all of their requests fail with this error when it is full.
-    private static bool IsSharedContextFull(Exception error) => error.Message.Contains("context size has been exceeded", StringComparison.OrdinalIgnoreCase);
+    private static bool IsSharedContextFull(string error) => error.Contains("context size has been exceeded", StringComparison.OrdinalIgnoreCase);
 
     private async Task WaitForTurnAsync(CancellationToken cancellationToken)
     {
@@ -132,12 +132,17 @@ internal sealed class ReflectionPoller(PeerReporter peer, MiddlewareOptions opti
             }
             catch (Exception e) when (e is not HyperspaceException)
             {
-                _sharesContext |= IsSharedContextFull(e);
                 end = new(id, Error: ChatTranscript.Shorten(e.Message, MaxErrorLength));
-                peer.Warn($"A reflection's request failed. {end.Error}", topic: "reflection");
             }
             finally
             {
+                if (end.Error is { } error)
+                {
+                    _sharesContext |= IsSharedContextFull(error);
+                    var status = end.Status is null ? "" : $" with status {end.Status}";
+                    peer.Warn($"A reflection's request failed{status}. {error}", topic: "reflection");
+                }
+
                 inFlight.SetResult();
                 await peer.CallAsync(end).ConfigureAwait(false);
             }

@@ -19,13 +19,17 @@ public sealed record LearningBeginReflection(string TaskType = "general", [MaxLe
 /// <param name="Tokens">The sum of the request's input and output tokens. If omitted, it is estimated.</param>
 /// <param name="InputTokens">The input tokens that the provider reported, including cached ones. Never pass an estimate.</param>
 /// <param name="Error">The provider's error, if the request failed. The peer only classifies it.</param>
+/// <param name="Status">The HTTP status of the failed request, if known.</param>
+/// <param name="Code">The error code of the failed request, such as context_length_exceeded, if known.</param>
 [Method("learning.endReflection", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record LearningEndReflection(
     [MaxLength(128)] string Id,
     [MaxLength(200_000)] string? Answer = null,
     [Range(0, int.MaxValue)] int? Tokens = null,
     [Range(0, int.MaxValue)] int? InputTokens = null,
-    [MaxLength(1000)] string? Error = null
+    [MaxLength(1000)] string? Error = null,
+    [Range(100, 999)] int? Status = null,
+    [MaxLength(1000)] string? Code = null
 ) : IRequest<ReflectionResult>;
 
 /// <summary>A request for an adapter's model.</summary>

@@ -61,6 +61,12 @@ public static class ReflectionCommands
         /// <summary>The provider's error, or null. It can hold a secret, so it is only classified.</summary>
         public string? Error { get; init; }
 
+        /// <summary>The HTTP status of the failed request, or null.</summary>
+        public int? Status { get; init; }
+
+        /// <summary>The <see cref="Inference.ModelError.Code"/> of the failed request, or null.</summary>
+        public string? Code { get; init; }
+
         /// <summary>The task type with which the ID starts. Any other ID goes to the default task type, which does not know it.</summary>
         public string TaskType => Id.Split(':') is [var name, _] && TaskTypes.IsTaskType(name) && Scope.Allows(name) ? name : TaskTypes.Default;
     }

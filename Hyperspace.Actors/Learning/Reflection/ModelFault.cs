@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Reflection;
@@ -25,10 +26,13 @@ internal sealed partial record ModelFault(string Result, string Remedy, bool May
     public static ModelFault? Find(ReflectionCommands.End end, int promptTokens, int maxAnswerTokens) =>
         end switch
         {
-            { Error: { } error } when error.StartsWith("Status 402: The token ", StringComparison.Ordinal) => new(
+            { Status: 402, Code: "budget_exceeded" } => new(
                 "The agent's token has too little left of its limit, or of its share of the daily limit.",
                 "It is retried. Run 'hyperspace token update NAME --limit USDC', or raise 'daily-limit'."
             ),
+            { Status: 400 or 413 } or { Code: ModelError.ContextLengthExceeded } => Refusal,
+
+            // Adapters know only the text of their framework's exception.
             { Error: { } error } when Refused().IsMatch(error) => Refusal,
             { Answer: null } or { Error: not null } => new("The model's request failed.", "It is retried. Check the model's key and quota."),
 

@@ -27,6 +27,8 @@ internal sealed class ReflectionMethods(PeerActors actors, IPeerDirectory direct
             Scope = actors.Scope,
             InputTokens = request.InputTokens,
             Error = request.Error,
+            Status = request.Status,
+            Code = request.Code,
         };
         var ended = await actors.AskAsync<ActorKeys.Learning, ReflectionEnded>(end, cancellationToken: cancellationToken);
         return new([.. ended.Lessons.Select(lesson => ToApi(lesson.In(end.Scope) ?? lesson))], ended.Rejected);

@@ -195,9 +195,19 @@ internal sealed class AttachedAgent : IHyperspaceApi
                 Seller = settings.Seller,
                 TokenId = _caller.TokenId,
             };
-            var (text, usage) = await _services.Reflection.TrySendAsync(model, reflection, settings, options, _stopping)
-                ?? await ReflectAsync(model, reflection, settings, options);
-            return new(reflection.Id!, text, int.CreateSaturating(usage.Input + usage.Output), int.CreateSaturating(usage.Input));
+            try
+            {
+                var (text, usage) = await _services.Reflection.TrySendAsync(model, reflection, settings, options, _stopping)
+                    ?? await ReflectAsync(model, reflection, settings, options);
+                return new(reflection.Id!, text, int.CreateSaturating(usage.Input + usage.Output), int.CreateSaturating(usage.Input));
+            }
+            catch (ModelRequestException e)
+            {
+                var (status, code, message) = e.Error;
+                return new(reflection.Id!, Error: Shorten(message), Status: status, Code: Shorten(code));
+            }
+
+            static string Shorten(string text) => ChatTranscript.Shorten(text, ReflectionPoller.MaxErrorLength);
         };
 
     private async Task<(string Text, TokenUsage Usage)> ReflectAsync(
@@ -224,7 +234,7 @@ internal sealed class AttachedAgent : IHyperspaceApi
                     usage = finished.Usage;
                     break;
                 case ChatEvent.Failed { Error: var error }:
-                    throw ProviderReflection.Describe(error);
+                    throw new ModelRequestException(error);
             }
         }
 

@@ -925,6 +925,10 @@ export interface LearningEndReflectionParams {
   inputTokens?: number | null | undefined
   /** The provider's error, if the request failed. The peer only classifies it. */
   error?: string | null | undefined
+  /** The HTTP status of the failed request, if known. */
+  status?: number | null | undefined
+  /** The error code of the failed request, such as context_length_exceeded, if known. */
+  code?: string | null | undefined
 }
 
 /** The parameters of learning.feedback. */

@@ -48,13 +48,10 @@ internal sealed class ProviderReflection(ModelProviders providers, TimeProvider 
             using var timeout = new TimedCancellation(ModelApiLimits.ProviderTimeout, time, stopping);
             var estimate = new UsageEstimate(reflection.Prompt!.Length / ModelJson.BytesPerToken, reflection.MaxTokens);
             var begun = await providers.BeginAsync(model, estimate, inputHash: null, options, timeout.Token);
-            await using var charge = begun.Value ?? throw Describe(ModelError.From(begun.Refusal!));
+            await using var charge = begun.Value ?? throw new ModelRequestException(ModelError.From(begun.Refusal!));
             return await ExchangeAsync(model, settings.Api, body, charge, timeout.Token);
         }
     }
-
-    /// <summary>Returns a reflection's failure. The reflector reads the status from the message, to decide whether to retry.</summary>
-    public static ModelRequestException Describe(ModelError error) => new(error with { Message = $"Status {error.Status}: {error.Message}" });
 
     public static JsonObject CreateBody(string model, ReflectionRequest reflection, ReflectionSettings settings)
     {
@@ -107,7 +104,7 @@ internal sealed class ProviderReflection(ModelProviders providers, TimeProvider 
         ModelRequestException Fail(int status, string reason)
         {
             charge.Fail(status);
-            return Describe(new(status, "tool_failed", ResponseRelay.Conceal(reason, model.Backend.ApiKey)));
+            return new(new ModelError(status, "tool_failed", ResponseRelay.Conceal(reason, model.Backend.ApiKey)));
         }
     }
 }

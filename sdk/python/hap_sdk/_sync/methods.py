@@ -570,6 +570,8 @@ class LearningMethods(Methods):
         tokens: Optional[int] = None,
         input_tokens: Optional[int] = None,
         error: Optional[str] = None,
+        status: Optional[int] = None,
+        code: Optional[str] = None,
     ) -> api.ReflectionResult:
         """Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has
         ended.
@@ -579,8 +581,10 @@ class LearningMethods(Methods):
         tokens: The sum of the request's input and output tokens. If omitted, it is estimated.
         input_tokens: The input tokens that the provider reported, including cached ones. Never pass an estimate.
         error: The provider's error, if the request failed. The peer only classifies it.
+        status: The HTTP status of the failed request, if known.
+        code: The error code of the failed request, such as context_length_exceeded, if known.
         """
-        params = {"id": id, "answer": answer, "tokens": tokens, "inputTokens": input_tokens, "error": error}
+        params = {"id": id, "answer": answer, "tokens": tokens, "inputTokens": input_tokens, "error": error, "status": status, "code": code}
         return self._caller.call("learning.endReflection", params, api.ReflectionResult)
 
     def feedback(
