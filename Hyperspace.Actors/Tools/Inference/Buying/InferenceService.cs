@@ -80,6 +80,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     }
 
     // Another seller rejects an invalid request too, unless its context is larger or it is this peer, which accepts larger requests.
+    // TurnOutcomes.IsProviderFault is narrower, because it diverts later requests too: a 401 or 404 can concern a single request.
     private static bool MayFailOver(ModelError error) => error.Status is not (400 or 422) || error.Code == ModelError.ContextLengthExceeded;
 
     // A rejection other than an outdated price would only be repeated.
