@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -13,6 +14,7 @@ public static class StrictJson
 {
     private const int DefaultMaxDepth = 64;
     private static readonly UTF8Encoding Utf8Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly SearchValues<char> NumberCharacters = SearchValues.Create("0123456789+-.eE");
 
     /// <summary>Parses a JSON object. Returns null if the input is invalid, is another value, is nested too deeply or has duplicate members.</summary>
     public static JsonObject? TryParseObject(byte[] utf8, int maxDepth = DefaultMaxDepth)
@@ -26,6 +28,18 @@ public static class StrictJson
             return null;
         }
     }
+
+    /// <summary>
+    /// Returns whether a string's first and last characters suggest that it is JSON. This check avoids a parser exception for plain text. Throwing that
+    /// exception would take longer than building the whole reply.
+    /// </summary>
+    public static bool LooksLikeJson(ReadOnlySpan<char> text) =>
+        text.Trim() switch
+        {
+            ['{', .., '}'] or ['[', .., ']'] or ['"', .., '"'] or "true" or "false" or "null" => true,
+            ['-' or (>= '0' and <= '9'), ..] number => !number.ContainsAnyExcept(NumberCharacters),
+            _ => false,
+        };
 
     /// <summary>Validates all string values and property names in a JSON document.</summary>
     /// <exception cref="JsonException">The input is not valid UTF-8, or contains an unpaired surrogate.</exception>

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json;
 using Hyperspace.Actors.Learning.Recording;
 using Hyperspace.Actors.Network.Access;
@@ -28,7 +27,6 @@ internal static class ApiResults
         where T : class => reply.IsRefused ? throw JsonRpcException.FromRefusal(reply.Refusal) : reply.Value;
 
     private const int ScoreDecimals = 4;
-    private static readonly SearchValues<char> NumberCharacters = SearchValues.Create("0123456789+-.eE");
 
     /// <summary>Converts each item and returns the results as a list.</summary>
     public static IReadOnlyList<TResult> MapAll<T, TResult>(IEnumerable<T> items, Func<T, TResult> selector) => [.. items.Select(selector)];
@@ -43,7 +41,7 @@ internal static class ApiResults
 
         try
         {
-            if (LooksLikeJson(text))
+            if (StrictJson.LooksLikeJson(text))
             {
                 using var document = StrictJson.Parse(text);
                 return document.RootElement.Clone();
@@ -261,18 +259,6 @@ internal static class ApiResults
             budget.Tokens > 0 ? budget.Tokens : null,
             budget.MaxTokens
         );
-
-    /// <summary>
-    /// Returns whether a string's first and last characters suggest that it is JSON. This check avoids a parser exception for plain text. Throwing that
-    /// exception would take longer than building the whole reply.
-    /// </summary>
-    public static bool LooksLikeJson(ReadOnlySpan<char> text) =>
-        text.Trim() switch
-        {
-            ['{', .., '}'] or ['[', .., ']'] or ['"', .., '"'] or "true" or "false" or "null" => true,
-            ['-' or (>= '0' and <= '9'), ..] number => !number.ContainsAnyExcept(NumberCharacters),
-            _ => false,
-        };
 
     private static Dto.TraceStep From(TraceStep step) =>
         new(

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
@@ -9,6 +10,7 @@ using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -193,12 +195,31 @@ internal static class ToolMethods
         var onProgress = ToolProgressObserver.Find(request.ProgressId, client);
         if (request.Fallback is { } query)
         {
-            var fallback = new ToolFallback(actors, directory, calls, cached, system.GetClock());
-            return await fallback.InvokeAsync(invoke, query, onProgress, ct);
+            if (invoke.IdempotencyKey is null || string.IsNullOrWhiteSpace(query))
+            {
+                throw JsonRpcException.BadParams("'fallback' needs a search query, and an 'idempotencyKey' so that a retry cannot pay a second tool.");
+            }
+
+            var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(ToolFallback.CreateSearch(query), cancellationToken: ct);
+            var fallback = new ToolFallback(TryAsync, ActorRegistry.For(system), directory, cached, system.GetClock());
+            var (last, tried) = await fallback.InvokeAsync(invoke, query, found.Tools);
+            return last.IsRefused ? throw JsonRpcException.FromRefusal(last.Refusal) : ApiResults.From(last.Value, invoke.Params) with { Tried = tried };
         }
 
         var result = await calls.InvokeAsync(invoke, onProgress, ct);
         return ApiResults.From(result, invoke.Params);
+
+        async Task<Reply<InvocationResult>> TryAsync(ToolCommands.Invoke attempt)
+        {
+            try
+            {
+                return await calls.InvokeAsync(attempt, onProgress, ct);
+            }
+            catch (JsonRpcException e) when (e.StableCode is { } code)
+            {
+                return new Refusal(code, e.Message) { Data = e.Details };
+            }
+        }
     }
 
     private static async Task<Dto.BridgedTools> RegisterMcpServerAsync(

@@ -1,6 +1,6 @@
-using Hyperspace.Host.Api.Methods;
+using Hyperspace.Actors.Tools.Common;
 
-namespace Hyperspace.Tests.Host;
+namespace Hyperspace.Tests.Tools;
 
 public class ToolResultRewardTests
 {

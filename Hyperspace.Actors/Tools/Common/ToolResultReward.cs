@@ -1,13 +1,13 @@
 using System.Text.Json;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Host.Api.Methods;
+namespace Hyperspace.Actors.Tools.Common;
 
 /// <summary>
 /// Scores a tool's result from 0 to 1, for use as a run's reward. When peers learn from the run, a score of 0 counts against the tool and 1 counts in its
 /// favor. The <see cref="Neutral"/> score has no effect.
 /// </summary>
-internal static class ToolResultReward
+public static class ToolResultReward
 {
     /// <summary>The score for a tool that succeeded without output. Such a tool may still have done its job, for example by sending a message.</summary>
     public const double Neutral = 0.5;
@@ -85,7 +85,7 @@ internal static class ToolResultReward
     {
         try
         {
-            return ApiResults.LooksLikeJson(text) ? StrictJson.Parse(text) : null;
+            return StrictJson.LooksLikeJson(text) ? StrictJson.Parse(text) : null;
         }
         catch (JsonException)
         {

@@ -1,8 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
+using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Schemas;
@@ -12,17 +14,25 @@ using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Host.Api.JsonRpc;
-using Hyperspace.Host.Api.JsonRpc.Contract;
-using Dto = Hyperspace.Client.Api;
 
-namespace Hyperspace.Host.Api.Methods;
+namespace Hyperspace.Actors.Tools;
 
 /// <summary>
 /// Calls a tool, and the next-ranked tools if it fails without side effects. The tries share one idempotency key. The session frees that key only if a tool
 /// has certainly not run, so an unknown outcome, a retry and a restart cannot run or pay a second tool, whatever the ranking is by then.
 /// </summary>
-internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, InterruptedCalls calls, CachedTools known, TimeProvider time)
+/// <param name="invoke">Runs one try.</param>
+/// <param name="registry">The peer's actors.</param>
+/// <param name="directory">The peer's relations and circles.</param>
+/// <param name="known">The prices that were quoted.</param>
+/// <param name="time">The peer's clock.</param>
+public sealed class ToolFallback(
+    Func<ToolCommands.Invoke, Task<Reply<InvocationResult>>> invoke,
+    IReadOnlyActorRegistry registry,
+    IPeerDirectory directory,
+    CachedTools known,
+    TimeProvider time
+)
 {
     private const int MaxTries = 3;
     private const int MaxCandidates = 20;
@@ -32,49 +42,44 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(2);
     private static readonly PeerRelation[] LeastTrustedFirst = [PeerRelation.Trusted, PeerRelation.Member, PeerRelation.Self];
 
-    /// <summary>Returns the result of the last try.</summary>
-    /// <exception cref="JsonRpcException">The last try was refused, or its outcome is unknown.</exception>
-    public async Task<Dto.ToolResult> InvokeAsync(ToolCommands.Invoke call, string query, Action<ToolProgress>? onProgress, CancellationToken ct)
-    {
-        if (call.IdempotencyKey is null || string.IsNullOrWhiteSpace(query))
-        {
-            throw JsonRpcException.BadParams("'fallback' needs a search query, and an 'idempotencyKey' so that a retry cannot pay a second tool.");
-        }
+    /// <summary>Returns the search whose tools <see cref="InvokeAsync"/> needs.</summary>
+    public static ToolCommands.Discover CreateSearch(string query) =>
+        new(query, [], MinReputation: null, MaxPrice: null, MaxCandidates, SearchTimeout) { QuotesPrices = false };
 
-        var search = new ToolCommands.Discover(query, [], MinReputation: null, MaxPrice: null, MaxCandidates, SearchTimeout) { QuotesPrices = false };
-        var discovery = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(search, cancellationToken: ct);
-        var ranked = discovery.Tools;
+    /// <summary>Returns the outcome of the last try, and the IDs of the tools that were tried. The call must have an idempotency key.</summary>
+    public Task<(Reply<InvocationResult> Outcome, IReadOnlyList<string> Tried)> InvokeAsync(
+        ToolCommands.Invoke call,
+        string query,
+        IReadOnlyList<DiscoveredTool> ranked
+    )
+    {
         var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
         var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? known.FindQuote(call.ToolId)?.Amount ?? Amount.Zero(Currency.Usdc));
         var others = ranked.Where(tool => ToolPrice.From(tool.Definition).IsWithin(limit) && CanReplace(tool, first, call)).ToList();
         others.RemoveAll(tool => tool.Definition.HasNoRefunds && first is not { Definition.HasNoRefunds: true });
-        return await TryInOrderAsync(call with { CallId = call.IdempotencyKey }, query, new Candidates(ranked, others, limit), onProgress, ct);
+        return TryInOrderAsync(call with { CallId = call.IdempotencyKey }, query, new Candidates(ranked, others, limit));
     }
 
-    private async Task<Dto.ToolResult> TryInOrderAsync(
+    private async Task<(Reply<InvocationResult> Outcome, IReadOnlyList<string> Tried)> TryInOrderAsync(
         ToolCommands.Invoke call,
         string query,
-        Candidates candidates,
-        Action<ToolProgress>? onProgress,
-        CancellationToken ct
+        Candidates candidates
     )
     {
         var (ranked, others, limit) = candidates;
         var tried = new List<string>();
         var started = time.GetTimestamp();
         var timeout = call.Timeout;
-        Task<InvocationResult>? last = null;
+        Reply<InvocationResult>? last = null;
         while (true)
         {
-            var attempt = calls.InvokeAsync(call with { Waiting = GetWaiting() }, onProgress, ct);
-            await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            var error = attempt.Exception?.InnerException as JsonRpcException;
-            if (FindKeyHolder(error) is { } holder)
+            var attempt = await invoke(call with { Waiting = GetWaiting() }).ConfigureAwait(false);
+            if (FindKeyHolder(attempt.Refusal) is { } holder)
             {
                 // Either a tool that was just tried may have run, or this is a retry and an alternative has the result.
                 if (tried.Contains(holder) || holder == call.ToolId.Value)
                 {
-                    return await ToResultAsync(last ?? attempt);
+                    return (last ?? attempt, tried);
                 }
 
                 call = call with { ToolId = new ToolId(holder), MaxPrice = limit };
@@ -82,13 +87,13 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             }
 
             tried.Add(call.ToolId.Value);
-            var result = attempt.IsCompletedSuccessfully ? await attempt : null;
-            var isUnavailable = TurnOutcomes.IsUnavailable(error?.StableCode);
+            var result = attempt.Value;
+            var isUnavailable = TurnOutcomes.IsUnavailable(attempt.Refusal?.Code);
 
             // An answer is no success until the caller judges it.
             if (isUnavailable || IsUseless(result, call))
             {
-                await RecordFailureAsync(call, query);
+                await RecordFailureAsync(call, query).ConfigureAwait(false);
             }
 
             var isHarmless = IsFreeFailure(result) && ranked.Any(tool => tool.Id == call.ToolId && IsReadOnly(tool));
@@ -97,7 +102,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             var isExhausted = tried.Count == MaxTries || left <= TimeSpan.Zero;
             if (!mayFallBack || isExhausted || others.Find(IsUntried) is not { } next)
             {
-                return await ToResultAsync(attempt);
+                return (attempt, tried);
             }
 
             var key = isHarmless ? DeriveKey(call.IdempotencyKey!) : call.IdempotencyKey;
@@ -111,20 +116,18 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
                 : CallWaiting.WhileBusyOrAbsent;
 
         bool IsUntried(DiscoveredTool tool) => !tried.Contains(tool.Id.Value);
-
-        async Task<Dto.ToolResult> ToResultAsync(Task<InvocationResult> final) => ApiResults.From(await final, call.Params) with { Tried = tried };
     }
 
     private static bool IsUseless(InvocationResult? result, ToolCommands.Invoke call) =>
-        result is { IsLost: false } && ApiResults.From(result, call.Params).Score is not > 0;
+        result is { IsLost: false } && ToolResultReward.Compute(result.Ok, result.Content, result.Structured, call.Params) == 0;
 
     // A timeout also stands for a cancellation, after which no other tool may run.
     private static bool IsFreeFailure(InvocationResult? result) =>
         result is { Ok: false, IsLost: false, Cost.IsZero: true } && !ErrorText.HasCode(result.Error ?? "", ErrorCodes.Timeout);
 
     /// <summary>Returns the tool that already holds the idempotency key, or null if the error is no such conflict.</summary>
-    private static string? FindKeyHolder(JsonRpcException? error) =>
-        error is { StableCode: ErrorCodes.Conflict, Details: { } details } ? (string?)StrictJson.ParseNode(details)!["operation"] : null;
+    private static string? FindKeyHolder(Refusal? error) =>
+        error is { Code: ErrorCodes.Conflict, Data: { } details } ? (string?)StrictJson.ParseNode(details)!["operation"] : null;
 
     // A read-only tool that ran keeps its key. The next key is derived from it, so that a retry arrives at the same one.
     private static string DeriveKey(string key)
@@ -135,14 +138,14 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
 
     private bool CanReplace(DiscoveredTool other, DiscoveredTool? first, ToolCommands.Invoke call)
     {
-        var idParts = call.ToolId.Value.Split('/');
-        var originalPeerId = idParts[0];
-        var originalName = idParts[^1];
+        var originalPeerId = call.ToolId.GetProvider();
+        var peers = directory.In(call.Scope);
         var definition = other.Definition;
         var isAsTrusted =
-            GetTrust(other.PeerId) >= GetTrust(originalPeerId) && (other.IsTrusted || other.Reputation >= (first?.Reputation ?? NewcomerReputation));
+            GetTrust(peers, other.PeerId) >= GetTrust(peers, originalPeerId)
+            && (other.IsTrusted || other.Reputation >= (first?.Reputation ?? NewcomerReputation));
         using var parameters = StrictJson.Parse(call.Params);
-        if (!isAsTrusted || !SharesCircles(other.PeerId, originalPeerId) || !IsSameJob(other, first, originalName))
+        if (!isAsTrusted || !SharesCircles(peers, other.PeerId, originalPeerId) || !IsSameJob(other, first, call.ToolId.GetName()))
         {
             return false;
         }
@@ -156,9 +159,9 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         return JsonSchema.TryCompile(definition.InputSchema, out var schema, out _) && schema.Validate(parameters.RootElement).Count == 0;
     }
 
-    private bool SharesCircles(string peerId, string originalPeerId)
+    private static bool SharesCircles(IPeerDirectory peers, string peerId, string originalPeerId)
     {
-        var circles = directory.In(actors.Scope).Circles.Where(circle => circle.Members.Contains(originalPeerId));
+        var circles = peers.Circles.Where(circle => circle.Members.Contains(originalPeerId));
         return circles.All(circle => circle.Members.Contains(peerId));
     }
 
@@ -180,19 +183,19 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         return other.Score >= MinScore && (IsReadOnly(other) || hasSameDescription);
     }
 
-    private int GetTrust(string peerId) => Array.IndexOf(LeastTrustedFirst, directory.In(actors.Scope).GetRelation(peerId));
+    private static int GetTrust(IPeerDirectory peers, string peerId) => Array.IndexOf(LeastTrustedFirst, peers.GetRelation(peerId));
 
     private static bool IsReadOnly(DiscoveredTool tool) => tool.Definition.Hints?.IsReadOnly == true;
 
     // The reply is not awaited, because a failure to learn must not cost the caller a paid result.
     private async Task RecordFailureAsync(ToolCommands.Invoke call, string query)
     {
-        var outcome = new Outcome(OutcomeKind.Tool, call.ToolId.Value, OutcomeResult.Failed, actors.Scope.Audience)
+        var outcome = new Outcome(OutcomeKind.Tool, call.ToolId.Value, OutcomeResult.Failed, call.Scope.Audience)
         {
             Situation = query,
             Occasion = $"{call.SessionId} {call.IdempotencyKey} {call.ToolId}",
         };
-        var matrix = await actors.GetAsync<ActorKeys.Matrix>(CancellationToken.None);
+        var matrix = await registry.GetAsync<ActorKeys.Matrix>(CancellationToken.None).ConfigureAwait(false);
         matrix.Tell(new MatrixCommands.Observe([outcome]), Akka.Actor.ActorRefs.Nobody);
     }
 
