@@ -554,9 +554,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     private InvokeWithProgress Observe(ToolCommands.Invoke invoke, TaskId task, string stepId) => new(invoke, progress =>
         {
             var text = progress.Message ?? (progress.Total is null ? "" : FormattableString.Invariant($"{progress.Progress} of {progress.Total}"));
-            services
-                .Registry.Get<ActorKeys.Tasks>()
-                .Tell(new TaskMessages.Progressed(task, stepId, invoke.ToolId.Value.Split('/')[0], text), ActorRefs.NoSender);
+            services.Registry.Get<ActorKeys.Tasks>().Tell(new TaskMessages.Progressed(task, stepId, invoke.ToolId.GetProvider(), text), ActorRefs.NoSender);
         });
 
     // Most delays are canceled, and an exception would slow down each step.
@@ -575,7 +573,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
     private bool IsStranger(ToolId worker) => GetRemotePeer(worker) is { } peer && !services.Directory.IsTrusted(peer.ToString());
 
-    private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId ? peer : null;
+    private PeerId? GetRemotePeer(ToolId worker) => PeerId.TryParse(worker.GetProvider(), out var peer) && peer != network.LocalPeerId ? peer : null;
 
     // A subtask's input can come from any worker of its parent, so it counts as a stranger's if any step may be public.
     private bool IsPlanFromStranger(TaskState state, StepState step) =>

@@ -106,8 +106,7 @@ internal sealed class ToolRegistryActor : JournaledActor, IWithTimers
     }
 
     /// <summary>Returns the name of a local tool, given either its id or its name.</summary>
-    private string GetToolName(string tool) =>
-        tool.StartsWith($"{_catalog.Self}/", StringComparison.Ordinal) ? tool[(tool.IndexOf('/', StringComparison.Ordinal) + 1)..] : tool;
+    private string GetToolName(string tool) => tool.StartsWith($"{_catalog.Self}/", StringComparison.Ordinal) ? new ToolId(tool).GetName() : tool;
 
     private string GetToolId(string name) => ToolDefinitionValidation.CreateId(_catalog.Self, name).Value;
 

@@ -5,6 +5,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Network.Reputation;
@@ -287,7 +288,10 @@ internal sealed class ReputationState
     /// <summary>Returns a view of the state in which workers' answers count only as this peer has rated them.</summary>
     public ReputationState WithJudgements(OutcomeLog outcomes)
     {
-        var byPeer = outcomes.List(OutcomeKind.Worker).Where(history => history.Reporter == Self).ToLookup(history => history.Subject.Split('/')[0]);
+        var byPeer = outcomes
+            .List(OutcomeKind.Worker)
+            .Where(history => history.Reporter == Self)
+            .ToLookup(history => new ToolId(history.Subject).GetProvider());
         var state = this;
         foreach (var peerId in _peers.Where(peer => peer.Value.Answers > 0 || byPeer.Contains(peer.Key)).Select(peer => peer.Key))
         {

@@ -399,7 +399,7 @@ internal sealed record TaskExecution(TaskId Id)
         }
 
         var step = State!.GetStep(stepId);
-        if (step is not { Status: WorkStatus.Working, Worker: { } worker } || !worker.Value.StartsWith(peer + "/", StringComparison.Ordinal))
+        if (step is not { Status: WorkStatus.Working, Worker: { } worker } || worker.GetProvider() != peer)
         {
             return this;
         }

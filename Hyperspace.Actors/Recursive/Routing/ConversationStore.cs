@@ -112,7 +112,7 @@ internal sealed class ConversationStore(PeerOptions options, PeerIdentity identi
 
     private static string[] GetKinds(string kind, ToolId worker)
     {
-        var queue = WorkerQueues.ForTool(worker.Value.Split('/')[^1]);
+        var queue = WorkerQueues.ForTool(worker.GetName());
         return WorkerQueues.HoldsCalls(queue) ? [kind] : [kind, queue, ""];
     }
 

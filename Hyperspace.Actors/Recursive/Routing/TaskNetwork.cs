@@ -115,8 +115,7 @@ internal sealed class TaskNetwork(
     /// <summary>Notifies a local or remote worker that its question will not be answered.</summary>
     public Task DismissAsync(ToolId worker, string questionId)
     {
-        var parts = worker.Value.Split('/', 2);
-        var (peer, cancel) = (PeerId.Parse(parts[0]), new TaskCancel { Tool = parts[1], QuestionId = questionId });
+        var (peer, cancel) = (PeerId.Parse(worker.GetProvider()), new TaskCancel { Tool = worker.GetName(), QuestionId = questionId });
         return peer == LocalPeerId ? DismissLocalAsync(peer, cancel) : SendAsync(peer, RpcMethods.TaskCancel, cancel);
     }
 

@@ -127,7 +127,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
     public async Task CancelAsync(ToolId worker, string workId)
     {
-        if (PeerId.TryParse(worker.Value.Split('/')[0], out var peer) && peer != network.LocalPeerId)
+        if (PeerId.TryParse(worker.GetProvider(), out var peer) && peer != network.LocalPeerId)
         {
             await network.CancelAsync(peer, workId).ConfigureAwait(false);
         }
@@ -137,7 +137,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
         }
     }
 
-    private static SlotTarget GetTarget(ToolId worker) => new(worker.GetProvider(), worker.Value.Split('/', 2)[^1]);
+    private static SlotTarget GetTarget(ToolId worker) => new(worker.GetProvider(), worker.GetName());
 
     private static HeldStep Identify(TaskId task, TaskRequest request, StepState step) =>
         new(task.Value, step.Step.Id, $"{GetJob(task, request)} {step.Step.Work}", request.Lineage.Path.Count);

@@ -23,13 +23,12 @@ internal static class ToolDefinitionValidation
     /// <summary>Splits a tool id into its provider and tool name, or returns null if the id is malformed.</summary>
     public static (PeerId Provider, string Name)? ParseId(ToolId id)
     {
-        var slash = id.Value.IndexOf('/', StringComparison.Ordinal);
-        if (slash < 0 || !PeerId.TryParse(id.Value[..slash], out var provider))
+        if (!id.Value.Contains('/', StringComparison.Ordinal) || !PeerId.TryParse(id.GetProvider(), out var provider))
         {
             return null;
         }
 
-        var name = id.Value[(slash + 1)..];
+        var name = id.GetName();
         return IsValidName(name) ? (provider, name) : null;
     }
 

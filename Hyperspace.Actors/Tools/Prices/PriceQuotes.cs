@@ -116,7 +116,7 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
         return perTokens < 0 ? new ToolPrice(amount, ~perTokens, HasNoRefunds: true) : new ToolPrice(amount, perTokens);
     }
 
-    private bool IsFromStranger(string tool) => _peers?.IsTrusted(tool.Split('/')[0]) == false;
+    private bool IsFromStranger(string tool) => _peers?.IsTrusted(new ToolId(tool).GetProvider()) == false;
 
     private void Insert(SqliteStatements file, IEnumerable<(ToolId ToolId, ToolPrice Price)> prices)
     {

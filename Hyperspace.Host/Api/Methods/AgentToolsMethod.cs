@@ -57,7 +57,7 @@ internal sealed class AgentToolsMethod(PeerActors actors, IPeerDirectory directo
 
     private async Task<Dto.Tool> FindAsync(string id, bool hasBudget, CancellationToken cancellationToken)
     {
-        var name = id[(id.LastIndexOf('/') + 1)..];
+        var name = new ToolId(id).GetName();
         var discover = new ToolCommands.Discover(name, Capabilities: [], MinReputation: null, MaxPrice: null, MaxCandidates, SearchTimeout) { MinScore = 0 };
         var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, cancellationToken: cancellationToken);
         var match = found.Tools.Select(tool => ApiResults.From(tool, directory)).FirstOrDefault(tool => tool.Id == id);

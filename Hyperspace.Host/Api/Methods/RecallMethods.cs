@@ -10,6 +10,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
@@ -107,9 +108,8 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
     // The result of a stranger's tool is the stranger's text. Trust may have changed since the run was recorded.
     private TrajectoryStepView Shorten(TrajectoryStepView step)
     {
-        var nameParts = step.Name.Split('/');
-        var isLocalTool = nameParts.Length == 1;
-        var isTrusted = isLocalTool || directory.In(actors.Scope).IsTrusted(nameParts[0]);
+        var isLocalTool = !step.Name.Contains('/', StringComparison.Ordinal);
+        var isTrusted = isLocalTool || directory.In(actors.Scope).IsTrusted(new ToolId(step.Name).GetProvider());
         return step with
         {
             Thought = Shorten(step.Thought),

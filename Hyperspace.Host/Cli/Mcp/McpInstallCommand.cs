@@ -170,7 +170,7 @@ internal static class McpInstallCommand
     private static async Task<string> CreatePinAsync(string dataDirectory, string id, CancellationToken cancellationToken)
     {
         using var api = ApiClient.ForDataDirectory(dataDirectory);
-        var name = id[(id.LastIndexOf('/') + 1)..];
+        var name = new Contracts.Tools.ToolId(id).GetName();
         var discovery = await api.CallAsync(new ToolDiscover(name, Limit: 100), cancellationToken);
         var found = discovery.List!;
         var tool = found.FirstOrDefault(t => t.Id == id) ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");

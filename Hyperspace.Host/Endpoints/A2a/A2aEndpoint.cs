@@ -191,7 +191,7 @@ internal static class A2aEndpoint
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
         {
-            return AgentCards.CreateForTool(agent.Value.Split('/')[^1]);
+            return AgentCards.CreateForTool(agent.GetName());
         }
         catch (JsonRpcException e)
         {

@@ -43,7 +43,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         }
 
         // Models often identify a peer by one of its tool IDs, which have the form PEER/NAME.
-        var payee = PeerIdParameter.Normalize(args.To.Split('/')[0], "to");
+        var payee = PeerIdParameter.Normalize(new Contracts.Tools.ToolId(args.To).GetProvider(), "to");
         var call = $"pay {payee} {args.Amount} {args.Reason}";
         ChannelPayment payment;
         try

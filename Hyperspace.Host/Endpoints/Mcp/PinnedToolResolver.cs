@@ -48,7 +48,7 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api, OutsideText outside
         }
 
         RequestScope.BeginInternal();
-        var name = id[(id.LastIndexOf('/') + 1)..];
+        var name = new Contracts.Tools.ToolId(id).GetName();
         var tools = (await api.CallAsync(new ToolDiscover(name, Limit: 100), cancellationToken)).List!;
         if (tools.FirstOrDefault(t => t.Id == id) is not { } tool)
         {

@@ -27,7 +27,7 @@ internal static partial class StrangerTools
     private const int MinPropertyLength = 8;
 
     /// <summary>Returns whether a stranger provides the tool with the given ID.</summary>
-    public static bool IsStrangerTool(this IPeerDirectory directory, string toolId) => !directory.IsTrusted(toolId.Split('/')[0]);
+    public static bool IsStrangerTool(this IPeerDirectory directory, string toolId) => !directory.IsTrusted(new Contracts.Tools.ToolId(toolId).GetProvider());
 
     /// <summary>
     /// Returns whether a trace step may contain a stranger's text. Always true for a delegated task, because its step does not identify the workers.

@@ -112,7 +112,8 @@ internal static class TaskReport
         return ShownFiles.Convert(content.ToBlocks(), FileRef.FindAll(task.Output?.GetRawText()));
     }
 
-    private static IEnumerable<string> GetWorkerPeers(TaskResult task) => task.Steps.Select(step => step.Worker?.Split('/')[0]).OfType<string>().Distinct();
+    private static IEnumerable<string> GetWorkerPeers(TaskResult task) =>
+        task.Steps.Select(step => step.Worker).OfType<string>().Select(worker => new Contracts.Tools.ToolId(worker).GetProvider()).Distinct();
 
     private static string DescribeSharing(TaskResult task, IPeerDirectory directory)
     {
