@@ -32,7 +32,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Answer_after_a_restart_goes_to_the_worker_that_asked_and_continues_its_attempt()
     {
-        var task = Driver.Funded().Route(First).Wait(1).Reply(WhichCity).Restart();
+        var task = TaskDriver.Funded().Route(First).Wait(1).Reply(WhichCity).Restart();
         Assert.Empty(task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Effects.OfType<TaskEffects.CallTool>());
         var view = task.Execution.GetView()!;
         Assert.Equal((WorkStatus.InputRequired, WorkStatus.InputRequired), (view.Status, view.Steps[0].Status));
@@ -52,7 +52,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(ErrorCodes.ToolFailed, false)]
     public void Answer_stays_with_a_busy_worker_but_not_with_a_failed_one(string code, bool isPinned)
     {
-        var task = Driver.Funded().Route(First).Reply(WhichCity);
+        var task = TaskDriver.Funded().Route(First).Reply(WhichCity);
         task.Do(t => t.Answer(null, "\"Oslo\"", task.Now)).Reply(Error(code));
         Assert.Equal(isPinned, task.Single<TaskEffects.Route>().Step.IsPinned);
     }
@@ -62,7 +62,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(false, WorkStatus.Failed)]
     public void Waiting_task_can_be_canceled_and_times_out(bool isCanceled, WorkStatus status)
     {
-        var task = Driver.Funded().Route(First).Reply(WhichCity);
+        var task = TaskDriver.Funded().Route(First).Reply(WhichCity);
         task.Do(t => isCanceled ? t.Cancel(task.Now) : t.OnDeadlinePassed(task.Now)).Single<TaskEffects.Settle>();
         var view = task.Execution.GetView()!;
         Assert.Equal((status, WorkStatus.Canceled, 0), (view.Status, view.Steps[0].Status, view.Questions.Count));
@@ -72,7 +72,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Open_question_pauses_the_timeouts_of_the_step_and_the_task()
     {
-        var task = Driver.Begun(Request with { Plan = """{"steps":[{"id":"task","taskType":"sum","timeoutMs":4000}]}""" });
+        var task = TaskDriver.Begun(Request with { Plan = """{"steps":[{"id":"task","taskType":"sum","timeoutMs":4000}]}""" });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Wait(3).Reply(WhichCity);
         var left = Request.Timeout - TimeSpan.FromSeconds(3);
         Assert.Equal(TaskLimits.MaxTaskDuration - TimeSpan.FromSeconds(3), task.Single<TaskEffects.ScheduleDeadline>().Delay);
@@ -93,7 +93,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Question_that_arrives_as_the_step_times_out_is_kept_and_not_refunded()
     {
-        var task = Driver.Funded().Route(First).Do(t => t.OnStepDue(Step, 1));
+        var task = TaskDriver.Funded().Route(First).Do(t => t.OnStepDue(Step, 1));
         Assert.Empty(task.Do(t => t.OnCallEnded(Step, 1, WhichCity, task.Now)).Effects.OfType<TaskEffects.Abandon>());
         Assert.Equal(WorkStatus.InputRequired, task.Execution.GetView()!.Status);
     }
@@ -113,7 +113,7 @@ public partial class TaskExecutionDecisionTests
     public void Approval_waits_over_a_weekend(bool hasDeadline)
     {
         var request = Request with { Plan = ApprovalPlan, HasDeadline = hasDeadline, Timeout = hasDeadline ? Request.Timeout : TaskRequest.MaxTimeout };
-        var task = Driver.Begun(request);
+        var task = TaskDriver.Begun(request);
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Do(t => t.OnRouted("ok", NoWorker, task.Now));
         task.Wait((int)TimeSpan.FromDays(3).TotalSeconds).Restart();
         Assert.Equal(TimeSpan.FromDays(4), task.Single<TaskEffects.ScheduleDeadline>().Delay);
@@ -125,14 +125,14 @@ public partial class TaskExecutionDecisionTests
     public void Step_that_a_canceled_session_refuses_cancels_its_task()
     {
         var refusal = Actors.State.TaskAccounts.Canceled;
-        Assert.Equal(WorkStatus.Canceled, Driver.Funded().Route(First).Reply(refusal).State.Ended?.Status);
-        Assert.NotEqual(WorkStatus.Canceled, Driver.Funded().Route(First).Reply(refusal with { IsFromProvider = true }).State.Ended?.Status);
+        Assert.Equal(WorkStatus.Canceled, TaskDriver.Funded().Route(First).Reply(refusal).State.Ended?.Status);
+        Assert.NotEqual(WorkStatus.Canceled, TaskDriver.Funded().Route(First).Reply(refusal with { IsFromProvider = true }).State.Ended?.Status);
     }
 
     [Fact]
     public void Worker_that_never_stops_asking_fails_the_task()
     {
-        var task = Driver.Funded().Route(First);
+        var task = TaskDriver.Funded().Route(First);
         for (var i = 0; i < TaskLimits.MaxQuestions; i++)
         {
             task.Reply(WhichCity).Do(t => t.Answer(null, "1", task.Now)).Single<TaskEffects.CallTool>();
@@ -145,7 +145,7 @@ public partial class TaskExecutionDecisionTests
     public void Attempts_list_each_failure_and_only_the_latest_refusal_of_a_busy_worker()
     {
         var busy = Error(ErrorCodes.RateLimited);
-        var task = Driver.Funded().Route(Second).Reply(busy).Route(First).Reply(Error(ErrorCodes.ToolFailed)).Route(Second).Reply(busy).Route(Second);
+        var task = TaskDriver.Funded().Route(Second).Reply(busy).Route(First).Reply(Error(ErrorCodes.ToolFailed)).Route(Second).Reply(busy).Route(Second);
         (ToolId?, bool, string?)[] expected = [(First.Worker, true, "TOOL_FAILED: Injected failure."), (Second.Worker, false, null)];
         Assert.Equal(expected, task.Execution.GetView()!.Steps[0].Attempts.Select(attempt => (attempt.Worker, attempt.EndedAt is not null, attempt.Error)));
         Assert.Equal(2, task.Execution.GetView()!.Steps[0].Attempt);
@@ -205,7 +205,7 @@ public partial class TaskExecutionDecisionTests
     public void Denial_survives_in_a_task_that_resumes_it()
     {
         var denied = Start(ApprovalPlan, "ok").Do(t => t.Answer(null, "false", DateTimeOffset.UnixEpoch, canApprove: true)).Execution.GetView()!;
-        var task = new Driver().Do(t => t.Run(denied.Request, denied.Steps)).Do(t => t.Begin(denied.Request, DateTimeOffset.UnixEpoch));
+        var task = new TaskDriver().Do(t => t.Run(denied.Request, denied.Steps)).Do(t => t.Begin(denied.Request, DateTimeOffset.UnixEpoch));
         Assert.Empty(task.Effects.OfType<TaskEffects.Route>());
         Assert.Equal(ErrorCodes.OperationDenied, task.State.Ended?.Error?.Code);
     }
@@ -246,7 +246,7 @@ public partial class TaskExecutionDecisionTests
         var steps = Enumerable.Range(0, TaskLimits.MaxSteps).Select(i => $$"""{"id":"s{{i}}","taskType":"sum","input":"{{new string('x', 1000)}}"}""");
         var request = Request with { Plan = $$"""{"steps":[{{string.Join(',', steps)}}]}""" };
         Assert.Null(TaskValidation.Validate(request));
-        var task = Driver.Begun(request);
+        var task = TaskDriver.Begun(request);
         var routed = task.Effects.OfType<TaskEffects.Route>().Count();
         routed += task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Effects.OfType<TaskEffects.Route>().Count();
         Assert.Equal(TaskLimits.MaxSteps, routed);
@@ -257,14 +257,14 @@ public partial class TaskExecutionDecisionTests
     [InlineData("{ \"seats\": 2 }", null)]
     public void Text_beside_a_structured_output_is_returned_unless_it_repeats_the_data(string content, string? text)
     {
-        var task = Driver.Funded().Route(First).Reply(Success with { Content = content, Structured = """{"seats":2}""" });
+        var task = TaskDriver.Funded().Route(First).Reply(Success with { Content = content, Structured = """{"seats":2}""" });
         Assert.Equal(text, task.Execution.GetView()!.Text);
     }
 
     [Fact]
     public void Truncated_result_fails_the_task_and_keeps_the_part_that_was_paid_for()
     {
-        var view = Driver.Funded().Route(First).Reply(Success with { TruncationNote = "The result exceeds the limit." }).Execution.GetView()!;
+        var view = TaskDriver.Funded().Route(First).Reply(Success with { TruncationNote = "The result exceeds the limit." }).Execution.GetView()!;
         Assert.Equal((WorkStatus.Failed, "\"3\""), (view.Status, view.Steps[0].Output));
         Assert.StartsWith(ErrorCodes.TooLarge, view.Error, StringComparison.Ordinal);
     }
@@ -274,7 +274,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(2_500_000, "The result exceeds the limit. Omitted: the structured result.")]
     public void Paged_result_or_complete_text_succeeds_and_reports_the_omission(int length, string note)
     {
-        var view = Driver.Funded().Route(First).Reply(Success with { Content = new string('x', length), TruncationNote = note }).Execution.GetView()!;
+        var view = TaskDriver.Funded().Route(First).Reply(Success with { Content = new string('x', length), TruncationNote = note }).Execution.GetView()!;
         Assert.Equal((WorkStatus.Completed, $"[{note}]"), (view.Status, view.Text));
     }
 
@@ -299,14 +299,14 @@ public partial class TaskExecutionDecisionTests
         Assert.Equal(ErrorCodes.TooLarge, StepInput.Resolve(input, _ => output).Refusal?.Code);
     }
 
-    private static Driver Start(string plan, string? stepWithoutWorker = null)
+    private static TaskDriver Start(string plan, string? stepWithoutWorker = null)
     {
-        var task = Driver.Begun(Request with { Plan = plan }).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
+        var task = TaskDriver.Begun(Request with { Plan = plan }).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
         return stepWithoutWorker is null ? task : task.Do(t => t.OnRouted(stepWithoutWorker, NoWorker, task.Now));
     }
 
     private static TaskView Asking(int version, string question) =>
-        Driver.Funded().Execution.GetView()! with
+        TaskDriver.Funded().Execution.GetView()! with
         {
             QuestionsVersion = version,
             Questions = [new TaskQuestion("ok", question, null, IsApproval: true)],

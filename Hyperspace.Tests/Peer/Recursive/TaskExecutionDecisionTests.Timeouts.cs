@@ -17,7 +17,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Silent_worker_loses_the_step_after_the_standstill_timeout()
     {
-        var task = Driver.Begun(WithoutDeadline).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch)).Route(First);
+        var task = TaskDriver.Begun(WithoutDeadline).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch)).Route(First);
         Assert.Equal(TimeSpan.FromMinutes(10), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
         task.Wait(600).Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.EndCall>();
         Assert.Empty(task.Reply(Stopped).Effects);
@@ -32,19 +32,19 @@ public partial class TaskExecutionDecisionTests
     [InlineData("""{"steps":[{"id":"task","taskType":"sum","timeoutMs":4000}]}""", 0)]
     public void Progress_restarts_only_the_standstill_timeout(string? plan, int restarts)
     {
-        var task = Driver.Begun(WithoutDeadline with { Plan = plan });
+        var task = TaskDriver.Begun(WithoutDeadline with { Plan = plan });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Do(t => t.OnProgressed(Step, "first", "half done"));
         Assert.Equal(restarts, task.Effects.OfType<TaskEffects.ScheduleStepTimeout>().Count());
     }
 
     [Fact]
     public void Silent_worker_keeps_the_step_until_an_explicit_deadline() =>
-        Assert.Empty(Driver.Funded().Route(First).Effects.OfType<TaskEffects.ScheduleStepTimeout>());
+        Assert.Empty(TaskDriver.Funded().Route(First).Effects.OfType<TaskEffects.ScheduleStepTimeout>());
 
     [Fact]
     public void Task_without_a_deadline_waits_seven_days_for_an_answer()
     {
-        var task = Driver.Begun(WithoutDeadline);
+        var task = TaskDriver.Begun(WithoutDeadline);
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Reply(WhichCity).Restart();
         Assert.Equal(TimeSpan.FromDays(7), task.Single<TaskEffects.ScheduleDeadline>().Delay);
     }
@@ -52,7 +52,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Step_timeout_of_a_plan_applies_without_another_worker_and_claims_the_refund_from_an_unreachable_one()
     {
-        var task = Driver.Begun(Request with { Plan = """{"steps":[{"id":"task","tool":"first/sum","timeoutMs":4000,"tries":1}]}""" });
+        var task = TaskDriver.Begun(Request with { Plan = """{"steps":[{"id":"task","tool":"first/sum","timeoutMs":4000,"tries":1}]}""" });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First);
         Assert.Equal(TimeSpan.FromSeconds(4), task.Single<TaskEffects.ScheduleStepTimeout>().Delay);
         task.Do(t => t.OnStepDue(Step, 1)).Single<TaskEffects.EndCall>();
@@ -65,7 +65,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(true)]
     public void Result_that_was_ready_is_fetched_when_the_caller_wakes_or_restarts_after_the_deadline(bool isRestart)
     {
-        var task = Driver.Funded().Route(First).Wait(7200);
+        var task = TaskDriver.Funded().Route(First).Wait(7200);
         if (isRestart)
         {
             task.Restart().Do(t => t.OnDeadlinePassed(task.Now)).Do(t => t.OnFunded(null, hasRunCallers: false, task.Now));
@@ -86,9 +86,9 @@ public partial class TaskExecutionDecisionTests
     public void Refund_is_claimed_for_a_result_that_cannot_be_fetched(string code)
     {
         var claim = new TaskEffects.Abandon(Step, 1, First.Worker!.Value);
-        Assert.Equal(claim, Driver.Funded().Route(First).Reply(Error(code)).Single<TaskEffects.Abandon>());
+        Assert.Equal(claim, TaskDriver.Funded().Route(First).Reply(Error(code)).Single<TaskEffects.Abandon>());
 
-        var overdue = Driver.Funded().Route(First).Do(t => t.OnDeadlinePassed(DateTimeOffset.UnixEpoch));
+        var overdue = TaskDriver.Funded().Route(First).Do(t => t.OnDeadlinePassed(DateTimeOffset.UnixEpoch));
         Assert.Equal(claim, overdue.Do(t => t.OnCallEnded(Step, 1, Error(code), overdue.Now)).Single<TaskEffects.Abandon>());
     }
 
@@ -98,7 +98,7 @@ public partial class TaskExecutionDecisionTests
     public void Refund_is_claimed_for_an_oversized_output_only_if_it_was_charged(uint cost, int claims)
     {
         var oversized = Stopped with { Error = ErrorText.Format(ErrorCodes.TooLarge, "Too large."), Cost = Amount.MicroUsdc(cost) };
-        Assert.Equal(claims, Driver.Funded().Route(First).Reply(oversized).Effects.OfType<TaskEffects.Abandon>().Count());
+        Assert.Equal(claims, TaskDriver.Funded().Route(First).Reply(oversized).Effects.OfType<TaskEffects.Abandon>().Count());
     }
 
     [Theory]
@@ -106,7 +106,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(true)]
     public void Question_after_the_deadline_fails_the_task_and_its_refund_is_claimed(bool hasTimerFired)
     {
-        var task = Driver.Funded().Route(First).Wait(7200);
+        var task = TaskDriver.Funded().Route(First).Wait(7200);
         task.Do(t => hasTimerFired ? t.OnDeadlinePassed(task.Now) : t).Reply(WhichCity).Single<TaskEffects.Abandon>();
         Assert.Equal(ErrorCodes.Timeout, task.State.Ended?.Error?.Code);
     }
@@ -114,7 +114,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Overdue_task_keeps_late_results_but_starts_no_step()
     {
-        var task = Driver.Begun(Request with { Plan = Plan });
+        var task = TaskDriver.Begun(Request with { Plan = Plan });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Do(t => t.OnRouted("a", First, task.Now)).Do(t => t.OnDeadlinePassed(task.Now));
         Assert.Empty(task.Do(t => t.OnRouted("b", First, task.Now)).Effects);
         task.Do(t => t.OnCallEnded("a", 1, Success, task.Now));
@@ -124,7 +124,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Overdue_task_fails_after_the_grace_period_if_no_worker_responds()
     {
-        var task = Driver.Funded().Route(First);
+        var task = TaskDriver.Funded().Route(First);
         task.Do(t => t.OnDeadlinePassed(task.Now)).Single<TaskEffects.ScheduleDeadline>();
         Assert.Equal(ErrorCodes.Timeout, task.Do(t => t.OnDeadlinePassed(task.Now)).State.Ended?.Error?.Code);
     }
@@ -133,7 +133,7 @@ public partial class TaskExecutionDecisionTests
     public void Spent_includes_a_lost_call_and_follows_its_late_refund_after_a_restart()
     {
         var (paid, payer) = (Amount.MicroUsdc(7), new SessionId("payer"));
-        var task = Driver.Begun(Request with { SessionId = payer });
+        var task = TaskDriver.Begun(Request with { SessionId = payer });
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Route(First).Do(t => t.Cancel(task.Now));
         Assert.Equal(paid, task.Do(t => t.OnSettlementDelayed(paid)).Execution.GetView()!.Spent);
         task.Do(t => t.OnSettled(new(paid, IsPrivate: false, MayBeRefunded: true))).Restart().Single<TaskEffects.ReadCost>();

@@ -16,7 +16,7 @@ namespace Hyperspace.Tests.Recursive;
 /// <summary>Tests the decisions of a task without actors, timers or a journal.</summary>
 public partial class TaskExecutionDecisionTests
 {
-    private const string Step = "task";
+    private const string Step = TaskDriver.Step;
     private const string Plan = """
         {"steps":[
         {"id":"a","taskType":"sum","input":1},
@@ -24,7 +24,7 @@ public partial class TaskExecutionDecisionTests
         {"id":"c","taskType":"sum","input":[{"$from":"a"},{"$from":"b"}]}]}
         """;
 
-    private static readonly TaskRequest Request = new("1", "sum", null, null, Amount.MicroUsdc(100), TimeSpan.FromHours(1));
+    private static readonly TaskRequest Request = TaskDriver.DefaultRequest;
     private static readonly StepRouted First = new(new ToolId("first/sum"), "{}");
     private static readonly StepRouted Second = new(new ToolId("second/sum"), "{}");
     private static readonly InvocationResult Success = new(true, "3", null, null, TimeSpan.Zero, Amount.MicroUsdc(1), null);
@@ -33,8 +33,8 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Wait_that_a_shutdown_cancels_does_not_fail_the_step()
     {
-        Assert.Null(Driver.Funded().Route(CallQueue.Canceled).State.Ended);
-        Assert.Equal(CallQueue.Standstill, Driver.Funded().Route(CallQueue.Standstill).State.Ended?.Error);
+        Assert.Null(TaskDriver.Funded().Route(CallQueue.Canceled).State.Ended);
+        Assert.Equal(CallQueue.Standstill, TaskDriver.Funded().Route(CallQueue.Standstill).State.Ended?.Error);
     }
 
     [Theory]
@@ -48,7 +48,7 @@ public partial class TaskExecutionDecisionTests
             Audience = isPublic ? Audience.Private : Audience.Public,
             StepAudiences = [new("stated", isPublic ? Audience.Public : Audience.Private)],
         };
-        var task = Driver.Funded(request).Route(First);
+        var task = TaskDriver.Funded(request).Route(First);
         Assert.Equal(isPublic, task.Effects.OfType<TaskEffects.RouteBackup>().Any());
         Assert.Equal(isPublic, Assert.Single(WorkerCredit.GetOutcomes(task.Reply(Success).State, "self")).IsPublic);
     }
@@ -57,14 +57,14 @@ public partial class TaskExecutionDecisionTests
     public void Broken_call_is_repeated_while_the_heartbeats_continue()
     {
         var unreachable = Error(ErrorCodes.PeerUnreachable);
-        var task = Driver.Funded().Route(First).Reply(unreachable).Wait(600).Reply(unreachable);
+        var task = TaskDriver.Funded().Route(First).Reply(unreachable).Wait(600).Reply(unreachable);
         Assert.IsType<TaskEffects.ScheduleRetry>(Assert.Single(task.Effects));
     }
 
     [Fact]
     public void Lost_worker_is_replaced_and_abandoned_also_after_a_restart()
     {
-        var task = Driver.Funded().Route(First);
+        var task = TaskDriver.Funded().Route(First);
         Assert.Equal(TimeSpan.Zero, task.Single<TaskEffects.WatchWorker>().Age);
         var search = task.Do(t => t.OnWorkerLost(Step, 1)).Single<TaskEffects.RouteReplacement>();
         Assert.Equal(First.Worker, Assert.Single(search.Excluded));
@@ -83,7 +83,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Lost_worker_keeps_the_step_without_a_replacement()
     {
-        var task = Driver.Funded().Route(First).Wait(5);
+        var task = TaskDriver.Funded().Route(First).Wait(5);
         var search = task.Do(t => t.OnWorkerLost(Step, 1)).Single<TaskEffects.RouteReplacement>();
         task.Do(t => t.OnReplacementRouted(search, Error(ErrorCodes.BudgetExceeded), task.Now));
         Assert.Equal(new TaskEffects.WatchWorker(Step, 1, First.Worker!.Value, TimeSpan.FromSeconds(5)), Assert.Single(task.Effects));
@@ -92,7 +92,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Result_that_arrives_during_the_search_for_a_replacement_is_used()
     {
-        var task = Driver.Funded().Route(First);
+        var task = TaskDriver.Funded().Route(First);
         var search = task.Do(t => t.OnWorkerLost(Step, 1)).Single<TaskEffects.RouteReplacement>();
         Assert.Empty(task.Reply(Success).Do(t => t.OnReplacementRouted(search, Second, task.Now)).Effects);
         Assert.Equal(WorkStatus.Completed, task.State.Ended?.Status);
@@ -103,7 +103,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(ErrorCodes.RateLimited)]
     public void Step_that_never_ran_waits_again_and_counts_against_nobody(string code)
     {
-        var task = Driver.Funded().Route(First).Reply(Error(code) with { IsUnsent = true });
+        var task = TaskDriver.Funded().Route(First).Reply(Error(code) with { IsUnsent = true });
         Assert.Empty(Assert.IsType<TaskEffects.Route>(Assert.Single(task.Effects)).Excluded);
         Assert.Equal((0, 0), (task.State.GetStep(Step).Failures, task.State.GetStep(Step).Outcomes.Count));
     }
@@ -111,7 +111,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Slow_worker_is_called_again_with_the_same_attempt_and_never_replaced()
     {
-        var task = Driver.Funded().Route(First).Reply(Error(ErrorCodes.Timeout)).Wait(600).Reply(Error(ErrorCodes.Timeout));
+        var task = TaskDriver.Funded().Route(First).Reply(Error(ErrorCodes.Timeout)).Wait(600).Reply(Error(ErrorCodes.Timeout));
         task.Single<TaskEffects.ScheduleRetry>();
         Assert.Equal(1, task.Do(t => t.OnRetryDue(Step)).Single<TaskEffects.CallTool>().Step.Attempt);
     }
@@ -119,21 +119,21 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Declined_step_excludes_the_worker_without_counting_a_failure()
     {
-        var route = Driver.Funded().Route(First).Reply(Error(ErrorCodes.StrangerQuotaExceeded)).Single<TaskEffects.Route>();
+        var route = TaskDriver.Funded().Route(First).Reply(Error(ErrorCodes.StrangerQuotaExceeded)).Single<TaskEffects.Route>();
         Assert.Equal((First.Worker, 0), (Assert.Single(route.Excluded), route.Step.Failures));
     }
 
     [Fact]
     public void Rejected_input_is_not_tried_again_but_counts_in_the_choice_of_workers()
     {
-        var task = Driver.Funded().Route(First).Reply(Success with { Ok = false, Error = "TOOL_FAILED: Unreadable.", IsRejected = true });
+        var task = TaskDriver.Funded().Route(First).Reply(Success with { Ok = false, Error = "TOOL_FAILED: Unreadable.", IsRejected = true });
         Assert.Equal(("Unreadable.", false), (task.State.Ended?.Error?.Message, Assert.Single(task.State.GetStep(Step).Outcomes).Ok));
     }
 
     [Fact]
     public void Worker_is_called_only_after_funding()
     {
-        var task = Driver.Begun(Request).Route(First);
+        var task = TaskDriver.Begun(Request).Route(First);
         Assert.Empty(task.Effects.OfType<TaskEffects.CallTool>());
         task.Do(t => t.OnFunded(null, hasRunCallers: true, task.Now)).Single<TaskEffects.CallTool>();
     }
@@ -141,11 +141,11 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Repeated_run_joins_the_task_and_a_different_request_is_refused()
     {
-        var unstarted = new Driver().Do(t => t.Run(Request)).Do(t => t.Run(Request));
+        var unstarted = new TaskDriver().Do(t => t.Run(Request)).Do(t => t.Run(Request));
         Assert.IsType<TaskEffects.AddRunCaller>(Assert.Single(unstarted.Effects));
-        Assert.IsType<TaskEffects.AddRunCaller>(Assert.Single(Driver.Begun(Request).Do(t => t.Run(Request)).Effects));
-        Assert.Equal(new TaskEffects.ReplyToSender(null), Assert.Single(Driver.Funded().Do(t => t.Run(Request)).Effects));
-        var conflict = Driver.Funded().Do(t => t.Run(Request with { Input = "2" })).Single<TaskEffects.ReplyToSender>();
+        Assert.IsType<TaskEffects.AddRunCaller>(Assert.Single(TaskDriver.Begun(Request).Do(t => t.Run(Request)).Effects));
+        Assert.Equal(new TaskEffects.ReplyToSender(null), Assert.Single(TaskDriver.Funded().Do(t => t.Run(Request)).Effects));
+        var conflict = TaskDriver.Funded().Do(t => t.Run(Request with { Input = "2" })).Single<TaskEffects.ReplyToSender>();
         Assert.Equal(ErrorCodes.Conflict, conflict.Refusal?.Code);
     }
 
@@ -157,7 +157,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(ErrorCodes.BudgetExceeded, false, false)]
     public void Failed_funding_is_retried_only_if_it_is_transient(string code, bool hasRunCallers, bool isRetried)
     {
-        var task = Driver.Begun(Request);
+        var task = TaskDriver.Begun(Request);
         task.Do(t => t.OnFunded(Error(code), hasRunCallers, task.Now));
         Assert.Equal(isRetried, task.Effects.OfType<TaskEffects.ScheduleContinue>().Any());
         Assert.Equal(isRetried ? null : Error(code), task.State.Ended?.Error);
@@ -166,7 +166,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Task_canceled_during_funding_is_settled_after_funding()
     {
-        var task = Driver.Begun(Request);
+        var task = TaskDriver.Begun(Request);
         Assert.Empty(task.Do(t => t.Cancel(task.Now)).Effects.OfType<TaskEffects.Settle>());
         task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Single<TaskEffects.Settle>();
         Assert.Equal(PaymentOutcome.Unknown, task.Execution.GetPaymentStatus("r").Outcome);
@@ -200,7 +200,7 @@ public partial class TaskExecutionDecisionTests
 
     private static TrajectoryCommands.Record? Record(TaskSharing sharing, bool isPrivate = false)
     {
-        var funded = Driver.Begun(Request with { Sharing = sharing }).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
+        var funded = TaskDriver.Begun(Request with { Sharing = sharing }).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
         var task = funded.Route(First).Reply(Success).Do(t => t.OnSettled(Settlement with { IsPrivate = isPrivate }));
         return task.Effects.OfType<TaskEffects.RecordTrajectory>().SingleOrDefault()?.Command;
     }
@@ -208,7 +208,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Restart_repeats_the_started_attempt_instead_of_routing_again()
     {
-        var task = Driver.Funded().Route(First).Restart();
+        var task = TaskDriver.Funded().Route(First).Restart();
         Assert.Empty(task.Effects.OfType<TaskEffects.Route>());
         var call = task.Do(t => t.OnFunded(null, hasRunCallers: false, task.Now)).Single<TaskEffects.CallTool>();
         Assert.Equal((First.Worker, 1), (call.Worker, call.Step.Attempt));
@@ -217,7 +217,7 @@ public partial class TaskExecutionDecisionTests
     [Fact]
     public void Settled_task_releases_waiters_after_a_restart()
     {
-        var task = Driver.Funded().Route(First).Reply(Success).Do(t => t.OnSettled(Settlement)).Restart();
+        var task = TaskDriver.Funded().Route(First).Reply(Success).Do(t => t.OnSettled(Settlement)).Restart();
         Assert.IsType<TaskEffects.NotifyWaiters>(Assert.Single(task.Effects));
     }
 
@@ -225,7 +225,7 @@ public partial class TaskExecutionDecisionTests
     public void Any_order_of_failures_and_restarts_calls_only_persisted_attempts_and_settles_once((byte Action, byte Pick, byte Outcome)[] script)
     {
         string[] codes = [ErrorCodes.Timeout, ErrorCodes.PeerUnreachable, ErrorCodes.RateLimited, ErrorCodes.NotFound, ErrorCodes.ToolFailed];
-        var task = Driver.Begun(Request with { Plan = Plan });
+        var task = TaskDriver.Begun(Request with { Plan = Plan });
         List<ITaskEffect> pending = [];
         var isFunded = false;
         Collect();
@@ -334,55 +334,4 @@ public partial class TaskExecutionDecisionTests
     }
 
     private static Refusal Error(string code) => new(code, "Injected failure.");
-
-    /// <summary>Replaces the actor: persists events immediately and records the other effects of the latest decision.</summary>
-    private sealed class Driver
-    {
-        public TaskExecution Execution { get; private set; } = new(new TaskId("t"));
-
-        public TaskState State => Execution.State!;
-
-        public DateTimeOffset Now { get; private set; } = DateTimeOffset.UnixEpoch;
-
-        public List<ITaskEvent> Journal { get; } = [];
-
-        public List<ITaskEffect> Effects { get; } = [];
-
-        public static Driver Begun(TaskRequest request) => new Driver().Do(t => t.Begin(request, DateTimeOffset.UnixEpoch));
-
-        public static Driver Funded(TaskRequest? request = null) =>
-            Begun(request ?? Request).Do(t => t.OnFunded(null, hasRunCallers: true, DateTimeOffset.UnixEpoch));
-
-        public T Single<T>() => Assert.Single(Effects.OfType<T>());
-
-        public Driver Route(Reply<StepRouted> route) => Do(t => t.OnRouted(Step, route, Now));
-
-        public Driver Reply(Reply<InvocationResult> reply) => Do(t => t.OnToolReplied(Step, State.GetStep(Step).Attempt, reply, Now));
-
-        public Driver Restart() => Do(t => Journal.Aggregate(new TaskExecution(t.Id), (replayed, evt) => replayed.Apply(evt)).OnRecovered(Now));
-
-        public Driver Wait(int seconds)
-        {
-            Now += TimeSpan.FromSeconds(seconds);
-            return this;
-        }
-
-        public Driver Do(Func<TaskExecution, TaskExecution> decide)
-        {
-            Effects.Clear();
-            Execute(decide(Execution));
-            return this;
-        }
-
-        private void Execute(TaskExecution decided)
-        {
-            (Execution, var effects) = decided.TakeEffects();
-            Effects.AddRange(effects.Where(effect => effect is not TaskEffects.Persist));
-            if (effects.OfType<TaskEffects.Persist>().SingleOrDefault() is { } write)
-            {
-                Journal.AddRange(write.Events);
-                Execute(write.Events.Aggregate(Execution, (next, evt) => next.Apply(evt)).OnPersisted(write, Now));
-            }
-        }
-    }
 }
