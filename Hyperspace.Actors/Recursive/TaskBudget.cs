@@ -142,7 +142,7 @@ internal sealed class TaskBudget(TaskServices services)
         var ended = state.Ended!;
         var duration = services.Time.GetUtcNow() - begun.At;
         var succeeded = ended.Status == WorkStatus.Completed;
-        var error = ended.Error?.ToErrorText();
+        var error = ended.Status == WorkStatus.Canceled ? "The task was canceled." : ended.Error?.ToErrorText();
         var input = TraceStep.ReferToTask(begun.Request.Input);
         return new TraceStep(
             0,

@@ -327,14 +327,16 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
         var sessionId = ToSessionId(request.SessionId) ?? earlier.Request.SessionId;
         var budget = request.Budget?.ToLimit(earlier.Budget.Currency.Code) ?? earlier.Budget - earlier.Spent;
-        if (request.Budget is null && sessionId is { } payer)
+        var session = sessionId is { } payer ? await actors.GetSessionAsync(payer.Value, cancellationToken) : null;
+        if (session is { Status: SessionStatus.Ended })
         {
-            var session = await actors.GetSessionAsync(payer.Value, cancellationToken);
-            var left = session.Budget.Remaining;
-            if (left.Currency == budget.Currency && left < budget)
-            {
-                budget = left;
-            }
+            var message = $"Session '{session.Id}' has ended, so nothing was resumed. Begin a new session, and pass its ID as 'sessionId'.";
+            throw JsonRpcException.FromRefusal(new(ErrorCodes.SessionEnded, message));
+        }
+
+        if (request.Budget is null && session?.Budget.Remaining is { } left && left.Currency == budget.Currency && left < budget)
+        {
+            budget = left;
         }
 
         var taskRequest = earlier.Request with

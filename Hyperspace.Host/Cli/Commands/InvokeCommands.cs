@@ -244,6 +244,7 @@ internal static class InvokeCommands
             .Label("STATUS", session => session.Status)
             .Label("STARTED", session => session.StartedAt)
             .Optional("SPENT", session => Quantities.Money(session.Budget.Spent, session.Budget.Currency))
+            .Optional("RESERVED", session => session.Budget.Reserved > 0 ? Quantities.Money(session.Budget.Reserved, session.Budget.Currency) : null)
             .Print(sessions);
 
     private static void PrintSession(Session session)

@@ -36,6 +36,9 @@ public sealed class JobControlTests : MarketTest
             Assert.Equal("canceled", (await Caller.CallAsync(new RecursiveGet(task.TaskId))).Status);
         }
 
+        Assert.All(canceled.Trace, step => Assert.Equal("The task was canceled.", step.Error));
+        Assert.Equal(ErrorCodes.SessionEnded, await Caller.CallAsync(new RecursiveResume(tasks[0].TaskId)).ErrorCodeAsync());
+        Assert.Equal(12, (await Caller.CallAsync(new RecursiveList(Session))).Count);
         Assert.Equal(ErrorCodes.SessionEnded, await StartBatchAsync(1).ErrorCodeAsync());
         Assert.Equal(canceled.EndedAt, (await Caller.CallAsync(new StateCancel(Session))).EndedAt);
         await AssertSpentAsync(Price);
