@@ -34,7 +34,7 @@ internal static class CommandRegistration
                 new("discover", InvokeCommands.Discover, IsCommon: true),
                 new("tools", ToolsCommand.Create, IsCommon: true),
                 new("models", ModelsCommand.Create, IsCommon: true),
-                new("matrix", MatrixCommand.Create)
+                new("matrix", MatrixCommand.Create, IsCommon: true)
             ),
             new(
                 "Run work within a budget",
