@@ -215,6 +215,7 @@ internal sealed record TaskExecution(TaskId Id)
             { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } => unfunded.Emit(
                 new TaskEffects.ScheduleContinue(hasRunCallers ? StepRetryPolicy.InitialBackoff : StepRetryPolicy.MaxBackoff)
             ),
+            _ when TaskAccounts.IsCanceled(refusal) => unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal)).Cancel(now),
             _ => unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal)).Persist(new TaskEvents.Ended(WorkStatus.Failed, refusal, now)),
         };
     }

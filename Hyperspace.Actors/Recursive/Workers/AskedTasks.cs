@@ -19,8 +19,8 @@ internal sealed class AskedTasks
             + "A task from recursive.run keeps its questions, also across a restart."
     );
 
-    private readonly Dictionary<(string Peer, string TaskType, string Id), AskedTask> _tasks = [];
-    private readonly Queue<((string, string, string) Key, int Length)> _order = new();
+    private readonly Dictionary<Key, AskedTask> _tasks = [];
+    private readonly Queue<(Key Key, int Length)> _order = new();
     private long _length;
 
     /// <summary>Caches a task if its output is a question.</summary>
@@ -32,7 +32,7 @@ internal sealed class AskedTasks
             return;
         }
 
-        var (key, task) = ((work.Peer, work.TaskType, workId), new AskedTask(work.Message.ToValue(), work.Answers, (question.Text, question.Data)));
+        var (key, task) = (GetKey(work, workId), new AskedTask(work.Message.ToValue(), work.Answers, (question.Text, question.Data)));
         var length = EntryOverhead + task.Input.Length + output!.Length + task.Answers.Sum(a => a.Question.Length + (a.Data?.Length ?? 0) + a.Answer.Length);
         _tasks[key] = task;
         _order.Enqueue((key, length));
@@ -53,7 +53,7 @@ internal sealed class AskedTasks
             return work;
         }
 
-        if ((WorkerInput.ParseAskedTask(work.Origin) ?? _tasks.GetValueOrDefault((work.Peer, work.TaskType, id))) is not { } task)
+        if ((WorkerInput.ParseAskedTask(work.Origin) ?? _tasks.GetValueOrDefault(GetKey(work, id))) is not { } task)
         {
             return Unknown;
         }
@@ -64,4 +64,10 @@ internal sealed class AskedTasks
             Answers = [.. task.Answers, new(task.Question.Text, task.Question.Data, work.Message.ToValue())],
         };
     }
+
+    // The work ID of a step can follow from an idempotency key that another tenant could guess. Its tree's ID also depends on its start time.
+    private static Key GetKey(WorkerCommands.Assign work, string workId) =>
+        new(work.Peer, work.TaskType, workId, WorkerInput.ParseOrigin(work.Origin)?.Lineage?.Tree);
+
+    private readonly record struct Key(string Peer, string TaskType, string WorkId, long? Tree);
 }

@@ -40,6 +40,7 @@ public sealed class JobControlTests : MarketTest
         Assert.Equal(ErrorCodes.SessionEnded, await Caller.CallAsync(new RecursiveResume(tasks[0].TaskId)).ErrorCodeAsync());
         Assert.Equal(12, (await Caller.CallAsync(new RecursiveList(Session))).Count);
         Assert.Equal(ErrorCodes.SessionEnded, await StartBatchAsync(1).ErrorCodeAsync());
+        await Eventually.PollAsync(() => Caller.CallAsync(new RecursiveList(Session, Status: "canceled")), listed => listed.Count == 13);
         Assert.Equal(canceled.EndedAt, (await Caller.CallAsync(new StateCancel(Session))).EndedAt);
         await AssertSpentAsync(Price);
         Assert.Single(worker.Tasks);
@@ -115,6 +116,17 @@ public sealed class JobControlTests : MarketTest
         var stolen = await stranger.CallAsync(call with { SessionId = (await stranger.CallAsync(new StateBegin(1))).Id });
         Assert.Equal((false, 0, 2), (stolen.Ok, stolen.Cost, worker.Tasks.Count));
         Assert.Contains("Send the task again", stolen.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Direct_call_cannot_answer_the_question_of_a_task()
+    {
+        await StartAsync(workers: 1);
+        await using var worker = await ServeAsync(1, (_, task) => Task.FromResult<JsonNode?>(Interview(task)));
+        var asking = await AskAsync();
+        var answer = new { message = "Bergen", taskId = $"{Assert.Single(worker.Tasks)["taskId"]}" };
+        Assert.False((await Caller.CallAsync(new ToolInvoke(asking.Steps[0].Worker!, Session, answer, Price))).Ok);
+        Assert.Equal("A trip to Oslo", (await AnswerAsync(asking, "Oslo")).GetOutput<string>());
     }
 
     private static JsonNode Interview(JsonNode task) =>
