@@ -201,6 +201,16 @@ try {
   }
   assert.equal(await figure(/Owed to you|Actions stopped/).count(), 0)
 
+  // Cancel a session whose task waits for an approval.
+  const batch = await sell('state.begin', { budget: 1, agentId: 'nightly-batch' })
+  const { taskId } = await sell('recursive.run', { task: 'Page 1', plan: { steps: [steps[0]] }, sessionId: batch.id })
+  await page.getByRole('link', { name: 'Sessions' }).click()
+  await page.getByRole('link', { name: 'nightly-batch' }).click()
+  await page.getByRole('button', { name: 'Cancel session' }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Cancel session' }).click()
+  await page.getByText('Running: 1 task').waitFor({ state: 'detached' })
+  await until('the task to be canceled', async () => (await sell('recursive.get', { taskId })).status === 'canceled')
+
   // Delete one of two notes.
   await sell('memory.store', { content: 'Staging is reset on Sundays.', audience: 'team' })
   await sell('memory.store', { content: 'The door code is 4711.' })
