@@ -38,7 +38,7 @@ internal static class CommandRegistration
             ),
             new(
                 "Run work within a budget",
-                new("session", InvokeCommands.Session, IsCommon: true),
+                new("session", InvokeCommands.Session),
                 new("invoke", InvokeCommands.Invoke, IsCommon: true),
                 new("task", TaskCommand.Create, IsCommon: true),
                 new("fetch", InvokeCommands.Fetch)
