@@ -43,8 +43,8 @@ public sealed class ToolFallback(
     private static readonly PeerRelation[] LeastTrustedFirst = [PeerRelation.Trusted, PeerRelation.Member, PeerRelation.Self];
 
     /// <summary>Returns the search whose tools <see cref="InvokeAsync"/> needs.</summary>
-    public static ToolCommands.Discover CreateSearch(string query) =>
-        new(query, [], MinReputation: null, MaxPrice: null, MaxCandidates, SearchTimeout) { QuotesPrices = false };
+    public static ToolCommands.Discover CreateSearch(string query, ProjectScope scope) =>
+        new(query, [], MinReputation: null, MaxPrice: null, MaxCandidates, SearchTimeout) { QuotesPrices = false, Scope = scope };
 
     /// <summary>Returns the outcome of the last try, and the IDs of the tools that were tried. The call must have an idempotency key.</summary>
     public Task<(Reply<InvocationResult> Outcome, IReadOnlyList<string> Tried)> InvokeAsync(

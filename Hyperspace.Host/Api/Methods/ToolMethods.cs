@@ -200,7 +200,7 @@ internal static class ToolMethods
                 throw JsonRpcException.BadParams("'fallback' needs a search query, and an 'idempotencyKey' so that a retry cannot pay a second tool.");
             }
 
-            var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(ToolFallback.CreateSearch(query), cancellationToken: ct);
+            var found = await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(ToolFallback.CreateSearch(query, invoke.Scope), cancellationToken: ct);
             var fallback = new ToolFallback(TryAsync, ActorRegistry.For(system), directory, cached, system.GetClock());
             var (last, tried) = await fallback.InvokeAsync(invoke, query, found.Tools);
             return last.IsRefused ? throw JsonRpcException.FromRefusal(last.Refusal) : ApiResults.From(last.Value, invoke.Params) with { Tried = tried };
