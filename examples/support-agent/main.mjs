@@ -40,7 +40,7 @@ try {
     await hyperspace.flush()
     console.log(`Round ${round + 1}: ${String(Math.round((100 * right) / roundSize)).padStart(3)} % right  ${'#'.repeat(right)}`)
   }
-  console.log(`\n${(await client.agent.step({ taskType, tools: [] })).instructions || 'The playbook has no active lesson.'}`)
+  console.log(`\n${(await client.agent.step({ taskType, tools: [], lessons: true })).instructions || 'The playbook has no active lesson.'}`)
   for (const { summary } of (await client.playbook.status({ taskType })).playbooks) console.log(`\n${summary}`)
 } finally {
   await hyperspace.close()
