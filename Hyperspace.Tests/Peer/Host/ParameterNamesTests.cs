@@ -153,6 +153,7 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             _ when member.Type == typeof(IReadOnlyList<string>) => new JsonArray("x"),
             _ when member.Type == typeof(IReadOnlyList<JsonElement>) => new JsonArray(new JsonObject()),
             _ when member.Range is { Maximum: double and < 1.0 } => 0,
+            _ when member.Range is { Minimum: int minimum and > 1 } => minimum,
             _ => 1,
         };
 
