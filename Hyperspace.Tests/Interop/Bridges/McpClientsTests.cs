@@ -116,7 +116,7 @@ public class McpClientsTests(McpClientsFixture partner) : IClassFixture<McpClien
     public async Task Tasks_extension_client_receives_a_result_and_answers_a_question()
     {
         await using var agent = await TaskAgent.ServeAsync(partner.Peer.Api, partner.Peer.Token, "shout", (_, task) => Task.FromResult(
-                task["task"]!.GetValue<string>() switch
+                $"{task["answers"]!.AsArray().LastOrDefault()?["answer"] ?? task["task"]}" switch
                 {
                     "wait" => null,
                     "ask" or "Which city? Rome" => JsonNode.Parse("""{"state":"input-required","taskId":"1","question":"Which city?"}"""),
