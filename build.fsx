@@ -39,9 +39,6 @@ let publish runtime (folder: string) options =
     if Directory.Exists folder then Directory.Delete(folder, true)
     dotnet ([ "publish"; "Hyperspace.Host"; "--self-contained"; "-r"; runtime; "-o"; folder ] @ packaging @ [ "--tl:off" ] @ options)
 
-// Composite ReadyToRun compiles the app and .NET into one image, which starts faster but takes twice as long to build.
-let publishPrecompiled folder isComposite = publish runtime folder [ "-p:PublishReadyToRun=true"; $"-p:PublishReadyToRunComposite={isComposite}" ]
-
 let targets: (string * string * string list * (unit -> unit)) list =
     [ "restore", "Restore packages from the lock files.", [],
       fun () ->
@@ -82,8 +79,8 @@ let targets: (string * string * string list * (unit -> unit)) list =
           run "python3" [ Path.Combine("sdk", "python", "generate.py") ]
       "pack", "Publish a self-contained build to artifacts/hyperspace. Set RUNTIME (such as osx-arm64) to cross-compile.", [],
       fun () ->
-          // The composite image has been tested only on Linux.
-          publishPrecompiled packed (runtime.StartsWith "linux")
+          // Composite ReadyToRun compiles the app and .NET into one image, which starts faster but builds slowly. It has been tested only on Linux.
+          publish runtime packed [ "-p:PublishReadyToRun=true"; "-p:PublishReadyToRunComposite=" + string (runtime.StartsWith "linux") ]
       "install", "Install the hyperspace command for the current user.", (if OperatingSystem.IsWindows() then [ "tool" ] else []),
       fun () ->
           if OperatingSystem.IsWindows() then
@@ -91,7 +88,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
           else
               let folder = Path.Combine("artifacts", "install")
               printfn "Building hyperspace. This takes two to three minutes on two cores: each project is listed when it is compiled, and precompiling follows."
-              publishPrecompiled folder false
+              publish runtime folder [ "-p:PublishReadyToRun=true"; "-p:IsLocalInstall=true" ]
               run "sh" [ Path.Combine("packaging", "install.sh"); "--from"; folder ]
       "smoke", "Run the smoke tests of win-x64 under Wine and of linux-arm64 under QEMU. See docs/platforms.md.", [],
       fun () ->
