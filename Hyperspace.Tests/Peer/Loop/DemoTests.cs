@@ -23,8 +23,12 @@ public class DemoTests
 
             Assert.InRange(report.First.ByCarol, 1, 31);
             Assert.InRange(report.First.Right, 1, 28);
-            Assert.Equal((32, 32), (report.Second.ByBob, report.Second.Right));
-            Assert.Equal((0.001m * (report.First.ByBob + 33), 0.001m * (report.First.ByCarol + 1)), (report.BobEarned, report.CarolEarned));
+
+            // The ratings are sent concurrently. If Carol's last one is good, she gets a tenth of the steps as a trial.
+            var (first, second) = (report.First, report.Second);
+            Assert.InRange(second.ByCarol, 0, 4);
+            Assert.InRange(second.Right, second.ByBob, 32);
+            Assert.Equal((0.001m * (1 + first.ByBob + second.ByBob), 0.001m * (1 + first.ByCarol + second.ByCarol)), (report.BobEarned, report.CarolEarned));
         }
         finally
         {
