@@ -31,7 +31,8 @@ internal sealed class SpendingTable(LedgerFile file)
     /// <summary>Adds an entry's expense or refund to the daily totals.</summary>
     public void Add(DateTimeOffset time, long number, Posting posting, Entry entry)
     {
-        var (tool, callChange) = (posting.Tool ?? "", posting.Calls);
+        var tool = posting.Tool ?? "";
+        var callChange = posting.Calls;
         foreach (var line in entry.Lines.Where(line => line.Account.IsExpense))
         {
             var key = (IncomeTable.ToUnixDay(time), tool, posting.Seller!, line.Account.Name, line.Currency.Code);
@@ -39,7 +40,8 @@ internal sealed class SpendingTable(LedgerFile file)
             _unwritten[key] = (calls + callChange, micro + (long)line.Amount);
 
             // A refund on a closed channel has a second line. It reverses the correction at closing, which had no tool.
-            (tool, callChange) = ("", 0);
+            tool = "";
+            callChange = 0;
         }
 
         if (posting.Paid is { } paid)

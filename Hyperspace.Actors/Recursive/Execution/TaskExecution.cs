@@ -610,7 +610,7 @@ internal sealed record TaskExecution(TaskId Id)
         var active = ActiveSteps[step.Step.Id];
         if (TaskAccounts.IsCanceled(result.Error))
         {
-            // The task's own cancellation is still under way, or was lost in a crash.
+            // The task's own cancellation is still in flight, or was lost in a crash.
             return Cancel(now);
         }
 

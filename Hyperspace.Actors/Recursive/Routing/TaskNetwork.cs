@@ -115,7 +115,8 @@ internal sealed class TaskNetwork(
     /// <summary>Notifies a local or remote worker that its question will not be answered.</summary>
     public Task DismissAsync(ToolId worker, string questionId)
     {
-        var (peer, cancel) = (PeerId.Parse(worker.GetProvider()), new TaskCancel { Tool = worker.GetName(), QuestionId = questionId });
+        var peer = PeerId.Parse(worker.GetProvider());
+        var cancel = new TaskCancel { Tool = worker.GetName(), QuestionId = questionId };
         return peer == LocalPeerId ? DismissLocalAsync(peer, cancel) : SendAsync(peer, RpcMethods.TaskCancel, cancel);
     }
 

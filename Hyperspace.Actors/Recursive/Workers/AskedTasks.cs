@@ -32,7 +32,8 @@ internal sealed class AskedTasks
             return;
         }
 
-        var (key, task) = (GetKey(work, workId), new AskedTask(work.Message.ToValue(), work.Answers, (question.Text, question.Data)));
+        var key = GetKey(work, workId);
+        var task = new AskedTask(work.Message.ToValue(), work.Answers, (question.Text, question.Data));
         var length = EntryOverhead + task.Input.Length + output!.Length + task.Answers.Sum(a => a.Question.Length + (a.Data?.Length ?? 0) + a.Answer.Length);
         _tasks[key] = task;
         _order.Enqueue((key, length));
