@@ -23,6 +23,7 @@ namespace Hyperspace.Client.Api;
 /// The user's messages, oldest first. With them, the instructions are the same for every task, so that a provider can cache them. Further lessons
 /// are returned as matches.
 /// </param>
+/// <param name="Assignment">The task that the agent does as a worker, if any. Pass it with the tools, and with the run.</param>
 [Method("agent.step", Allow.Agent | Allow.Remote, ResultText.Trusted)]
 public sealed record AgentStep(
     string TaskType = "general",
@@ -37,11 +38,21 @@ public sealed record AgentStep(
     [MaxLength(RunStep.MaxTextLength)] string? SystemPrompt = null,
     bool? Lessons = null,
     bool? Opening = null,
-    [MaxLength(AgentStep.MaxMessages), MaxItemLength(8192)] IReadOnlyList<string>? Messages = null
+    [MaxLength(AgentStep.MaxMessages), MaxItemLength(8192)] IReadOnlyList<string>? Messages = null,
+    WorkerAssignment? Assignment = null
 ) : IRequest<AgentGuidance>
 {
     internal const int MaxMessages = 64;
 }
+
+/// <summary>
+/// The members of a recursive.task notification that concern learning. The caller's lessons are returned as a match for the last message, never as
+/// instructions, and only if the prompt does not have them already.
+/// </summary>
+/// <param name="TaskType">The task's type.</param>
+/// <param name="Lessons">The task's lessons. Omit them with a run.</param>
+/// <param name="Caller">The task's caller, if the notification has one.</param>
+public sealed record WorkerAssignment(string TaskType, [MaxLength(1024), MaxItemLength(8192)] IReadOnlyList<string>? Lessons = null, TaskCaller? Caller = null);
 
 /// <summary>Returns the tools of the project's circle for an agent to offer to its model. Each name is unique, and valid as a model's function name.</summary>
 /// <param name="Include">The IDs of further tools, in the form PEER/NAME. A stranger's tool is returned only if it is listed here.</param>

@@ -6,7 +6,7 @@ namespace Hyperspace.Client.Api;
 /// Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only peers that have the run can read it. It
 /// waits for the run's peer for 14 days.
 /// </summary>
-/// <param name="RunId">The run's ID.</param>
+/// <param name="RunId">The run's ID, or the ID of a task that this peer delegated.</param>
 /// <param name="Reward">True or false, or a number from 0 (failed) to 1 (accepted).</param>
 /// <param name="Correction">A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.</param>
 /// <param name="By">
@@ -29,7 +29,7 @@ public sealed record LearningFeedback(
 /// middleware, because those hold end users' words.
 /// </summary>
 /// <param name="TaskType">Selects the runs of this task type.</param>
-/// <param name="Id">Selects the run with this ID, whatever the other conditions are.</param>
+/// <param name="Id">Selects the run with this ID, or the run of the task with this ID, whatever the other conditions are.</param>
 /// <param name="Lesson">Selects the runs that received this lesson, or that count for or against it. An ID or a unique prefix.</param>
 /// <param name="Verdict">Selects the runs with this verdict.</param>
 /// <param name="Limit">The maximum number of runs to return.</param>
@@ -134,7 +134,7 @@ public sealed record PlaybookResume(string TaskType) : IRequest<PlaybookStatus>;
 
 /// <summary>Confirms that feedback is stored.</summary>
 /// <param name="Status">"recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage.</param>
-/// <param name="Hint">An explanation of a status other than "recorded", the reason that an accepted run is no example, or null.</param>
+/// <param name="Hint">The reason that the feedback waits, that a correction cannot teach yet, or that an accepted run is no example. Otherwise null.</param>
 public sealed record FeedbackReceipt(string Status, string? Hint = null);
 
 /// <summary>One rater's feedback on a run.</summary>

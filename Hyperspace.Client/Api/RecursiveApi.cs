@@ -33,7 +33,7 @@ namespace Hyperspace.Client.Api;
 /// and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any
 /// tool by its ID.
 /// </param>
-/// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.</param>
+/// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
 /// <param name="HandlerSessionId">
 /// The sessionId of the task whose handler waits for this call. The SDKs set it. The handler's slot is free meanwhile, and that session pays if the call names
@@ -46,6 +46,10 @@ namespace Hyperspace.Client.Api;
 /// Any ID that the turns of a conversation share. Later turns go to the worker that answered the first. Other tenants and peers cannot join it.
 /// </param>
 /// <param name="Worker">The tool ID of the only worker that may receive the task, instead of a plan.</param>
+/// <param name="ShareLessons">
+/// Whether every worker receives the active lessons of its step's task type. A stranger can keep them. By default, only workers of this peer and of its
+/// circle receive them. A peer in a circle never sends its private lessons. A model cannot set this.
+/// </param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
     [MaxLength(1_048_576)] object Task,
@@ -65,7 +69,8 @@ public sealed record RecursiveRun(
     [MaxLength(2_000)] IReadOnlyList<JsonElement>? Files = null,
     [JsonObject] object? Metadata = null,
     [MaxLength(256)] string? ConversationId = null,
-    [MaxLength(512)] string? Worker = null
+    [MaxLength(512)] string? Worker = null,
+    bool ShareLessons = false
 ) : IRequest<TaskResult>;
 
 /// <summary>
@@ -149,13 +154,28 @@ public sealed record RecursiveList(
 [Method("recursive.cancel", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<TaskResult>;
 
-/// <summary>Judges the result of an ended task. Later tasks, also those of the circle, go to the workers whose results were judged best.</summary>
+/// <summary>
+/// Rates the result of an ended task, as learning.feedback rates a run. Later tasks, also those of the circle, go to the workers with the best ratings. A
+/// correction becomes a lesson, which later tasks carry to their workers.
+/// </summary>
 /// <param name="TaskId">The task ID.</param>
-/// <param name="Reward">The quality of the result, from 0 (wrong) to 1 (right). It replaces an earlier reward.</param>
-/// <param name="StepId">The step to judge. Its reward takes precedence over the task's. Defaults to all steps of a completed task.</param>
+/// <param name="Reward">The quality of the result, from 0 (wrong) to 1 (right). It replaces the same rater's earlier reward.</param>
+/// <param name="StepId">The step to rate. Its reward takes precedence over the task's. Defaults to all steps of a completed task.</param>
+/// <param name="Correction">A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.</param>
+/// <param name="By">
+/// "reviewer" for the application's staff and checks, who overrule end users, or "user" for an end user. A lesson from end users' feedback waits for a
+/// person's approval.
+/// </param>
+/// <param name="Rater">The rater's ID in the application, by which runs.erase finds the rating. Only its hash is stored.</param>
 [Method("recursive.rate", Allow.Agent, ResultText.HasOrigin), Repeatable]
-public sealed record RecursiveRate([MaxLength(64)] string TaskId, [Range(0.0, 1.0)] double Reward, [MaxLength(64)] string? StepId = null)
-    : IRequest<TaskResult>;
+public sealed record RecursiveRate(
+    [MaxLength(64)] string TaskId,
+    [Range(0.0, 1.0)] double Reward,
+    [MaxLength(64)] string? StepId = null,
+    [MaxLength(200_000)] object? Correction = null,
+    [AllowedValues("user", "reviewer")] string By = "user",
+    [MaxLength(256)] string? Rater = null
+) : IRequest<TaskResult>;
 
 /// <summary>
 /// Registers the caller as a worker for a task type while this WebSocket is open. Each task arrives as a recursive.task notification. Respond with
@@ -198,12 +218,25 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 /// this task's ID. The task is then delivered again under a new ID, with the question and its answer in "answers".
 /// </param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
+/// <param name="Runs">
+/// The runs that middleware began for the task, oldest first. The SDKs set it. If the caller is this peer or a member, its feedback also reaches the last
+/// run of the task's type, so that the worker's model can learn from it.
+/// </param>
 [Method("recursive.complete", Allow.Provider, ResultText.Trusted), Repeatable]
 public sealed record RecursiveComplete(
     [MaxLength(64)] string TaskId,
     [MaxLength(4_194_304)] JsonElement Output,
-    [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null
+    [MaxLength(256), MaxItemLength(4_194_304)] IReadOnlyList<JsonElement>? Blocks = null,
+    [MaxLength(WorkerRun.MaxCount)] IReadOnlyList<WorkerRun>? Runs = null
 ) : IRequest<NotedTask>;
+
+/// <summary>A run of a worker's middleware.</summary>
+/// <param name="Id">The run's ID.</param>
+/// <param name="TaskType">The middleware's task type.</param>
+public sealed record WorkerRun([RunId] string Id, string TaskType)
+{
+    internal const int MaxCount = 16;
+}
 
 /// <summary>Reports that a task assigned to you has failed. The payment for the task is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
@@ -258,6 +291,10 @@ public sealed record TaskPlan([MaxLength(2_000)] IReadOnlyList<TaskStep> Steps);
 /// The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults to the task's audience.
 /// A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID.
 /// </param>
+/// <param name="ShareLessons">
+/// Whether every worker of this step, or of its nested plan, receives the active lessons of its task type. A stranger can keep them. Defaults to the
+/// task's option. A plan from "$from" cannot set this, and its steps share only the lessons of the task's own type.
+/// </param>
 public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
@@ -270,7 +307,8 @@ public sealed record TaskStep(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [JsonObject] JsonElement? Output = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [Range(1, 604_800_000)] int? TimeoutMs = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(512)] string? Approval = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] string? Audience = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [MaxLength(64)] string? Audience = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] bool? ShareLessons = null
 )
 {
     /// <summary>Returns a placeholder for a value that exists when the step starts. Use it as a step's input or plan, or anywhere inside the input.</summary>
@@ -290,8 +328,11 @@ public sealed record TaskStep(
 /// <param name="StartedAt">The time at which the task started.</param>
 /// <param name="EndedAt">The time at which the task ended, or null if it is still running.</param>
 /// <param name="Steps">The status and result of each step.</param>
-/// <param name="SharedWith">The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded.</param>
-/// <param name="SharedResults">Whether the recorded run includes the workers' results.</param>
+/// <param name="SharedWith">
+/// The audience of the run that the task's failure or reward recorded: "private", a circle's name or "public". Otherwise null, and a run from a later
+/// rating stays on this peer.
+/// </param>
+/// <param name="SharedResults">Whether that audience receives the workers' results.</param>
 /// <param name="Questions">The open questions. Answer them with recursive.answer.</param>
 /// <param name="Text">The text that the workers returned in addition to a structured output, if any.</param>
 /// <param name="Blocks">The output as MCP content blocks for a model, with up to 3 MB of its files. Empty if it has no files or links.</param>
@@ -301,6 +342,7 @@ public sealed record TaskStep(
 /// <param name="Input">The task's input. Present only if recursive.get was called with withInput.</param>
 /// <param name="Redacted">A message for the author that lists the redactions in the recorded run. Absent if there are none.</param>
 /// <param name="Progress">A summary of the steps. Present only if recursive.get was called with progressOnly.</param>
+/// <param name="Hint">The reason that a correction cannot teach yet, with its remedy. Present only in a result of recursive.rate.</param>
 public sealed record TaskResult(
     string TaskId,
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
@@ -321,7 +363,8 @@ public sealed record TaskResult(
     IReadOnlyList<JsonElement> Files,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] StepCounts? Progress = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] StepCounts? Progress = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null
 );
 
 /// <summary>A summary of a task's steps. A nested plan that has started counts as its own steps.</summary>
@@ -427,11 +470,15 @@ public sealed record NotedTask(string TaskId);
 /// <param name="SessionId">The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks.</param>
 /// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
 /// <param name="Answers">Your questions about this task so far, with their answers, oldest first. Empty for a new task.</param>
-/// <param name="Lessons">The texts of the lessons for the task. Everybody who can call the worker may read them.</param>
+/// <param name="Lessons">
+/// The lessons for the task: the caller's, and those of your peer that the caller may read. A lesson of a caller outside your circle starts with
+/// "(from the caller)". It has only the task's authority, so keep it out of a system prompt. Middleware adds the lessons by itself.
+/// </param>
 /// <param name="Files">The references of all files in the input. Read them with files.read.</param>
 /// <param name="Parts">The input's parts, in their order. Null if the input is one part without metadata, which "task" or "data" holds.</param>
 /// <param name="Metadata">The object with which the caller described the task, if any.</param>
 /// <param name="ConversationId">A UUID that all turns of one caller's conversation share, or null outside a conversation.</param>
+/// <param name="Caller">The caller whose playbook came with the task, or null if none did.</param>
 [Notification("recursive.task")]
 public sealed record AssignedTask(
     string TaskId,
@@ -445,8 +492,14 @@ public sealed record AssignedTask(
     IReadOnlyList<JsonElement>? Files = null,
     IReadOnlyList<TaskPart>? Parts = null,
     JsonElement? Metadata = null,
-    string? ConversationId = null
+    string? ConversationId = null,
+    TaskCaller? Caller = null
 );
+
+/// <summary>The caller whose playbook came with a task.</summary>
+/// <param name="Relation">"self" for the worker's own peer, "member" for a member of the worker's circle, or "outside" for any other peer.</param>
+/// <param name="HeldOut">Whether the caller withholds the lessons from feedback, in order to measure their effect.</param>
+public sealed record TaskCaller([AllowedValues("self", "member", "outside")] string Relation, bool HeldOut = false);
 
 /// <summary>A question that a worker asked, with the caller's answer.</summary>
 /// <param name="Question">The question.</param>

@@ -52,7 +52,7 @@ public sealed record PendingPage(IReadOnlyList<PendingRecord> Records, int Total
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 public sealed record PendingRecord(string Id, string Kind, string Text, string Author, string? AuthorName, string Audience, string Origin = "agent");
 
-/// <summary>Returns one of this peer's latest runs that no reviewer has rated, and the results of the caller's corrections.</summary>
+/// <summary>Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's corrections.</summary>
 /// <param name="TaskType">The task type. The default is all of the caller's.</param>
 /// <param name="RunId">The ID of a run to return instead, rated or not.</param>
 /// <param name="Skipped">The IDs of runs to leave out.</param>
