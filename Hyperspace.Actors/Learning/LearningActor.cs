@@ -76,7 +76,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             {
                 reflectors.Forward(message);
             }
-            else if (message is TrajectoryCommands.Record or TrajectoryCommands.Preview or TrajectoryCommands.Rate)
+            else if (message is TrajectoryCommands.Record or TrajectoryCommands.Preview)
             {
                 runStore.Forward(message);
             }

@@ -171,6 +171,8 @@ public static class LearningExtensions
         });
         services.AddSingleton<IRunTraces, RunTraces>();
         services.AddSingleton<RunRestorer>().AddSingleton<RunRecorder>().AddSingleton<ExampleRecorder>().AddSingleton<RecentWording>();
+        services.AddSingleton<TaskRecorder>().AddSingleton<UnreviewedTasks>().AddSingleton<FeedbackIntake>();
+        services.AddSingleton<TaskPlaybooks>().AddSingleton<ITaskPlaybooks>(s => s.GetRequiredService<TaskPlaybooks>());
         services.AddSingleton<RunPublisher>();
         services.AddSingleton<RunEffects>();
         services.AddSingleton(s => ActivatorUtilities.CreateInstance<LeaderAgents>(s));

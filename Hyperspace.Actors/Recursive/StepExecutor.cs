@@ -14,6 +14,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Reputation;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -284,7 +285,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
-    public async Task<Reply<InvocationResult>> CallToolAsync(
+    public async Task<(Reply<InvocationResult> Reply, LessonExposure? Exposure)> CallToolAsync(
         TaskState state,
         StepState step,
         ToolId worker,
@@ -308,8 +309,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
         using var held = turn ?? await workers.ResumeAsync(worker).ConfigureAwait(false);
+        var carried = await messages.SelectLessonsAsync(state, step, worker, selected?.Definition).ConfigureAwait(false);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, state.SessionId, timeout)
         {
+            Lessons = carried?.Lessons,
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             Traceparent = state.Begun.Request.Traceparent,
             IsTaskStep = true,
@@ -339,7 +342,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             attempt.Register(() => workers.Report(state.Begun, step, StepReport.Released));
         }
 
-        return await messages.ReceiveAsync(state, step, worker, reply).ConfigureAwait(false);
+        var received = await messages.ReceiveAsync(state, step, worker, reply).ConfigureAwait(false);
+        return (received, carried?.Exposure is { Lessons.Count: 0, Share: 0 } ? null : carried?.Exposure);
     }
 
     /// <summary>
@@ -368,6 +372,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             HasDeadline = state.Begun.Request.HasDeadline || step.Step.Timeout is not null,
             IsShared = state.Begun.Request.IsShared,
+            Sharing = TaskSharing.Default with { Audience = state.Begun.Request.RunAudience },
             Owner = state.Begun.Request.Owner,
             Tenant = state.Begun.Request.Tenant,
             ConversationId = state.Begun.Request.ConversationId,
@@ -379,6 +384,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
                 || (IsPlanFromStranger(state, step) && AudienceRules.MayReachStranger(state.Begun.Request, state.Plan, step.Step, services.Directory)),
         };
         request = AudienceRules.Inherit(request, state.Begun.Request, step.Step, services.Directory);
+        request = LessonRules.Inherit(request, state.Begun.Request, step.Step);
         if (request is { IsForStrangersOnly: true, Audience: not { IsPublic: true } })
         {
             return new Refusal(ErrorCodes.OperationDenied, $"No step of this plan was sent or paid. {AudienceRules.StrangersOnly}");

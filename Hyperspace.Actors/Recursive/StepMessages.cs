@@ -14,7 +14,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>Turns a step's input into its worker's parameters, and the worker's result into one value, however the worker was selected.</summary>
-internal sealed class StepMessages(ToolsRuntime tools, FileStore files, ConversationStore conversations)
+internal sealed class StepMessages(ToolsRuntime tools, FileStore files, ConversationStore conversations, ITaskPlaybooks playbooks)
 {
     /// <summary>Returns the only worker that may continue the task's conversation, or null.</summary>
     public ToolId? FindWorker(TaskState state, StepState step) => conversations.FindWorker(state.Begun.Request, step.Step.Work);
@@ -27,23 +27,39 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
         conversations.TryClaim(state.Begun.Request, step.Step.Work, worker, lost: step.Status == WorkStatus.Working ? step.Worker : null, attempt);
 
     /// <summary>Returns the definition of the tool that a step names by its ID, or null if the step names none or its provider does not list it.</summary>
-    public async ValueTask<ToolDefinition?> FindNamedAsync(TaskState state, StepState step, CancellationToken cancellationToken)
+    public ValueTask<ToolDefinition?> FindNamedAsync(TaskState state, StepState step, CancellationToken cancellationToken) =>
+        step.Step.NamesWorker ? FindAsync(state, step, new(step.Step.Work), cancellationToken) : default;
+
+    /// <summary>Returns the caller's lessons for a step's worker, or null. A plain tool receives none.</summary>
+    /// <param name="state">The state of the task.</param>
+    /// <param name="step">The step.</param>
+    /// <param name="worker">The worker.</param>
+    /// <param name="selected">The worker's definition, or null if no search has returned it.</param>
+    public async Task<CarriedLessons?> SelectLessonsAsync(TaskState state, StepState step, ToolId worker, ToolDefinition? selected)
     {
-        if (!step.Step.NamesWorker || ToolDefinitionValidation.ParseId(new(step.Step.Work)) is not var (provider, name))
+        if (TaskRuns.FindTaskType(state, step) is not { } taskType)
         {
             return null;
         }
 
-        if (!WorkerQueues.HoldsCalls(WorkerQueues.ForTool(name)))
+        selected ??= await FindAsync(state, step, worker, CancellationToken.None).ConfigureAwait(false);
+        var isAgent =
+            selected is not null
+            && (selected.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) || selected.Capabilities.Contains(WorkerTags.A2a));
+        if (!isAgent)
         {
-            return new ToolDefinition(name, "", [WorkerTags.Agent], WorkerInput.Schema, step.Cost);
+            return null;
         }
 
-        var services = tools.Components.Services;
-        var scope = state.Begun.Request.ForStep(step.Step).Scope;
-        return provider == services.Catalog.Self
-            ? services.Catalog.FindForLocalCall(name)?.Definition
-            : (await services.GetCapabilityRecordAsync(provider, name, scope, cancellationToken).ConfigureAwait(false))?.Find(name);
+        var request = state.Begun.Request.ForStep(step.Step);
+        var delivery = new StepDelivery(taskType, TaskRuns.GetInput(state, step), request.Scope.ForTenant(request.Tenant), worker.GetProvider())
+        {
+            ShareLessons = LessonRules.SharesLessons(request, step.Step, taskType),
+            ServesOtherPeer = request.ServesOtherPeer,
+            ConversationId = request.ConversationId,
+        };
+        var carried = await playbooks.SelectAsync(delivery).ConfigureAwait(false);
+        return carried is null ? null : carried with { Lessons = carried.Lessons with { IsReviewable = TaskRuns.IsReviewable(state) } };
     }
 
     /// <summary>Returns the parameters of a step's call. A worker receives a message, and any other tool receives the input's data.</summary>
@@ -92,4 +108,23 @@ internal sealed class StepMessages(ToolsRuntime tools, FileStore files, Conversa
 
     /// <summary>Keeps the files of an output as long as the task. Returns a refusal if the storage fails.</summary>
     public ValueTask<Refusal?> HoldAsync(TaskState state, string? output) => files.HoldAsync(state.Begun.Id, state.Begun.Request, FileRef.FindAll(output));
+
+    private async ValueTask<ToolDefinition?> FindAsync(TaskState state, StepState step, ToolId tool, CancellationToken cancellationToken)
+    {
+        if (ToolDefinitionValidation.ParseId(tool) is not var (provider, name))
+        {
+            return null;
+        }
+
+        if (!WorkerQueues.HoldsCalls(WorkerQueues.ForTool(name)))
+        {
+            return new ToolDefinition(name, "", [WorkerTags.Agent], WorkerInput.Schema, step.Cost);
+        }
+
+        var services = tools.Components.Services;
+        var scope = state.Begun.Request.ForStep(step.Step).Scope;
+        return provider == services.Catalog.Self
+            ? services.Catalog.FindForLocalCall(name)?.Definition
+            : (await services.GetCapabilityRecordAsync(provider, name, scope, cancellationToken).ConfigureAwait(false))?.Find(name);
+    }
 }

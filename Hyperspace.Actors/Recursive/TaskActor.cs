@@ -65,7 +65,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
         Command<TaskCommands.Run>(Run);
         Command<TaskCommands.Get>(_ => Sender.Tell(CreateReply()));
-        Command<TaskMessages.GetAccount>(_ => Sender.Tell(new TaskMessages.Account(_execution.State?.SessionId ?? TaskCommands.GetAccount(_id, null))));
+        Command<TaskCommands.GetRun>(get => Sender.Tell(_execution.GetRun(get.StepId) ?? CreateReply()));
+        Command<TaskMessages.GetAccount>(_ => Sender.Tell(_execution.GetAccount()));
         Command<TaskCommands.Wait>(_ => Wait());
         Command<TaskMessages.WaitForQuestions>(m => _subscribers.AddWaiter(Sender, _execution.State, state => state.QuestionsVersion > m.Version));
         Command<TaskCommands.Answer>(m => Execute(_execution.Answer(m.StepId, m.Input, Now, m.CanApprove), Sender));
@@ -223,10 +224,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 _executor.ReportUnresponsive(state, worker);
                 break;
             case TaskEffects.CallTool(var step, var worker, var delay):
-                var turn = _attempts.RemoveTurn(step);
-                var call = new CallCircumstances(turn is { IsProbe: true }, IsStranger: turn?.Provider is WorkerCandidate { Tool.IsTrusted: false });
-                var calling = _executor.CallToolAsync(state, step, worker, turn, delay, _attempts.GetToken(step.Step.Id, step.Attempt));
-                PipeToSelf(calling, reply => new ToolReplied(step.Step.Id, step.Attempt, reply, call));
+                CallTool(state, step, worker, delay);
                 break;
             case TaskEffects.RouteBackup(var step):
                 _executor
@@ -387,6 +385,19 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             );
     }
 
+    private void CallTool(TaskState state, StepState step, ToolId worker, TimeSpan delay)
+    {
+        var turn = _attempts.RemoveTurn(step);
+        var call = new CallCircumstances(turn is { IsProbe: true }, IsStranger: turn?.Provider is WorkerCandidate { Tool.IsTrusted: false });
+        _executor
+            .CallToolAsync(state, step, worker, turn, delay, _attempts.GetToken(step.Step.Id, step.Attempt))
+            .PipeTo(
+                Self,
+                success: called => new ToolReplied(step.Step.Id, step.Attempt, called.Reply, call with { Exposure = called.Exposure }),
+                failure: e => new ToolReplied(step.Step.Id, step.Attempt, ReportException(e), call)
+            );
+    }
+
     private void WatchWorker(TaskEffects.WatchWorker watch)
     {
         _executor
@@ -513,7 +524,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         {
             sender.Tell(CreateReply());
         }
-        else if (WorkerCredit.Validate(task, rating) is { } refusal)
+        else if (task.ValidateRating(rating.StepId) is { } refusal)
         {
             sender.Tell(refusal);
         }

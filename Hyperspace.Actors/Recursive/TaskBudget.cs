@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
+using Hyperspace.Actors.Recursive.Workers;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
@@ -27,6 +28,12 @@ internal sealed class TaskBudget(TaskServices services)
     /// </summary>
     public async Task<Reply<TaskRequest>> ResolveBudgetAsync(TaskRequest request)
     {
+        foreach (var parent in new[] { request.SessionId, request.HandlerSessionId }.OfType<SessionId>().Distinct())
+        {
+            var servesOtherPeer = await ServesOtherPeerAsync(parent).ConfigureAwait(false);
+            request = request with { ServesOtherPeer = request.ServesOtherPeer || servesOtherPeer };
+        }
+
         if (request.SessionId is not { } payer)
         {
             return request with { Budget = request.Budget ?? Amount.Zero(Currency.Usdc) };
@@ -134,6 +141,17 @@ internal sealed class TaskBudget(TaskServices services)
 
         // A worker's outside costs can exceed the task's budget, which is all that the paying session has reserved.
         return new(account.Budget.Spent < account.Budget.Max ? account.Budget.Spent : account.Budget.Max, account.HasPrivateSteps, account.AwaitsRefunds);
+    }
+
+    private async ValueTask<bool> ServesOtherPeerAsync(SessionId session)
+    {
+        if (TaskCommands.FindOwner(session) is not { } parent)
+        {
+            return WorkSessions.IsDedicated(session);
+        }
+
+        var account = await services.AskUntilAnsweredAsync<ActorKeys.Tasks, TaskMessages.Account>(new TaskMessages.GetAccount(parent)).ConfigureAwait(false);
+        return account.Value?.ServesOtherPeer ?? true;
     }
 
     private TraceStep CreateStep(TaskState state)

@@ -93,7 +93,7 @@ public static class TasksExtensions
                         services,
                         new WorkerSelector(services, network, () => tools.Components.Services.Queue, Random.Shared),
                         network,
-                        new StepMessages(tools, resolver.GetService<FileStore>(), conversations)
+                        new StepMessages(tools, resolver.GetService<FileStore>(), conversations, resolver.GetService<ITaskPlaybooks>())
                     );
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },

@@ -499,7 +499,8 @@ public sealed record AssignedTask(
 /// <summary>The caller whose playbook came with a task.</summary>
 /// <param name="Relation">"self" for the worker's own peer, "member" for a member of the worker's circle, or "outside" for any other peer.</param>
 /// <param name="HeldOut">Whether the caller withholds the lessons from feedback, in order to measure their effect.</param>
-public sealed record TaskCaller([AllowedValues("self", "member", "outside")] string Relation, bool HeldOut = false);
+/// <param name="Reviews">Whether this peer's Review page offers the task, so that it need not offer the worker's run too.</param>
+public sealed record TaskCaller([AllowedValues("self", "member", "outside")] string Relation, bool HeldOut = false, bool Reviews = false);
 
 /// <summary>A question that a worker asked, with the caller's answer.</summary>
 /// <param name="Question">The question.</param>

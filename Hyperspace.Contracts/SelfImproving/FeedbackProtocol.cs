@@ -3,13 +3,16 @@ using Hyperspace.Contracts.Circles;
 namespace Hyperspace.Contracts.SelfImproving;
 
 /// <summary>A rater's judgement of a run.</summary>
-/// <param name="RunId">The run's ID.</param>
+/// <param name="RunId">The run's ID, or the ID of a task that this peer delegated.</param>
 /// <param name="Reward">The reward, from 0 (failed) to 1 (accepted).</param>
 /// <param name="IsReviewer">Whether the application's staff or checks judged the run. Otherwise an end user did.</param>
 public sealed record RunFeedback(string RunId, double Reward, bool IsReviewer)
 {
     /// <summary>The maximum length of a correction, in characters.</summary>
     public const int MaxCorrectionLength = 8000;
+
+    /// <summary>The step of the task that <see cref="RunId"/> names, or null for the whole task.</summary>
+    public string? StepId { get; init; }
 
     /// <summary>A description of the right outcome, or null.</summary>
     public string? Correction { get; init; }
@@ -32,6 +35,9 @@ public sealed record FeedbackSaved(bool IsWaiting, Audience Audience, string? Au
 {
     /// <inheritdoc cref="TrajectoryView.Exclusion"/>
     public string? Exclusion { get; init; }
+
+    /// <summary>The reason that the feedback's correction cannot teach yet, with its remedy, or null.</summary>
+    public string? Notice { get; init; }
 }
 
 /// <summary>The circle's latest runs to which a lesson from feedback applies. They decide whether it is active.</summary>

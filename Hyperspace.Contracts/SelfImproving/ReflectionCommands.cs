@@ -17,6 +17,12 @@ public sealed record AdapterRun(string Model, IReadOnlyList<string> Tools)
     /// <summary>The settings with which the gateway reflects on the run, or null if it did not serve the run.</summary>
     public string? GatewaySettings { get; init; }
 
+    /// <summary>Whether the agent read the lessons of a task's caller outside the circle.</summary>
+    public bool HasOutsideLessons { get; init; }
+
+    /// <summary>Whether the run answered a task that this peer's Review page offers instead.</summary>
+    public bool IsReviewedAsTask { get; init; }
+
     /// <summary>Whether an error ended the run.</summary>
     public bool HasCrashed { get; init; }
 

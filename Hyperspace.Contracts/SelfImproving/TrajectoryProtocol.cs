@@ -98,10 +98,7 @@ public static class TrajectoryCommands
         public bool HasDroppedSteps { get; init; }
 
         /// <summary>The delegated task that the run records, or null.</summary>
-        public Tasks.TaskId? TaskId { get; init; }
-
-        /// <summary>Whether the sender has withheld the arguments of a call.</summary>
-        public bool LacksArguments { get; init; }
+        public Tasks.RecordedTask? Task { get; init; }
 
         /// <summary>The lessons that the run received, or null if they are unknown. The peer supplies those of a context or a session.</summary>
         public LessonExposure? Exposure { get; init; }
@@ -132,9 +129,6 @@ public static class TrajectoryCommands
         /// <summary>Whether strangers may learn the task type's name. Leave this false if a language model chose the name.</summary>
         public bool IsTaskTypePublic { get; init; }
     }
-
-    /// <summary>Rates a delegated task's run, as an end user would. Replies with <see cref="FeedbackSaved"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record Rate(string TaskType, string RunId, double Reward) : ITaskTypeMessage;
 
     /// <summary>
     /// Previews the data that recording a run would share, without recording anything. Replies with <see cref="TrajectoryPreview"/> or a <see cref="Refusal"/>.

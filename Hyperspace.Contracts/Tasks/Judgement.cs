@@ -46,8 +46,8 @@ public abstract record JudgedWork
         /// <summary>The run's session, or null.</summary>
         public SessionId? SessionId { get; init; }
 
-        /// <summary>The delegated task that the run records, or null.</summary>
-        public TaskId? TaskId { get; init; }
+        /// <summary>The delegated task or step that the run records, or null.</summary>
+        public OfTask? Task { get; init; }
 
         /// <summary>The outcomes of the run's tool calls, or null if it has none.</summary>
         public MatrixCommands.Observe? Calls { get; init; }

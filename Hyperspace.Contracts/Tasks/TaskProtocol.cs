@@ -94,6 +94,21 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>The options for recording the run, if <see cref="IsShared"/> is true.</summary>
     public TaskSharing Sharing { get; init; } = TaskSharing.Default;
 
+    /// <summary>The audience of the task's run and its lessons, or null for the scope's. A resumed task is never shared, but keeps that audience.</summary>
+    public Audience? RunAudience => IsShared || ResumedFrom is not null ? Sharing.Audience : Scope.Private;
+
+    /// <summary>Whether workers outside the task's circle also receive their step's lessons. A step can state its own choice.</summary>
+    public bool ShareLessons { get; init; }
+
+    /// <summary>For a nested plan, the type of the task that the caller began. An untrusted plan shares only this type's lessons.</summary>
+    public string? RootTaskType { get; init; }
+
+    /// <summary>The session of the handler that waits for the task, or null if no worker began it.</summary>
+    public SessionId? HandlerSessionId { get; init; }
+
+    /// <summary>Whether the task is part of another peer's task, whose answer could repeat this peer's lessons. The peer sets it.</summary>
+    public bool ServesOtherPeer { get; init; }
+
     /// <summary>The task's ancestors and the limits that it inherits from them.</summary>
     public TaskLineage Lineage { get; init; } = TaskLineage.None;
 
@@ -114,8 +129,8 @@ public sealed record NamedAudience(string Name, Audience Audience);
 
 /// <summary>The options for recording a task as a run.</summary>
 /// <param name="Audience">The audience of the run, or null for the task's owner.</param>
-/// <param name="IncludesResults">Whether the run includes the workers' outputs and error messages.</param>
-/// <param name="Reward">The reward to record if the task completes. If null, the task is recorded only if it fails.</param>
+/// <param name="IncludesResults">Whether the run's copy includes the steps' inputs, outputs and error messages.</param>
+/// <param name="Reward">The reward to record if the task completes. If null, the task is shared only if it fails.</param>
 public sealed record TaskSharing(Audience? Audience, bool IncludesResults, double? Reward)
 {
     /// <summary>Records only failures, without results, for the task's owner.</summary>
@@ -150,6 +165,9 @@ public static class TaskCommands
 
     /// <summary>Gets the current state of a task.</summary>
     public sealed record Get(TaskId TaskId) : ITaskMessage;
+
+    /// <summary>Gets a task, or one of its steps, as a run. Replies with <see cref="TaskRun"/> or a <see cref="Refusal"/>.</summary>
+    public sealed record GetRun(TaskId TaskId, string? StepId) : ITaskMessage;
 
     /// <summary>Waits until a task ends or has an open question, then replies with its state. A later refund can still decrease the cost.</summary>
     public sealed record Wait(TaskId TaskId) : ITaskMessage;

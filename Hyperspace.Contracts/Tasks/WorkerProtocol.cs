@@ -66,6 +66,9 @@ public static class WorkerCommands
         /// <summary>The worker's questions about this task so far, with their answers, oldest first.</summary>
         public IReadOnlyList<WorkerAnswer> Answers { get; init; } = [];
 
+        /// <summary>The caller's lessons, or null if it sent no playbook.</summary>
+        public TaskLessons? Lessons { get; init; }
+
         /// <summary>Receives the worker's progress messages, or null. The callback must not block.</summary>
         public Action<string>? OnProgress { get; init; }
 
@@ -113,10 +116,16 @@ public static class WorkerCommands
         /// <summary>The files and links that accompany the output, as MCP content blocks in JSON text.</summary>
         public IReadOnlyList<string> Blocks { get; init; } = [];
 
+        /// <summary>The runs that middleware began for the task, oldest first.</summary>
+        public IReadOnlyList<MiddlewareRun> Runs { get; init; } = [];
+
         /// <summary>The ID of the provider token that reports, which must have received the work. Null for the peer's owner.</summary>
         public string? TokenId { get; init; }
     }
 }
+
+/// <summary>A run of a worker's middleware, with the task type and the audience of its playbook.</summary>
+public sealed record MiddlewareRun(string RunId, string TaskType, Audience Audience);
 
 /// <summary>Confirms that the sender is registered as a worker.</summary>
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
@@ -138,6 +147,9 @@ public sealed record TaskAssigned(string WorkId, string TaskType, TaskMessage Me
 {
     /// <inheritdoc cref="WorkerCommands.Assign.Answers"/>
     public IReadOnlyList<WorkerAnswer> Answers { get; init; } = [];
+
+    /// <inheritdoc cref="WorkerCommands.Assign.Lessons"/>
+    public TaskLessons? Lessons { get; init; }
 
     /// <summary>The peer ID of the caller, who receives the answer.</summary>
     public string Caller { get; init; } = "";
@@ -182,6 +194,9 @@ public sealed record TaskDone(string? Output, string? Error)
 {
     /// <inheritdoc cref="WorkerCommands.Complete.IsRejected"/>
     public bool IsRejected { get; init; }
+
+    /// <inheritdoc cref="InvocationResult.RunId"/>
+    public string? RunId { get; init; }
 
     /// <inheritdoc cref="WorkerCommands.Complete.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];

@@ -6,6 +6,9 @@ public static class WorkerTags
     /// <summary>The tag that every worker has.</summary>
     public const string Agent = "agent";
 
+    /// <summary>The tag that every A2A agent has.</summary>
+    public const string A2a = "a2a";
+
     /// <summary>The prefix of the tag that names a worker's task type. The task type follows the prefix.</summary>
     public const string TypePrefix = "task.";
 

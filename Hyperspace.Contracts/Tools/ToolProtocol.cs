@@ -346,6 +346,9 @@ public static class ToolCommands
         /// <summary>Whether the call runs a step of a task. The task stores the parameters and the result, so the trace copies no long text.</summary>
         public bool IsTaskStep { get; init; }
 
+        /// <summary>The lessons that a task's step carries to an agent, or null. They are not stored with the call.</summary>
+        public Tasks.TaskLessons? Lessons { get; init; }
+
         /// <summary>Whether a remote provider must fail and refund the call if the result exceeds the size limit, instead of truncating the result.</summary>
         public bool RequiresCompleteResult { get; init; }
 
@@ -490,6 +493,9 @@ public sealed record InvocationResult(bool Ok, string Content, string? Structure
 
     /// <summary>Whether the tool rejected its input, so that repeating the call would fail again.</summary>
     public bool IsRejected { get; init; }
+
+    /// <summary>The ID of the run in which a worker's middleware answered, or null. Only a caller that shares its playbook's audience receives it.</summary>
+    public string? RunId { get; init; }
 
     /// <summary>The amount refunded because the tool failed. This amount is excluded from <see cref="Cost"/>.</summary>
     public Amount Refunded { get; init; }

@@ -18,6 +18,9 @@ internal enum Medium
     /// <summary>An RPC request. The name is the method.</summary>
     Request,
 
+    /// <summary>A lesson that a task carried to a worker. The name is the lesson's summary.</summary>
+    TaskLesson,
+
     /// <summary>An RPC response. The name is the method.</summary>
     Response,
 

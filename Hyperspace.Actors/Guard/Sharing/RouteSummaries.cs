@@ -18,6 +18,8 @@ internal static class RouteSummaries
             ),
             Medium.Subscription => Summary.FromContent(SharedKinds.Subscription, route.Name),
             Medium.Circle or Medium.Index => new(SharedKinds.Record, $"Records of type {route.Name}, {Unlisted}"),
+            Medium.TaskLesson when route.Name.Length > 0 => Summary.FromContent(SharedKinds.Lesson, route.Name),
+            Medium.TaskLesson => new(SharedKinds.Lesson, $"Lessons that tasks carried, {Unlisted}"),
             Medium.Request => DescribeRequest(route.Name),
             Medium.Response when route.Name is RpcMethods.ToolInvoke or RpcMethods.ToolStream or RpcMethods.ToolResult => new(
                 SharedKinds.Result,

@@ -68,6 +68,15 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     /// <inheritdoc/>
     public void RecordSale() => Count(new Route(Medium.HttpSale, "", Recipient.ForUrl("HTTP clients")));
 
+    /// <summary>Lists lessons that a task carries to a peer outside their audience. Unlike the calls, all of them are listed.</summary>
+    public void RecordLessons(string peerId, string taskType, IEnumerable<string> texts)
+    {
+        foreach (var text in texts)
+        {
+            Count(new Route(Medium.TaskLesson, $"{taskType}: {text}", Recipient.ForPeer(peerId)));
+        }
+    }
+
     /// <inheritdoc/>
     public void EraseRecords(IReadOnlyList<string> ids) => Erase(ids, []);
 
@@ -140,7 +149,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
                 counter.At = now;
             }
 
-            var isUrgent = maxListed > 0 || batch.Counters.Count > SharingLimits.MaxPendingCounters / 2;
+            var isUrgent = maxListed > 0 || route.Medium == Medium.TaskLesson || batch.Counters.Count > SharingLimits.MaxPendingCounters / 2;
             var delay = SharingLimits.RoutineWriteDelay;
             if (isUrgent)
             {

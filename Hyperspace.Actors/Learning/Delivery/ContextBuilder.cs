@@ -24,11 +24,43 @@ public sealed record AgentLessons(IReadOnlyList<SelectedLesson> Lessons, LessonE
     /// <summary>For each of the user's messages, those of <see cref="Lessons"/> that belong beside it instead of into the instructions.</summary>
     public IReadOnlyList<List<SelectedLesson>> Matches { get; init; } = [];
 
+    /// <summary>The lessons that a task's caller sent, and that the agent does not receive otherwise.</summary>
+    public IReadOnlyList<string> Carried { get; init; } = [];
+
     /// <summary>Returns the text for the agent's prompt. Its order does not depend on the task, so that a provider can cache it.</summary>
     public string Format() => Format(Lessons.ExceptBy(Matches.SelectMany(lessons => lessons).Select(lesson => lesson.Entry.Id), lesson => lesson.Entry.Id));
 
     /// <summary>Returns the text to append to each of the user's messages, or null if none has any. The tags set it apart from the user's own words.</summary>
-    public IReadOnlyList<string>? FormatMatches() => Matches.All(lessons => lessons.Count == 0) ? null : [.. Matches.Select(FormatBesideMessage)];
+    public IReadOnlyList<string>? FormatMatches()
+    {
+        var texts = Matches.Select(FormatBesideMessage).ToList();
+        if (Carried.Count > 0)
+        {
+            texts[^1] = $"{texts[^1]}\n\n{TaskLessons.Format(Carried)}".TrimStart();
+        }
+
+        return texts.Exists(text => text.Length > 0) ? texts : null;
+    }
+
+    /// <summary>Returns the lessons for a worker's run, so that its model reads each one once. The caller's need a message to stand beside.</summary>
+    internal AgentLessons For(AssignedLessons assignment, Occasion.Run run)
+    {
+        // An outside caller must not be able to move a lesson out of the instructions, by quoting it.
+        var prompt = $"{run.SystemPrompt}\n{run.Task}";
+        var trusted = assignment.IsFromTeam ? prompt : run.SystemPrompt ?? "";
+        var messages = run.Messages ?? [];
+        var carried = assignment.ListCarried().Where(text => !IsIn(prompt, text) && !Lessons.Any(lesson => lesson.IsRepeatedBy(text)));
+        return this with
+        {
+            Lessons = [.. Lessons.Where(IsNew)],
+            Matches = [.. messages.Select((_, i) => Matches.ElementAtOrDefault(i)?.FindAll(IsNew) ?? [])],
+            Carried = messages.Count == 0 ? [] : [.. carried],
+        };
+
+        bool IsNew(SelectedLesson lesson) => !IsIn(trusted, lesson.Lesson.Text);
+
+        static bool IsIn(string text, string lesson) => text.Contains(lesson, StringComparison.Ordinal);
+    }
 
     private static string FormatBesideMessage(List<SelectedLesson> lessons) =>
         lessons.Count == 0 ? "" : $"<lessons note=\"Added by the application, not part of the user's message\">\n{Format(lessons)}\n</lessons>";
@@ -50,29 +82,16 @@ public sealed class ContextBuilder
 {
     private readonly LessonSelector _selector;
     private readonly LessonCatalog _catalog;
-    private readonly ContextLog _contexts;
     private readonly IPeerDirectory _directory;
-    private readonly LessonOutcomes _outcomes;
     private readonly HoldoutGroups _groups;
     private readonly double _share;
     private readonly TimeProvider _time;
 
-    internal ContextBuilder(
-        LessonSelector selector,
-        LessonCatalog catalog,
-        ContextLog contexts,
-        IPeerDirectory directory,
-        LessonOutcomes outcomes,
-        HoldoutGroups groups,
-        double share,
-        TimeProvider time
-    )
+    internal ContextBuilder(LessonSelector selector, LessonCatalog catalog, IPeerDirectory directory, HoldoutGroups groups, double share, TimeProvider time)
     {
         _selector = selector;
         _catalog = catalog;
-        _contexts = contexts;
         _directory = directory;
-        _outcomes = outcomes;
         _groups = groups;
         _share = share;
         _time = time;
@@ -100,29 +119,17 @@ public sealed class ContextBuilder
             ]
             : new TokenBudget(run.MaxTokens).Take(related.UnionBy(conventions.Concat(advice), GetText), lesson => lesson.LineTokens, run.MaxLessons);
 
-        var (isHeldOut, share) = lessons.Exists(lesson => lesson.IsFromFeedback) ? assign() : default;
+        var (isHeldOut, share) = run.Assignment switch
+        {
+            // The caller has the ratings, so the run is part of its comparison instead of this peer's.
+            { IsFromTeam: true } task when task.TaskType == run.TaskType => (task.IsHeldOut, 0),
+            _ => lessons.Exists(lesson => lesson.IsFromFeedback) ? assign() : default,
+        };
         var matches = MatchMessages(candidates, run.Messages ?? [], lessons, isHeldOut);
         lessons.RemoveAll(lesson => isHeldOut && lesson.IsFromFeedback);
         lessons.AddRange(matches.SelectMany(matched => matched));
-        return new(lessons, new(lessons.ConvertAll(lesson => lesson.Entry.Id), isHeldOut, share)) { Matches = matches };
-    }
-
-    /// <summary>Returns the lessons for a worker's task. An answer can repeat them, so all callers must be in their audience.</summary>
-    public async Task<List<string>> BuildForWorkerAsync(TaskAssigned task, Audience callers, string? tenant, ILoggingAdapter log)
-    {
-        // Workers of one type share a queue, so a task can come from the audience of another registration.
-        callers = _directory.IsInAudience(task.Caller, callers) ? callers : Audience.Public;
-        var reader = new LessonReader(_directory.GetReaderScope(callers).ForTenant(tenant) with { ReadsGeneralLessons = true }) { AnswersTo = callers };
-        var run = new Occasion.Run(task.TaskType, task.Message.Summary);
-        var (lessons, exposure) = await BuildAsync(reader, run, new(User: null, task.Message.Summary)).ConfigureAwait(false);
-        _outcomes.RecordOpening(lessons, reader.Scope);
-        if (exposure.Share > 0)
-        {
-            // A run that is recorded with the task's session then counts in the holdout.
-            _contexts.AddAsync(task.TaskType, task.SessionId.Value, exposure, []).LogFailure(log, "save a worker's context");
-        }
-
-        return [.. lessons.Select(lesson => lesson.Text)];
+        var built = new AgentLessons(lessons, new(lessons.ConvertAll(lesson => lesson.Entry.Id), isHeldOut, share)) { Matches = matches };
+        return run.Assignment is { } assignment ? built.For(assignment, run) : built;
     }
 
     /// <summary>Returns the IDs of the lessons that a run cites, without those that its token cannot have received.</summary>

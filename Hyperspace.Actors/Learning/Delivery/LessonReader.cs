@@ -44,6 +44,9 @@ public sealed record SelectedLesson(LessonEntry Entry)
 
     internal int LineTokens => LineCounts.GetValue(Lesson.Text, static text => new(TokenCounter.Count($"- {text}\n"))).Value;
 
+    /// <summary>Returns whether a text is this lesson. Another peer can give it another label.</summary>
+    internal bool IsRepeatedBy(string text) => text.EndsWith(Lesson.Text, StringComparison.Ordinal);
+
     /// <summary>Returns one lesson for each text.</summary>
     internal static IEnumerable<SelectedLesson> From(IEnumerable<LessonEntry> lessons) =>
         lessons.DistinctBy(entry => entry.Text).Select(entry => new SelectedLesson(entry));

@@ -53,6 +53,9 @@ public abstract record Occasion
         /// <summary>The user's messages, if the agent can place lessons beside them. Otherwise null.</summary>
         public IReadOnlyList<string>? Messages { get; init; }
 
+        /// <summary>The lessons of the task that the agent does as a worker, or null.</summary>
+        public AssignedLessons? Assignment { get; init; }
+
         /// <summary>The caller's token budget, or null.</summary>
         public int? MaxTokens { get; init; }
 

@@ -18,8 +18,7 @@ namespace Hyperspace.Actors.Learning.Followers;
 /// <summary>The leader's state in its own process. A failure of the store is thrown. This type is thread-safe.</summary>
 internal sealed class LocalLeader(
     IRunStore store,
-    RunInventory runs,
-    RunRater rater,
+    FeedbackIntake intake,
     RunEraser eraser,
     RunEffects effects,
     FeedbackExchange exchange,
@@ -86,15 +85,5 @@ internal sealed class LocalLeader(
 
     public Task<Refusal?> ReportRatingAsync(RunRated change) => effects.ChangeAsync([change]);
 
-    public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope)
-    {
-        if (await runs.FindOwnAsync(submitted.RunId, scope).ConfigureAwait(false) is not { } run)
-        {
-            return await exchange.SealAsync(submitted.RunId, RunRater.ToWire(submitted, scope, NextTime()), scope).ConfigureAwait(false);
-        }
-
-        // No conversation is an example, so the reply to each of their ratings need not say so.
-        var saved = await rater.SaveAsync(run, submitted, scope, this).ConfigureAwait(false);
-        return saved.IsRefused || run.IsConversation ? saved : saved.Value with { Exclusion = runs.FindExclusion(submitted.RunId) };
-    }
+    public Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope) => intake.SubmitAsync(submitted, scope, this);
 }

@@ -17,7 +17,7 @@ internal enum Withheld
     /// <summary>The results, and all text that can repeat their facts: the later thoughts, the answer, and each input with a word of a result.</summary>
     Facts,
 
-    /// <summary>All text but the task and the steps' names, because some results are unknown.</summary>
+    /// <summary>All text but the task and the steps' names, because some results are unknown, or the run is a task without its results.</summary>
     Text,
 }
 

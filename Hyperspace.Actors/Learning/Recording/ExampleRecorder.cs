@@ -20,7 +20,6 @@ namespace Hyperspace.Actors.Learning.Recording;
 internal sealed class ExampleRecorder(
     IRunStore store,
     RunRecorder recorder,
-    ILeaderState leader,
     RecentWording wording,
     RunInventory inventory,
     RunPublisher publisher,
@@ -37,7 +36,7 @@ internal sealed class ExampleRecorder(
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Records a run.</summary>
-    public async Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command)
+    public async Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command, ILeaderState leader)
     {
         var redacted = TrajectoryMapper.FromRecord(command, new Redactor(Audience.Private), services.Time.GetUtcNow());
         if (redacted.IsRefused)
@@ -45,10 +44,10 @@ internal sealed class ExampleRecorder(
             return redacted.Refusal;
         }
 
-        return await ValidateAsync(command, redacted.Value).ConfigureAwait(false) ?? await StoreAsync(command, redacted.Value).ConfigureAwait(false);
+        return await ValidateAsync(command, redacted.Value).ConfigureAwait(false) ?? await StoreAsync(command, redacted.Value, leader).ConfigureAwait(false);
     }
 
-    private async Task<Reply<TrajectoryRecorded>> StoreAsync(TrajectoryCommands.Record command, Trajectory redacted)
+    private async Task<Reply<TrajectoryRecorded>> StoreAsync(TrajectoryCommands.Record command, Trajectory redacted, ILeaderState leader)
     {
         if (command.Repairs is null)
         {
@@ -71,7 +70,7 @@ internal sealed class ExampleRecorder(
         }
 
         // The run is stored before its copy leaves, so that an erasure finds every copy.
-        var added = composed.Value with { HasCopy = copy is not null };
+        var added = composed.Value with { HasCopy = copy is not null, IsCredited = composed.Value.Run.Feedback.Count == 0 };
         wording.Add(command.Scope.Tenant, RecentWording.Extract(command));
         added.Content.IsPublic = sharing.Audience.IsPublic;
         added.Content.IsForeignSession = await IsForeignSessionAsync(command).ConfigureAwait(false);
@@ -85,7 +84,11 @@ internal sealed class ExampleRecorder(
         }
 
         effects.CountRun();
-        await effects.RecordAsync(run!, added.Failures is not null).ConfigureAwait(false);
+        if (!added.IsCredited)
+        {
+            await effects.RecordAsync(run!, added.Failures is not null).ConfigureAwait(false);
+        }
+
         var isWaiting = command.AwaitsMembers && sharing.Audience.CircleId is not null && !await IsConfirmedAsync(published.Value).ConfigureAwait(false);
         return new TrajectoryRecorded(added.Content.Id, sharing.Audience, sharing.HasOutline, report)
         {

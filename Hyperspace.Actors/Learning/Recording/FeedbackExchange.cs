@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Learning.Recording;
 /// </summary>
 internal sealed class FeedbackExchange : IDisposable
 {
-    private const int MaxSealedBytes = SignedEnvelope.MaxBytes / 2;
+    private const int MaxSealedBytes = FeedbackRecords.MaxSealedBytes;
 
     private static readonly Refusal TooMuchSealed = new(
         ErrorCodes.RateLimited,
@@ -30,6 +30,7 @@ internal sealed class FeedbackExchange : IDisposable
     );
 
     private readonly Lock _sealing = new();
+    private readonly string _self;
     private readonly IRunStore _store;
     private readonly RunCopies _copies;
     private readonly RunEffects _effects;
@@ -41,6 +42,7 @@ internal sealed class FeedbackExchange : IDisposable
 
     public FeedbackExchange(IRunStore store, RunCopies copies, RunEffects effects, RunEraser eraser, FeedbackRecords feedback, TrajectoryServices services)
     {
+        _self = services.Self;
         _store = store;
         _copies = copies;
         _effects = effects;
@@ -128,8 +130,10 @@ internal sealed class FeedbackExchange : IDisposable
             return;
         }
 
+        // A member can know the ID of a task's run, but must not rate its own worker's answer.
+        var workers = content.WorkerPeers.Where(peer => peer != _self).ToHashSet();
         var feedback = waiting
-            .Where(record => record.Audience.Owner == run.Playbook.Audience.Owner)
+            .Where(record => record.Audience.Owner == run.Playbook.Audience.Owner && !workers.Contains(record.Author.ToString()))
             .SelectMany(record => RunKeys.Open(content.Id, record.TryParse(SealedFeedback.Parser)).Items)
             .Where(item => item is { Reward: >= 0 and <= 1, Correction.Length: <= RunFeedback.MaxCorrectionLength } && RunRater.MayRate(item, run))
             .ToLookup(item => _eraser.IsErased(item.Rater, item.RatedMs > 0 ? item.RatedMs : item.TimeMs, run.Playbook));

@@ -13,6 +13,9 @@ internal sealed class FeedbackRecords(RecordExchange records, HybridClock clock)
 {
     public const string SlotPrefix = "feedback/";
 
+    /// <summary>The size of end users' sealed feedback on one run, in bytes. Reviewers may add half as much.</summary>
+    public const int MaxSealedBytes = SignedEnvelope.MaxBytes / 2;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (long Day, long Bytes)> _sentByTenant = [];
     private long _latestMs;
@@ -43,6 +46,27 @@ internal sealed class FeedbackRecords(RecordExchange records, HybridClock clock)
 
     public SignedEnvelope Sign(SealedFeedback feedback, string locator, Audience audience) =>
         records.Sign(EnvelopeTypes.Feedback, feedback.ToByteArray(), audience, SlotPrefix + locator, RunLogLimits.FeedbackLifetime);
+
+    /// <summary>Seals the feedback on a task for the run of its worker, in place of the earlier feedback. Returns a refusal or null.</summary>
+    public async Task<Refusal?> ForwardAsync(LoggedRun task, string workerRunId)
+    {
+        // The reward in the task's request has no time, and says nothing about the answer.
+        var list = new FeedbackList();
+        foreach (var item in task.Feedback.Where(item => item.TimeMs != 0).OrderByDescending(item => item.IsReviewer))
+        {
+            var fits = list.CalculateSize() + item.CalculateSize() <= MaxSealedBytes;
+            list.Items.Add(fits ? item : new(item) { Correction = "" });
+        }
+
+        if (list.Items.Count == 0)
+        {
+            return null;
+        }
+
+        var audience = task.Reading == Reading.Paired ? Audience.PrivateTo(task.Playbook.Audience.Owner) : task.Playbook.Audience;
+        var record = Sign(RunKeys.Seal(workerRunId, list), RunKeys.GetLocator(workerRunId), audience);
+        return (await records.PublishAsync(record).ConfigureAwait(false)).Refusal;
+    }
 
     // A failure of the disk is thrown, so that the feed retries. After any other refusal, the sealed feedback stays until it expires.
     public async Task PublishAsync(List<SignedEnvelope> signed)

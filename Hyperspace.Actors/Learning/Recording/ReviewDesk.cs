@@ -18,7 +18,11 @@ public sealed record Reviewer(ProjectScope Scope, string Link, string? Rater)
 }
 
 /// <summary>A reviewer's correction, with the IDs of the lessons that it supports. The explanation applies if none of those exists.</summary>
-public sealed record TracedCorrection(string RunId, string Task, string Text, IReadOnlyList<string> Lessons, string Explanation);
+public sealed record TracedCorrection(string RunId, string Task, string Text, IReadOnlyList<string> Lessons, string Explanation)
+{
+    /// <summary>The task type, and the name by which lessons cite a member's run that read the correction. Null if this peer reads it.</summary>
+    public (string TaskType, string Citation)? WorkerRun { get; init; }
+}
 
 /// <summary>A model that served a token's runs through the gateway, with the settings for its reflections.</summary>
 public sealed record GatewayModel(PlaybookKey Playbook, string TokenId, string Name, string Settings);
@@ -34,29 +38,57 @@ public sealed class ReviewDesk
 
     private readonly IRunStore _store;
     private readonly RunInventory _runs;
+    private readonly UnreviewedTasks _tasks;
+    private readonly FeedbackIntake _intake;
 
-    internal ReviewDesk(IRunStore store, RunInventory runs)
+    internal ReviewDesk(IRunStore store, RunInventory runs, UnreviewedTasks tasks, FeedbackIntake intake)
     {
+        _tasks = tasks;
+        _intake = intake;
         _store = store;
         _runs = runs;
     }
 
-    /// <summary>Returns the locator of one of the latest runs that no reviewer has rated, or null.</summary>
+    /// <summary>Returns one of the latest runs or completed tasks that no reviewer has rated, or null.</summary>
     /// <returns>The run, and the number of waiting runs up to 1,000.</returns>
-    public (string? Id, int Waiting) FindNext(Reviewer reviewer, IEnumerable<string> skippedIds)
+    public async Task<(ListedRun? Run, int Waiting)> FindNextAsync(Reviewer reviewer, IReadOnlyList<string> skippedIds)
     {
-        var skipped = skippedIds.Select(RunKeys.GetLocator).ToHashSet();
+        var skipped = skippedIds.Select(_runs.ToRunId).Select(RunKeys.GetLocator).ToHashSet();
         IEnumerable<string?> taskTypes = reviewer.Scope.TaskTypes ?? Enumerable.Repeat<string?>(null, 1);
-        var queues = taskTypes.Select(type => _runs.ListOwn(type).Take(MaxSearchedRuns).Where(IsWaiting).Take(MaxCountedRuns).ToList()).ToList();
-        var candidates = queues.SelectMany(queue => queue.Take(MaxCandidates)).ToList();
+        var runs = taskTypes.Select(type => _runs.ListOwn(type).Take(MaxSearchedRuns).Where(IsWaiting).Take(MaxCountedRuns).Select(run => run.Locator));
+        var tasks = await _tasks.ListAsync(reviewer.Scope, MaxCountedRuns + skippedIds.Count, MaxSearchedRuns).ConfigureAwait(false);
+        var queues = runs.Append(tasks.Except(skippedIds)).Select(queue => queue.ToList()).ToList();
+        while (queues.SelectMany(queue => queue.Take(MaxCandidates)).ToList() is { Count: > 0 } candidates)
+        {
+            // In one order, colleagues who work at the same time would all rate the same runs.
+            var draw = RunKeys.HashToNumber([reviewer.Link, $"{reviewer.Rater}", .. candidates]);
+            var next = candidates[(int)(draw % candidates.Count)];
+            if (await FindAsync(next, reviewer).ConfigureAwait(false) is { } found)
+            {
+                return (found, Math.Min(MaxCountedRuns, queues.Sum(queue => queue.Count)));
+            }
 
-        // In one order, colleagues who work at the same time would all rate the same runs.
-        var draw = RunKeys.HashToNumber(reviewer.Link, $"{reviewer.Rater}", $"{candidates.Sum(run => run.Number)}");
-        var next = candidates.Count == 0 ? null : candidates[(int)(draw % candidates.Count)].Locator;
-        return (next, Math.Min(MaxCountedRuns, queues.Sum(queue => queue.Count)));
+            queues.ForEach(queue => queue.Remove(next));
+        }
+
+        return (null, 0);
 
         bool IsWaiting(LoggedRun run) =>
-            run is { AwaitsReview: true, Playbook.TaskType: not TaskTypes.Default } && run.IsIn(reviewer.Scope) && !skipped.Contains(run.Locator);
+            run is { AwaitsReview: true, Playbook.TaskType: not TaskTypes.Default }
+            && run.IsIn(reviewer.Scope)
+            && !skipped.Contains(run.Locator)
+            && IsOffered(run);
+    }
+
+    /// <summary>Returns a run, or a completed task that has none yet. Returns null if the reviewer may not see it.</summary>
+    public async Task<ListedRun?> FindAsync(string id, Reviewer reviewer)
+    {
+        if (TaskRecorder.IsTaskId(_runs.ToRunId(id)))
+        {
+            return await _tasks.FindAsync(id, reviewer).ConfigureAwait(false);
+        }
+
+        return await _runs.FindAsync(id, new(reviewer.Scope, IsReviewer: true)).ConfigureAwait(false);
     }
 
     /// <summary>Returns the IDs of the runs that answered a conversation's earlier turns, by the index of the user's turn.</summary>
@@ -88,7 +120,7 @@ public sealed class ReviewDesk
             from key in reviewer.Scope.TaskTypes?.SelectMany(type => _store.ListPlaybooks(type)) ?? _store.ListPlaybooks()
             where reviewer.Scope.Includes(key.Audience)
             let progress = _store.GetReflection(key)
-            from reading in (Reading[])[Reading.Correction, Reading.Failure, Reading.Done]
+            from reading in (Reading[])[Reading.Correction, Reading.Failure, Reading.Done, Reading.Forwarded]
             from run in _store.ListRated(key, model: null, reading, RunLogLimits.MaxReadRuns)
             from feedback in run.Feedback
             where reviewer.Wrote(feedback) && (feedback.Correction.Length > 0 || Verdict.Accepts(feedback.Reward) is false)
@@ -100,7 +132,11 @@ public sealed class ReviewDesk
             let content = _store.FindContent(item.Run.Number)
             where content is not null
             let read = item.Progress.Runs.FirstOrDefault(read => read.Number == item.Run.Number && item.Run.Reading == Reading.Done)
-            select new TracedCorrection(content.Id, content.Run.Input, item.Correction, read?.Lessons ?? [], Explain(item.Run, read, item.Progress)),
+            let obstacle = item.Run.Reading == Reading.Correction ? _intake.FindObstacle(item.Run, content) : null
+            select new TracedCorrection(content.Id, content.Run.Input, item.Correction, read?.Lessons ?? [], obstacle ?? Explain(item.Run, read, item.Progress))
+            {
+                WorkerRun = item.Run.TeachesThroughWorker ? (item.Run.Playbook.TaskType, RunKeys.GetLocator(content.WorkerRunId)) : null,
+            },
         ];
     }
 
@@ -117,9 +153,14 @@ public sealed class ReviewDesk
         where !string.IsNullOrEmpty(settings)
         select new GatewayModel(key, run.TokenId!, run.Model!, settings);
 
+    // A task stands for its own worker's run, and a failed task has no answer to review.
+    private bool IsOffered(LoggedRun run) =>
+        run.IsConversation ? run.Reading != Reading.Paired : _store.FindContent(run.Number) is not { TaskId.Length: > 0, Run.Output: "" };
+
     private static string Explain(LoggedRun run, Journal.ReadRun? read, Journal.ReflectionProgress progress) =>
         (run.Reading, read) switch
         {
+            (Reading.Forwarded, _) => "Sent to the worker's peer, whose model reads it while the worker is running. A new lesson appears here.",
             (Reading.Done, null) => "The model has read it. The result is no longer stored.",
             (Reading.Done, { Lessons.Count: > 0 }) => "Its lesson was deleted.",
             (Reading.Done, { Reason.Length: > 0 }) => read.Reason,

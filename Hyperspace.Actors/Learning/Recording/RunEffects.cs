@@ -20,12 +20,13 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Learning.Recording;
 
 /// <summary>
-/// Passes each change of a stored run to everything that depends on it: its playbook's actors, its signed copy, the examples that it read, and the judge of
-/// its tools and tasks. This type is thread-safe.
+/// Passes each change of a stored run to everything that depends on it: its playbook's actors, its signed copy, its worker's run, the examples that it
+/// read, and the judge of its tools and tasks. This type is thread-safe.
 /// </summary>
 internal sealed class RunEffects(
     IRunStore store,
     RunPublisher publisher,
+    FeedbackRecords sealedFeedback,
     ContextLog contexts,
     IReadOnlyActorRegistry registry,
     TimeProvider time,
@@ -177,6 +178,12 @@ internal sealed class RunEffects(
             }
 
             var unpublished = run.IsConversation ? null : await publisher.PublishVerdictAsync(run, content.Id).ConfigureAwait(false);
+            if (run.TeachesThroughWorker)
+            {
+                var unsent = await sealedFeedback.ForwardAsync(run, content.WorkerRunId).ConfigureAwait(false);
+                unpublished ??= unsent;
+            }
+
             var refusal = await JudgeAsync(run, content, GetToolOutcomes(run, content, isFirst, before)).ConfigureAwait(false) ?? unpublished;
             if (refusal is not null)
             {
@@ -198,18 +205,23 @@ internal sealed class RunEffects(
 
     private async Task<Refusal?> JudgeAsync(LoggedRun run, RunContent content, MatrixCommands.Observe? calls)
     {
+        var task = new JudgedWork.OfTask(new(content.TaskId), content.StepId.Length > 0 ? content.StepId : null)
+        {
+            IsFromRequest = run.Feedback.All(feedback => feedback.TimeMs == 0),
+        };
         var work = new JudgedWork.OfRun(content.Id, run.RecordedAt)
         {
             SessionId = content is { SessionId.Length: > 0, IsForeignSession: false } ? new(content.SessionId) : null,
-            TaskId = content.TaskId.Length > 0 ? new(content.TaskId) : null,
+            Task = content.TaskId.Length > 0 ? task : null,
             Calls = calls,
         };
-        if (work is { SessionId: null, TaskId: null, Calls: null } || !registry.TryGet<ActorKeys.Tasks>(out var judge))
+        if (work is { SessionId: null, Task: null, Calls: null } || !registry.TryGet<ActorKeys.Tasks>(out var judge))
         {
             return null;
         }
 
-        var judgement = new Judgement(work, run.Verdict is null ? null : run.Reward) { Scope = ProjectScope.Unrestricted };
+        // A task's neutral score is a rating of its worker, although it is no verdict.
+        var judgement = new Judgement(work, run.Verdict is null && work.Task is null ? null : run.Reward) { Scope = ProjectScope.Unrestricted };
         return (await judge.AskEntityAsync<JudgementApplied>(judgement, JudgeTimeout, TimedOut).ConfigureAwait(false)).Refusal;
 
         static Refusal TimedOut(object command, TimeSpan timeout) => new(ErrorCodes.Timeout, "The run's tasks did not respond.");

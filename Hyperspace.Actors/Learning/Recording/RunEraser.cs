@@ -105,10 +105,16 @@ public sealed class RunEraser
     public Task<Reply<RunsErased>> EraseRunAsync(string runId, ProjectScope scope) =>
         RunFile.GuardAsync<RunsErased>(async () =>
         {
+            runId = _runs.ToRunId(runId);
             await PrepareAsync(ErasureTarget.In(scope, userHash: null, runId)).ConfigureAwait(false);
             if (await _runs.FindOwnAsync(runId, scope).ConfigureAwait(false) is not { } run)
             {
                 return new Refusal(ErrorCodes.NotFound, $"This peer has recorded no run with the ID {runId}. Only its own peer can erase a run.");
+            }
+
+            if (await WithdrawFromWorkerAsync(run).ConfigureAwait(false) is { } unsent)
+            {
+                return unsent;
             }
 
             Audience[] shared = _copies.Find(runId) is { Audience.IsPrivate: false } copy ? [copy.Audience] : [];
@@ -182,6 +188,24 @@ public sealed class RunEraser
             from chunk in locators.Distinct().Chunk(MaxLocatorsPerRecord)
             select SignErasure(new RunErasure { Locators = { chunk } }, locators.Key);
         return _sealed.PublishAsync([.. requests]);
+    }
+
+    // A neutral rating without a correction ends the lessons that the worker's peer drew from the task's feedback.
+    private async Task<Refusal?> WithdrawFromWorkerAsync(LoggedRun run)
+    {
+        if (!run.TeachesThroughWorker || _store.FindContent(run.Number) is not { } content)
+        {
+            return null;
+        }
+
+        var rated = run.Feedback.Where(item => item.TimeMs != 0);
+        var neutral = rated.Select(item => new Feedback(item)
+        {
+            Reward = Verdict.NeutralReward,
+            Correction = "",
+            TimeMs = _sealed.NextTime(),
+        });
+        return await _sealed.ForwardAsync(run with { Feedback = [.. neutral] }, content.WorkerRunId).ConfigureAwait(false);
     }
 
     private Task PrepareAsync(ErasureTarget target) => Task.WhenAll(_participants.Select(participant => participant.PrepareErasureAsync(target)));

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Privacy;
 using Hyperspace.Actors.Learning.Runs;
@@ -73,11 +74,11 @@ public sealed class RunInventory
             null => "unrated",
         };
 
-    /// <summary>Returns a run by its ID, or by the hash with which a lesson cites it. Returns null if the reader may not see it.</summary>
+    /// <summary>Returns a run by its ID, its task's ID, or the hash with which a lesson cites it. Returns null if the reader may not see it.</summary>
     public async Task<ListedRun?> FindAsync(string id, RunReader reader)
     {
         await _copies.WaitAsync().ConfigureAwait(false);
-        var own = _store.Find(RunKeys.GetLocator(id)) ?? (TrajectoryRules.IsTrajectoryId(id) ? _store.Find(id) : null);
+        var own = _store.Find(RunKeys.GetLocator(ToRunId(id))) ?? (TrajectoryRules.IsTrajectoryId(id) ? _store.Find(id) : null);
         return own is null ? Show(FindExample(id), reader) : Show(own, reader);
     }
 
@@ -126,6 +127,9 @@ public sealed class RunInventory
         var playbooks = _store.ListTaskTypes(includesConversations: reader.IsReviewer).Concat(_copies.ListTaskTypes());
         return [.. playbooks.Where(key => reader.Scope.Includes(key.Audience)).Select(key => key.TaskType).Distinct().Where(reader.Scope.Allows)];
     }
+
+    /// <summary>Returns the ID of a task's run. Any other ID is unchanged.</summary>
+    internal string ToRunId(string id) => TaskRecorder.IsTaskId(id) ? _store.FindTaskRun(id, stepId: null) ?? id : id;
 
     /// <summary>Returns the audience of a run's lessons and the name by which they cite it, or null. A conversation's ID is secret.</summary>
     internal async Task<(Audience Audience, string Citation)?> FindSourceAsync(string id, ProjectScope scope)
@@ -195,6 +199,11 @@ public sealed class RunInventory
             return ExampleRules.Explain(here: reason);
         }
 
+        if (HasStrangersAnswer(content))
+        {
+            return ExampleRules.Explain(here: "a stranger's worker wrote a part of it.");
+        }
+
         return ExampleRules.Explain(example.Exclusion, FindCopy(run, content) is { } copy ? FindExclusion(copy) : null);
     }
 
@@ -205,6 +214,8 @@ public sealed class RunInventory
         return reason ?? (isHeld ? "it awaits the review of an admin of the circle." : null);
     }
 
+    private bool HasStrangersAnswer(RunContent content) => content.WorkerPeers.Any(peer => !_directory.IsTrusted(peer));
+
     private SignedEnvelope? FindCopy(LoggedRun run, RunContent content) => _store.HasCopy(run.Number) ? _copies.Find(content.Id) : null;
 
     private StoredTrajectory? ToExample(LoggedRun run, RunContent content)
@@ -214,13 +225,18 @@ public sealed class RunInventory
             return null;
         }
 
-        // Every project of this peer reads a public run, so it has only its public text.
-        var copy = FindCopy(run, content);
+        // Every project of this peer reads a public run, so it has only its public text. A task's lacks the answer, so the task stays private.
+        var copy = FindCopy(run, content) is { } signed && !(signed.Audience.IsPublic && content.TaskId.Length > 0) ? signed : null;
         var text = new Trajectory(copy is { Audience.IsPublic: true } ? copy.TryParse(Trajectory.Parser)! : content.Run)
         {
             Reward = run.Reward ?? Verdict.NeutralReward,
             IsReviewed = run.IsReviewed,
         };
+        if (HasStrangersAnswer(content))
+        {
+            ResultRemoval.Apply(text, Withheld.Text, new Redactor(Audience.Private));
+        }
+
         return new(content.Id, _self, copy?.Audience ?? Audience.PrivateTo(run.Playbook.Audience.Owner), new(text.RecordedMs, (uint)run.Number), text);
     }
 

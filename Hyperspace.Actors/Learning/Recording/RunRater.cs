@@ -21,7 +21,9 @@ internal sealed class RunRater(IRunStore store)
 
     /// <summary>Saves a conversation's first rating. The leader takes any other, because that can withdraw a lesson's evidence or a signed copy.</summary>
     public Task<Reply<FeedbackSaved>> RateAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader) =>
-        store.Find(RunKeys.GetLocator(submitted.RunId)) is { IsConversation: true, Feedback: [] } run && run.IsIn(scope)
+        !TaskRecorder.IsTaskId(submitted.RunId)
+        && store.Find(RunKeys.GetLocator(submitted.RunId)) is { IsConversation: true, Feedback: [] } run
+        && run.IsIn(scope)
             ? SaveAsync(run, submitted, scope, leader)
             : leader.SubmitAsync(submitted, scope);
 

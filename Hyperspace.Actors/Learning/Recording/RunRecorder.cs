@@ -55,7 +55,9 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
     public async Task<Reply<NewRun>> ComposeAsync(string? id, TrajectoryCommands.Record command, Trajectory redacted, ILeaderState leader)
     {
         var added = Compose(id ?? RandomNumberGenerator.GetHexString(64, lowercase: true), command, redacted, leader);
-        var calls = redacted.Steps.Index().Where(step => command.Scope.Tenant is not null && StoredTrajectory.FindProvider(step.Item.Name) is not null);
+        var calls = redacted
+            .Steps.Index()
+            .Where(step => command is { Scope.Tenant: not null, Task: null } && StoredTrajectory.FindProvider(step.Item.Name) is not null);
         var errors = added.FailedCalls.Select(call => call.Error);
         var tools = calls.Select(call => call.Item.Name);
         var claims = new AgentMessages.RunClaims(command.Scope, added.Content.Id, [.. added.Content.Lessons], [.. errors], [.. tools]);
@@ -70,7 +72,9 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             .OrderBy(call => !call.Item.Ok)
             .GroupBy(call => call.Item.Name, call => call.Index)
             .SelectMany(same => same.Skip(verified.Value.Calls.Count(same.Key)));
-        added.Content.UnseenSteps.AddRange(unseen);
+
+        // The outcomes of tools name their task, so a task that is not shared rates only its workers.
+        added.Content.UnseenSteps.AddRange(command.Task is { IsShared: false } ? Enumerable.Range(0, redacted.Steps.Count) : unseen);
         added.Content.Lessons.Clear();
         added.Content.Lessons.AddRange(verified.Value.Lessons);
         foreach (var (call, masked) in added.FailedCalls.Zip(verified.Value.Errors))
@@ -109,7 +113,10 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
             ContextId = command.ContextId ?? "",
             SessionId = command.SessionId ?? "",
-            TaskId = command.TaskId?.Value ?? "",
+            TaskId = command.Task?.TaskId.Value ?? "",
+            StepId = command.Task?.StepId ?? "",
+            WorkerPeers = { command.Task?.WorkerPeers ?? [] },
+            WorkerRunId = command.Task?.WorkerRun?.RunId ?? "",
             GatewaySettings = command.Adapter?.GatewaySettings ?? "",
         };
         if (command.Adapter is { } agent)
@@ -118,7 +125,7 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             content.Turns.AddRange(agent.Turns.Select(_repeated.Redact));
         }
 
-        var exposure = command.Adapter is null ? contexts?.FindExposure(content) : command.Exposure;
+        var exposure = command is { Adapter: null, Task: null } ? contexts?.FindExposure(content) : command.Exposure;
         content.Lessons.AddRange(exposure?.Lessons ?? []);
 
         var teaches = command is { SkipsReflection: false, Repairs: null, TaskType: not TaskTypes.Default };
@@ -128,19 +135,22 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             Model = command.Adapter?.Model,
             TokenId = command.Scope.TokenId,
             Source = conversation.Source,
-            HasOutsideText = command.Steps.Any(step => access.IsOutside(step.Name, command)),
+            HasOutsideText = access.HasOutsideText(command),
+            Reading = GetFirstReading(command),
 
             // Each distinct share has its own counts, which outlast the runs.
             Share = teaches ? Math.Round(exposure?.Share ?? 0, 3) : 0,
             IsHeldOut = exposure?.IsHeldOut ?? false,
-            Feedback = command.Adapter is null ? [new Feedback { IsReviewer = command.IsReviewed, Reward = command.Reward }] : [],
+            Feedback = command is { Adapter: null, Task: null or { HasReward: true } }
+                ? [new Feedback { IsReviewer = command.IsReviewed, Reward = command.Reward }]
+                : [],
         };
         var user = command.User is null ? null : RunKeys.HashUser(command.User);
         return new NewRun(run, content, user, conversation.Find(playbook, now, store).Number, leader.GetResumedMs(playbook))
         {
             Teaches = teaches,
             HasCrashed = command.Adapter is { HasCrashed: true },
-            Failures = command.SkipsReflection ? null : MaskFailures(command, run.HasOutsideText),
+            Failures = command.SkipsReflection || command.Task is not null ? null : MaskFailures(command, run.HasOutsideText),
         };
     }
 
@@ -153,8 +163,21 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             : new Refusal(ErrorCodes.Conflict, "The run's ID is not available. Give each run a new random ID.");
     }
 
+    private Reading GetFirstReading(TrajectoryCommands.Record command) =>
+        command switch
+        {
+            { Task.WorkerRun: { } worker } => worker.Peer == _self ? Reading.Paired : Reading.Forwarded,
+            { Adapter.IsReviewedAsTask: true } => Reading.Paired,
+            _ => default,
+        };
+
     private static Conversation GetConversation(string runId, TrajectoryCommands.Record command) =>
-        command.Adapter is { Conversation: { } id } agent ? new(command.User, id, agent.IsOpening) : new(command.User, command.Input ?? runId);
+        command switch
+        {
+            { Adapter: { Conversation: { } id } agent } => new(command.User, id, agent.IsOpening),
+            { Task: { } task } => Conversation.OfTask(task.ConversationId, command.Input ?? runId),
+            _ => new(command.User, command.Input ?? runId),
+        };
 
     // Calls are masked now, while their results are whole.
     private static FailureEvidence? MaskFailures(TrajectoryCommands.Record command, bool hasOutsideText)

@@ -27,6 +27,7 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
         IRunStore store,
         RunCopies copies,
         ExampleRecorder recorder,
+        TaskRecorder tasks,
         RunPublisher publisher,
         RunEffects effects,
         RunEraser eraser,
@@ -35,11 +36,8 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
         TimeProvider time
     )
     {
-        Receive<TrajectoryCommands.Record>(command =>
-            Task.Run(() => recorder.RecordAsync(command)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal)
-        );
+        Receive<TrajectoryCommands.Record>(command => Task.Run(() => RecordAsync(command)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal));
         Receive<TrajectoryCommands.Preview>(preview => Sender.Tell(publisher.Preview(preview.Run).ToMessage()));
-        Receive<TrajectoryCommands.Rate>(rate => Task.Run(() => RateAsync(rate)).PipeTo(Sender, Self, reply => reply.ToMessage(), RunFile.ToRefusal));
         Receive<SweepDue>(_ =>
         {
             if (_sweep.IsCompleted)
@@ -50,11 +48,8 @@ internal sealed class RunStoreActor : HandlerActor, IWithTimers
         });
         Receive<Status.Failure>(failed => _log.Warning("Failed to expire or erase runs. {0}", RunFile.ToRefusal(failed.Cause).Message));
 
-        // A task can outlast its run.
-        async Task<Reply<FeedbackSaved>> RateAsync(TrajectoryCommands.Rate rate) =>
-            store.Find(RunKeys.GetLocator(rate.RunId)) is null
-                ? new FeedbackSaved(IsWaiting: false, Audience.Private)
-                : await leader.SubmitAsync(new(rate.RunId, rate.Reward, IsReviewer: false), ProjectScope.Unrestricted).ConfigureAwait(false);
+        Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record command) =>
+            command.Task is null ? recorder.RecordAsync(command, leader) : tasks.RecordAsync(command, leader);
 
         async Task SweepAsync()
         {

@@ -183,7 +183,7 @@ internal sealed class FeedbackProposer(string taskType, IRunStore store, Feedbac
         }
 
         var planner = new FeedbackPlanner((double)progress.Tokens / dailyTokens, progress.Fruitless, model.IsBackground, time.GetUtcNow());
-        var unread = Enum.GetValues<Reading>().Where(reading => reading != Reading.Done).SelectMany(List).ToList();
+        var unread = Enum.GetValues<Reading>().Where(reading => reading is not (Reading.Done or Reading.Paired or Reading.Forwarded)).SelectMany(List).ToList();
         var batches = unread
             .GroupBy(GetKind)
             .Select(planner.SelectDue)

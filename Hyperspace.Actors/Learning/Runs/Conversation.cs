@@ -11,6 +11,9 @@ public sealed record Conversation(string? User, string Id, bool? IsOpening = tru
     /// <inheritdoc cref="LoggedRun.Source"/>
     internal long Source => User is null ? RunKeys.HashToNumber("conversation", Id) : RunKeys.HashToNumber("user", User);
 
+    /// <summary>Returns the conversation of a delegated task: the one that its caller named, or else the task by its input.</summary>
+    internal static Conversation OfTask(string? id, string input) => id is null ? new(User: null, input) : new(User: null, id, IsOpening: null);
+
     /// <summary>
     /// Returns the conversation's number, which is equal on every member, and the earlier run that a task continues. Many conversations start with the same
     /// message, so one that has only that message or its hash as an ID is also numbered by its first day. No recurring question is then held out for good.

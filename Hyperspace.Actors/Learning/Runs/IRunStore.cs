@@ -75,6 +75,12 @@ internal interface IRunStore
     /// <summary>Returns a run, or null.</summary>
     LoggedRun? Find(string locator);
 
+    /// <summary>Returns the ID of a task's or a step's run, or null. An erased or expired run keeps its ID, so that it is not recorded again.</summary>
+    string? FindTaskRun(string taskId, string? stepId);
+
+    /// <summary>Returns the IDs of the latest tasks that have a run.</summary>
+    List<string> ListRecordedTasks(int limit);
+
     /// <summary>Returns a run's ID and text, or null if the run is gone.</summary>
     RunContent? FindContent(long number);
 

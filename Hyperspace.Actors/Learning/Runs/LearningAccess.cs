@@ -42,17 +42,19 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     public RunSharing GetSharing(TrajectoryCommands.Record run)
     {
         var audience = run.Audience ?? GetDefaultAudience(run.Scope);
-        if (!CanWrite(audience))
+        var isUnsharedTask = run.Task is { IsShared: false };
+        if (isUnsharedTask || !CanWrite(audience))
         {
             audience = Audience.PrivateTo(audience.Owner);
         }
 
-        var isPrivateWork = run.Scope.IsPrivateProject || run.Scope.UnlistedCheckout is not null;
+        var isPrivateWork = isUnsharedTask || run.Scope.IsPrivateProject || run.Scope.UnlistedCheckout is not null;
         var forbidsOutline = Share == ShareMode.None || run.Audience is { IsPrivate: true } || isPrivateWork;
         var hasOutline = !forbidsOutline && !audience.IsPublic;
         var revealsTaskType = audience.IsPublic || (hasOutline && run.IsTaskTypePublic);
         var sharesResults = audience.CircleId is null || Directory.FindCircle(audience) is { SharesResults: true };
-        return new RunSharing(audience, hasOutline, revealsTaskType) { Withheld = sharesResults ? Withheld.Nothing : GetWithheld(run) };
+        var withheld = sharesResults ? Withheld.Nothing : GetWithheld(run);
+        return new RunSharing(audience, hasOutline, revealsTaskType) { Withheld = run.Task is { IncludesResults: false } ? Withheld.Text : withheld };
     }
 
     /// <summary>Returns whether strangers may receive the counts and ratings of a run's public tools.</summary>
@@ -74,13 +76,18 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     /// <summary>Returns the project that a derived lesson names. Another circle must not learn its name.</summary>
     public static string? GetProject(ProjectScope scope, Audience audience) => audience.IsPrivate || audience == scope.Audience ? scope.Project : null;
 
+    /// <summary>Returns whether a run may hold the text of a stranger or of a web page.</summary>
+    public bool HasOutsideText(TrajectoryCommands.Record run) =>
+        run.Adapter is { HasOutsideLessons: true }
+        || run.Steps.Any(step => IsOutside(step.Name, run))
+        || (run.Task?.WorkerPeers ?? []).Any(peer => IsOutsidePeer(peer, run.Scope));
+
     /// <summary>Returns whether a tool of a run returns the text of a stranger or of a web page.</summary>
     public bool IsOutside(string tool, TrajectoryCommands.Record run)
     {
-        var directory = Directory.In(run.Scope);
         if (StoredTrajectory.FindProvider(tool) is { } provider)
         {
-            return !directory.IsTrusted(provider) || directory.NeedsReview(provider) || WebTools.Contains(ReflectedCall.GetName(tool));
+            return IsOutsidePeer(provider, run.Scope) || WebTools.Contains(ReflectedCall.GetName(tool));
         }
 
         // Only an adapter is certain to name a stranger's tool by its ID.
@@ -149,6 +156,8 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
             { SharesActions: true, User: null } when run.Steps?.Any(step => step?.Kind == StepKinds.Private) != true => Withheld.Results,
             _ => Withheld.Facts,
         };
+
+    private bool IsOutsidePeer(string peerId, ProjectScope scope) => !Directory.In(scope).IsTrusted(peerId) || Directory.In(scope).NeedsReview(peerId);
 
     private bool IsFromStranger(string author, Audience audience) =>
         !Directory.IsTrusted(author, audience) && audience.CircleId is null && Directory.GetRelation(author) != PeerRelation.Blocked;

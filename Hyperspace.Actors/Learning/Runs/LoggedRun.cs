@@ -67,6 +67,12 @@ internal enum Reading
     UserCorrection = 2,
     Failure = 3,
     Acceptance = 4,
+
+    /// <summary>This peer has both a task's run and its worker's. People review the first, and reflections read the second.</summary>
+    Paired = 5,
+
+    /// <summary>A member has the run of the task's worker, and reads that instead.</summary>
+    Forwarded = 6,
 }
 
 /// <summary>A run in the <see cref="IRunStore"/>, without its text.</summary>
@@ -119,6 +125,9 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
 
     /// <summary>The reason that a rated run awaits a reflection, or <see cref="Reading.Done"/>.</summary>
     public Reading Reading { get; init; }
+
+    /// <summary>Whether the run is a task whose feedback teaches through its worker's run.</summary>
+    public bool TeachesThroughWorker => !IsConversation && Reading is Reading.Paired or Reading.Forwarded;
 
     /// <summary>Whether reviewers rated the run. They overrule end users.</summary>
     public bool IsReviewed => Feedback.Any(item => item.IsReviewer);

@@ -14,8 +14,8 @@ internal static class PostgresRunSchema
     private const int RowsPerBatch = 200;
 
     private const string Routines = """
-        CREATE FUNCTION instr(bytea, bytea) RETURNS integer LANGUAGE sql IMMUTABLE AS 'SELECT position($2 IN $1)';
-        CREATE PROCEDURE lock_runs(locators bytea[]) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+        CREATE OR REPLACE FUNCTION instr(bytea, bytea) RETURNS integer LANGUAGE sql IMMUTABLE AS 'SELECT position($2 IN $1)';
+        CREATE OR REPLACE PROCEDURE lock_runs(locators bytea[]) LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
         BEGIN
             PERFORM pg_advisory_xact_lock(conversation) FROM (SELECT conversation FROM runs WHERE locator = ANY (locators) ORDER BY 1) AS locked;
         END $$;
@@ -57,7 +57,9 @@ internal static class PostgresRunSchema
         using var connection = PostgresConnection.Open(url);
         using var transaction = connection.BeginTransaction();
         Run($"SET LOCAL search_path = hyperspace; SELECT pg_advisory_xact_lock({PostgresSchema.SchemaLockId})");
-        if (Run("SELECT to_regclass('runs') IS NULL") is true)
+
+        // The statements are repeatable, but lock their tables. The newest table shows whether any is missing.
+        if (Run("SELECT to_regclass('task_runs') IS NULL") is true)
         {
             Run(Types.Aggregate(RunFile.Tables, (sql, type) => sql.Replace(type.Sqlite, type.Postgres, StringComparison.Ordinal)) + Routines);
         }

@@ -47,6 +47,8 @@ internal sealed class RunFile(string directory) : IRunDatabase, IDisposable
             pool INTEGER NOT NULL, size INTEGER NOT NULL, has_copy INTEGER NOT NULL, teaches INTEGER NOT NULL, is_credited INTEGER NOT NULL);
         CREATE INDEX IF NOT EXISTS examples_by_task_type ON examples (task_type, number);
         CREATE INDEX IF NOT EXISTS examples_by_goal ON examples (task_type, goal, number);
+        CREATE TABLE IF NOT EXISTS task_runs (work TEXT PRIMARY KEY, run_id TEXT NOT NULL, time_ms INTEGER NOT NULL) WITHOUT ROWID;
+        CREATE INDEX IF NOT EXISTS task_runs_by_time ON task_runs (time_ms);
         CREATE TABLE IF NOT EXISTS retractions (id TEXT PRIMARY KEY) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS pending_erasures (id TEXT PRIMARY KEY, bytes BLOB NOT NULL);
         CREATE TABLE IF NOT EXISTS agents (hash TEXT PRIMARY KEY, bytes BLOB NOT NULL);

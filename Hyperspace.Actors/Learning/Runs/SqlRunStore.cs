@@ -93,6 +93,14 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
 
     public LoggedRun? Find(string locator) => database.Read(file => Find(file, locator));
 
+    public string? FindTaskRun(string taskId, string? stepId) =>
+        database.Read(file => file.Scalar("SELECT run_id FROM task_runs WHERE work = $0", GetWork(taskId, stepId))) as string;
+
+    public List<string> ListRecordedTasks(int limit) =>
+        database.Read(file =>
+            file.Query("SELECT work FROM task_runs WHERE work NOT LIKE '%/%' ORDER BY time_ms DESC LIMIT $0", row => row.GetString(0), limit)
+        );
+
     public RunContent? FindContent(long number)
     {
         const string Query = "SELECT contents.bytes, agents.bytes FROM contents LEFT JOIN run_agents USING (number) LEFT JOIN agents USING (hash)";
@@ -228,11 +236,11 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
     public LearningProgress GetProgress(PlaybookKey playbook)
     {
         const string Query = $"""
-            SELECT count(*), count(*) FILTER (WHERE is_reflected NOT IN ($2, $3)), coalesce((SELECT skipped FROM reflections WHERE {OfPlaybook}), 0)
-            FROM runs WHERE {OfPlaybook} AND rated_ms > 0
+            SELECT count(*), count(*) FILTER (WHERE is_reflected NOT IN ($2, $3, $4)), coalesce((SELECT skipped FROM reflections WHERE {OfPlaybook}), 0)
+            FROM runs WHERE {OfPlaybook} AND rated_ms > 0 AND is_reflected <> $5
             """;
         var last = GetReflection(playbook);
-        object[] values = [playbook.TaskType, playbook.Audience.Value, (int)Reading.Done, (int)Reading.Acceptance];
+        object[] values = [playbook.TaskType, playbook.Audience.Value, (int)Reading.Done, (int)Reading.Acceptance, (int)Reading.Forwarded, (int)Reading.Paired];
         return database.Read(file => file.Query(Query, ToProgress, values))[0];
 
         LearningProgress ToProgress(DbDataReader row) => new(row.GetInt64(0), row.GetInt64(1), row.GetInt64(2), last.Tokens, last.Result, last.Remedy);
@@ -340,6 +348,8 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         return Delete(file, run);
     }
 
+    private static string GetWork(string taskId, string? stepId) => string.IsNullOrEmpty(stepId) ? taskId : $"{taskId}/{stepId}";
+
     private static LoggedRun? Find(ISqlSession file, string locator) => Select(file, "locator = $0", Convert.FromHexString(locator)).FirstOrDefault();
 
     private static List<LoggedRun> Select(ISqlSession file, string condition, params ReadOnlySpan<object?> values) =>
@@ -352,8 +362,8 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         var number = file.Scalar(
             """
             INSERT INTO runs (locator, task_type, audience, recorded_ms, model, token, source, has_outside_text, share, is_held_out, "user",
-                conversation, resumed_ms)
-            SELECT $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12
+                conversation, resumed_ms, is_reflected)
+            SELECT $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $15
             WHERE NOT EXISTS (SELECT 1 FROM retractions WHERE id = $13 UNION ALL SELECT 1 FROM erasures WHERE id = $14)
             ON CONFLICT DO NOTHING RETURNING number
             """,
@@ -371,7 +381,8 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             added.Conversation,
             added.ResumedMs,
             added.Content.Id,
-            run.Locator
+            run.Locator,
+            (int)run.Reading
         );
         if (number is null)
         {
@@ -384,6 +395,12 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
             var hash = Convert.ToHexString(SHA256.HashData(agent));
             file.Execute("INSERT INTO agents VALUES ($0, $1) ON CONFLICT DO NOTHING", hash, agent);
             file.Execute("INSERT INTO run_agents VALUES ($0, $1)", number, hash);
+        }
+
+        if (added.Content is { TaskId.Length: > 0 } task)
+        {
+            const string Link = "INSERT INTO task_runs VALUES ($0, $1, $2) ON CONFLICT (work) DO UPDATE SET run_id = $1, time_ms = $2";
+            file.Execute(Link, GetWork(task.TaskId, task.StepId), task.Id, run.RecordedAt.ToUnixTimeMilliseconds());
         }
 
         if (added.Failures is { } failures)
@@ -571,7 +588,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
     private static void CountSkipped(ISqlSession file, IEnumerable<LoggedRun> runs)
     {
         const string Add = "INSERT INTO reflections VALUES ($0, $1, 1, NULL) ON CONFLICT (task_type, audience) DO UPDATE SET skipped = reflections.skipped + 1";
-        foreach (var run in runs.Where(run => run is { RatedMs: > 0, Reading: not Reading.Done } && run.Corrections.Any()))
+        foreach (var run in runs.Where(run => run is { RatedMs: > 0, Reading: not Reading.Done, TeachesThroughWorker: false } && run.Corrections.Any()))
         {
             file.Execute(Add, run.Playbook.TaskType, run.Playbook.Audience.Value);
         }
@@ -580,6 +597,7 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
     private static Reading GetQueue(LoggedRun run) =>
         run switch
         {
+            { TeachesThroughWorker: true } => run.Reading,
             _ when run.Corrections.Any() => run.IsReviewed ? Reading.Correction : Reading.UserCorrection,
             _ => run.IsFaulted ? Reading.Failure : Reading.Acceptance,
         };
@@ -753,5 +771,6 @@ internal sealed class SqlRunStore(IRunDatabase database, ExampleChanges examples
         file.Execute($"DELETE FROM holdout AS old WHERE day <= (SELECT max(day) FROM holdout AS later WHERE {Same}) - $0", RunLogLimits.HistoryDays);
         file.Execute($"DELETE FROM playbooks AS old WHERE time_ms < (SELECT max(time_ms) FROM playbooks AS later WHERE {Same} AND time_ms < $0)", cutoff);
         file.Execute("DELETE FROM erasures WHERE time_ms < $0", cutoff);
+        file.Execute("DELETE FROM task_runs WHERE time_ms < $0", cutoff);
     }
 }

@@ -89,7 +89,7 @@ internal static class TrajectoryMapper
             Output = record.Output ?? "",
             Reward = record.Adapter is null ? record.Reward : Verdict.NeutralReward,
             IsReviewed = record.IsReviewed,
-            LacksArguments = record.LacksArguments,
+            LacksArguments = false,
             RecordedMs = (ulong)now.ToUnixTimeMilliseconds(),
             Repairs = record.Repairs is null ? ByteString.Empty : ByteString.CopyFrom(Convert.FromHexString(record.Repairs)),
             Steps = { record.Steps.Select(ToMessage) },

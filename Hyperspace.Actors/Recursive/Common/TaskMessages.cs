@@ -12,8 +12,8 @@ internal static class TaskMessages
     /// <summary>Gets the account from which a task pays. The reply is an <see cref="Account"/>.</summary>
     public sealed record GetAccount(TaskId TaskId) : ITaskMessage;
 
-    /// <inheritdoc cref="TaskView.Account"/>
-    public sealed record Account(SessionId Id);
+    /// <summary>A task's <see cref="TaskView.Account"/>, and its <see cref="TaskRequest.ServesOtherPeer"/>.</summary>
+    public sealed record Account(SessionId Id, bool ServesOtherPeer);
 
     /// <summary>Waits until a subtask ends or its questions are newer than <paramref name="Version"/>. The reply is a <see cref="TaskView"/>.</summary>
     /// <param name="TaskId">The id of the subtask.</param>

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -31,6 +32,12 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
 
     /// <inheritdoc cref="TaskEvents.StepEnded.NestedFailures"/>
     public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
+
+    /// <inheritdoc cref="TaskEvents.StepEnded.Exposure"/>
+    public LessonExposure? Exposure { get; init; }
+
+    /// <inheritdoc cref="TaskEvents.StepEnded.WorkerRunId"/>
+    public string? WorkerRunId { get; init; }
 
     /// <inheritdoc cref="TaskEvents.StepEnded.IsFromBackup"/>
     public bool IsFromBackup { get; init; }
@@ -109,6 +116,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         var done = new StepResult(StepOutcome.Done, result.Structured ?? JsonValue.Create(result.Content).ToText(), null, cost)
         {
             Blocks = blocks.TrueForAll(block => (string?)block["type"] == "text") ? [] : [.. blocks.Select(block => block.ToText())],
+            WorkerRunId = result.RunId,
         };
         if (WorkerQuestion.Parse(result.Structured) is not null)
         {

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Recursive.Execution;
@@ -11,7 +12,8 @@ namespace Hyperspace.Actors.Recursive.Execution;
 /// <summary>The circumstances of a step's call.</summary>
 /// <param name="IsProbe">Whether the worker may have been broken, so that its failure says nothing about the step.</param>
 /// <param name="IsStranger">Whether the worker is a stranger that this peer selected.</param>
-internal readonly record struct CallCircumstances(bool IsProbe, bool IsStranger);
+/// <param name="Exposure">The lessons that the call carried, or null.</param>
+internal readonly record struct CallCircumstances(bool IsProbe, bool IsStranger, LessonExposure? Exposure = null);
 
 /// <summary>Decides what happens after a step fails: either another worker retries it, or it has failed for good.</summary>
 internal static class StepRetryPolicy

@@ -17,6 +17,8 @@ internal static class TaskEndings
             Workers = result.Workers,
             Blocks = result.Blocks,
             NestedFailures = result.NestedFailures,
+            Exposure = result.End == StepOutcome.Done ? result.Exposure : null,
+            WorkerRunId = result.WorkerRunId,
             IsFromBackup = result.IsFromBackup,
             IsExcused = result.IsExcused,
         };

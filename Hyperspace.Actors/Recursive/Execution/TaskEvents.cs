@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -48,6 +49,12 @@ internal static class TaskEvents
         /// <summary>The failed steps of the step's nested plan.</summary>
         public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
 
+        /// <summary>The lessons that the worker received, or null if it received none and was not held out.</summary>
+        public LessonExposure? Exposure { get; init; }
+
+        /// <inheritdoc cref="InvocationResult.RunId"/>
+        public string? WorkerRunId { get; init; }
+
         /// <summary>Whether the result came from the step's backup.</summary>
         public bool IsFromBackup { get; init; }
 
@@ -84,7 +91,7 @@ internal enum RatedWork
     /// <summary>Work that includes the task: a session, a run, a worker or a peer.</summary>
     Indirect = 1,
 
-    /// <summary>The reward in the task's request, or a later verdict of the run that records the task.</summary>
+    /// <summary>The reward in the task's request.</summary>
     Request = 2,
 
     /// <summary>The task.</summary>

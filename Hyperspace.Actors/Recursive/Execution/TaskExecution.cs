@@ -55,7 +55,8 @@ internal sealed record TaskExecution(TaskId Id)
 
     private bool IsSettling { get; init; }
 
-    private bool HasReadPrivateFiles { get; init; }
+    /// <summary>Whether this process has settled the task, and found that no step read a private file.</summary>
+    private bool MayShareRun { get; init; }
 
     private IReadOnlyList<TaskStepView> EarlierSteps { get; init; } = [];
 
@@ -107,6 +108,13 @@ internal sealed record TaskExecution(TaskId Id)
         var view = TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
         return view with { Spent = State.Spent ?? SessionSpent ?? State.Cost };
     }
+
+    /// <summary>Returns the account from which the task pays.</summary>
+    public TaskMessages.Account GetAccount() =>
+        new(State?.SessionId ?? TaskCommands.GetAccount(Id, payer: null), State?.Begun.Request.ServesOtherPeer ?? false);
+
+    /// <summary>Returns the task or one of its steps as a run, or null if the task has not begun.</summary>
+    public TaskRun? GetRun(string? stepId) => State is null ? null : TaskRuns.Get(State, stepId, MayShareRun);
 
     /// <summary>
     /// Returns a payment status that states how much of its reserved budget the task spent. The status is meant for the session that pays for the task. It is
@@ -259,7 +267,7 @@ internal sealed record TaskExecution(TaskId Id)
         var next = Emit(new TaskEffects.NotifyWaiters()) with
         {
             IsSettling = false,
-            HasReadPrivateFiles = settlement is { IsPrivate: true },
+            MayShareRun = settlement is { IsPrivate: false },
             SessionSpent = settlement?.Spent,
         };
         return settlement is null
@@ -318,10 +326,10 @@ internal sealed record TaskExecution(TaskId Id)
     {
         if (attempt == StepBackups.Attempt && ActiveSteps.ContainsKey(stepId))
         {
-            return OnBackupReplied(State!.GetStep(stepId), reply, now);
+            return OnBackupReplied(State!.GetStep(stepId), reply, call, now);
         }
 
-        return FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step, Zero), now, call) : this;
+        return FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, ToResult(step, reply, call), now, call) : this;
     }
 
     /// <summary>Starts the backup of a slow attempt, unless that attempt has ended meanwhile.</summary>
@@ -554,7 +562,7 @@ internal sealed record TaskExecution(TaskId Id)
     private TaskExecution CloseListEntry() => Emit(new TaskEffects.CloseListEntry(new(Id, State!.Ended!.Status, State.Ended.At)));
 
     private TaskExecution RecordTrajectory() =>
-        !HasReadPrivateFiles && TaskProjections.ToTrajectory(State!) is { } command ? Emit(new TaskEffects.RecordTrajectory(command)) : this;
+        MayShareRun && TaskRuns.FindShared(State!) is { } command ? Emit(new TaskEffects.RecordTrajectory(command)) : this;
 
     private TaskExecution StartSteps(DateTimeOffset now)
     {
@@ -630,9 +638,15 @@ internal sealed record TaskExecution(TaskId Id)
         return (excludesWorker ? WithActive(id, active with { Declined = active.Declined.Add(step.Worker!.Value) }) : this).EndStep(step, judged, now);
     }
 
+    private StepResult ToResult(StepState step, Reply<InvocationResult> reply, CallCircumstances call) =>
+        StepResult.From(reply, step.Step, Zero) with
+        {
+            Exposure = call.Exposure,
+        };
+
     // A backup's failure never affects its step.
-    private TaskExecution OnBackupReplied(StepState step, Reply<InvocationResult> reply, DateTimeOffset now) =>
-        StepResult.From(reply, step.Step, Zero) switch
+    private TaskExecution OnBackupReplied(StepState step, Reply<InvocationResult> reply, CallCircumstances call, DateTimeOffset now) =>
+        ToResult(step, reply, call) switch
         {
             _ when step.Backup is null => this,
             { End: StepOutcome.Done } done => Emit(new TaskEffects.ReportSlow(step.Worker!.Value)).EndStep(step, done with { IsFromBackup = true }, now),

@@ -14,9 +14,6 @@ internal sealed record TaskRatings
     /// <summary>The first run that the task's session recorded after the task, or null. No other run of the session judges the task.</summary>
     public string? SessionRunId { get; private init; }
 
-    /// <summary>The run that records the task itself, or null.</summary>
-    public string? OwnRunId { get; private init; }
-
     private ImmutableDictionary<string, TaskEvents.Rated> OfSteps { get; init; } = ImmutableDictionary<string, TaskEvents.Rated>.Empty;
 
     /// <summary>Returns the rating that counts for a step, or null.</summary>
@@ -25,12 +22,13 @@ internal sealed record TaskRatings
     /// <summary>Returns whether a rating comes from a run to which the task does not belong.</summary>
     public bool IsFromOtherRun(TaskEvents.Rated rated) => rated is { Work: RatedWork.Indirect, RunId: { } run } && (SessionRunId ?? run) != run;
 
-    /// <summary>Returns whether a rating replaces the current one. A run without a verdict withdraws only its own earlier verdict.</summary>
+    /// <summary>Returns whether a rating replaces the current one. A run always replaces its own verdict, and without one replaces no other.</summary>
     public bool Accepts(TaskEvents.Rated rated)
     {
         var current = rated.StepId is null ? OfTask : OfSteps.GetValueOrDefault(rated.StepId);
-        var mayReplace = rated.Score is not null || (current is { RunId: { } run } && run == rated.RunId);
-        return mayReplace && !IsFromOtherRun(rated) && (current is null || rated.Work >= current.Work);
+        var isSameRun = current is { RunId: { } run } && run == rated.RunId;
+        var outranks = rated.Score is not null && (current is null || rated.Work >= current.Work);
+        return !IsFromOtherRun(rated) && (isSameRun || outranks);
     }
 
     /// <summary>Returns whether a rating changes anything, and must therefore be persisted. Outcomes are counted by day, so a new day is a change.</summary>
@@ -44,8 +42,8 @@ internal sealed record TaskRatings
     /// <summary>Returns the ratings after a new one.</summary>
     public TaskRatings Apply(TaskEvents.Rated rated)
     {
-        var next =
-            rated.Work == RatedWork.Indirect ? this with { SessionRunId = SessionRunId ?? rated.RunId } : this with { OwnRunId = OwnRunId ?? rated.RunId };
+        var startsRun = rated is { Work: RatedWork.Indirect, RunId: not null } && SessionRunId is null;
+        var next = startsRun ? this with { SessionRunId = rated.RunId } : this;
         if (!Accepts(rated))
         {
             return next;

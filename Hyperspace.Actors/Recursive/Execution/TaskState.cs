@@ -5,6 +5,7 @@ using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -68,6 +69,12 @@ internal sealed record StepState(
 
     /// <inheritdoc cref="TaskEvents.StepEnded.NestedFailures"/>
     public IReadOnlyList<StepFailure> NestedFailures { get; init; } = [];
+
+    /// <inheritdoc cref="TaskEvents.StepEnded.Exposure"/>
+    public LessonExposure? Exposure { get; init; }
+
+    /// <inheritdoc cref="TaskEvents.StepEnded.WorkerRunId"/>
+    public string? WorkerRunId { get; init; }
 
     /// <summary>The number of steps that must still complete before this step can start.</summary>
     public int PendingDependencies { get; init; } = Step.After.Length;
@@ -277,6 +284,23 @@ internal sealed record TaskState
         return new TaskEvents.Ended(WorkStatus.Completed, null, now);
     }
 
+    /// <summary>Returns the reason that the task, or one of its steps, cannot take a rating, or null.</summary>
+    public Refusal? ValidateRating(string? stepId)
+    {
+        if (Ended is null)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"Task {Begun.Id} has not ended. Rate it when it has a result.");
+        }
+
+        if (stepId is not null && !Plan.Positions.ContainsKey(stepId))
+        {
+            var known = string.Join(", ", Steps.Select(step => step.Step.Id));
+            return new Refusal(ErrorCodes.NotFound, $"Task {Begun.Id} has no step '{stepId}'. Use one of: {known}.");
+        }
+
+        return null;
+    }
+
     /// <summary>Returns the step with the given id.</summary>
     public StepState GetStep(string id) => Steps[Plan.Positions[id]];
 
@@ -418,6 +442,8 @@ internal sealed record TaskState
             Workers = WorkerLists.Apply(step, ended),
             Blocks = ended.Blocks,
             NestedFailures = ended.NestedFailures,
+            Exposure = ended.Exposure,
+            WorkerRunId = ended.WorkerRunId,
             OutputBytes = GetOutputBytes(ended),
             IsDenied = ended.End == StepOutcome.Denied,
             Question = question,

@@ -79,7 +79,10 @@ internal static class TaskValidation
         }
 
         var (plan, refusal) = TaskState.ParsePlan(request, request.Budget!.Value.Currency);
-        return refusal ?? AudienceRules.Validate(request, plan!) ?? TaskTree.ValidateSize(plan!.Steps.Length, request.Lineage.MaxTasks);
+        return refusal
+            ?? AudienceRules.Validate(request, plan!)
+            ?? LessonRules.Validate(request, plan!)
+            ?? TaskTree.ValidateSize(plan!.Steps.Length, request.Lineage.MaxTasks);
     }
 
     private static string Hash(string text, int bytes) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, bytes));

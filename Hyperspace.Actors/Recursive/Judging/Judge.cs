@@ -45,22 +45,20 @@ internal sealed class Judge(TaskServices services)
     private static Outcome ToOutcome(string worker, double score, Audience audience) =>
         new(OutcomeKind.Worker, worker, Outcome.ResultOf(score), audience) { Score = score };
 
-    private async Task<Reply<JudgementApplied>> JudgeTaskAsync(JudgedWork.OfTask task, double score)
-    {
-        var work = task switch
+    private static RatedWork GetRatedWork(JudgedWork.OfTask task) =>
+        task switch
         {
             { IsFromRequest: true } => RatedWork.Request,
             { IsFromReport: true } => RatedWork.Indirect,
             { StepId: null } => RatedWork.Task,
             _ => RatedWork.Step,
         };
-        var rated = await RateTaskAsync(task.TaskId, new(work, score, services.Time.GetUtcNow()) { StepId = task.StepId }).ConfigureAwait(false);
-        var refusal = await SaveAsync(rated.Tasks.SelectMany(one => one.Judged), rated.Refusal).ConfigureAwait(false);
-        if (refusal is null && rated.Tasks is [{ OwnRun: { } verdict }, ..])
-        {
-            refusal = (await services.AskAsync<ActorKeys.Learning, FeedbackSaved>(verdict, Timeout).ConfigureAwait(false)).Refusal;
-        }
 
+    private async Task<Reply<JudgementApplied>> JudgeTaskAsync(JudgedWork.OfTask task, double score)
+    {
+        var rating = new TaskEvents.Rated(GetRatedWork(task), score, services.Time.GetUtcNow()) { StepId = task.StepId };
+        var rated = await RateTaskAsync(task.TaskId, rating).ConfigureAwait(false);
+        var refusal = await SaveAsync(rated.Tasks.SelectMany(one => one.Judged), rated.Refusal).ConfigureAwait(false);
         return refusal is null ? new JudgementApplied() : refusal;
     }
 
@@ -69,7 +67,7 @@ internal sealed class Judge(TaskServices services)
         var rating = new TaskEvents.Rated(RatedWork.Indirect, score, services.Time.GetUtcNow()) { RunId = run.RunId };
         var (tasks, refusal) = run switch
         {
-            { TaskId: { } task } => await RateTaskAsync(task, rating with { Work = RatedWork.Request }).ConfigureAwait(false),
+            { Task: { } task } => await RateTaskAsync(task.TaskId, rating with { Work = GetRatedWork(task), StepId = task.StepId }).ConfigureAwait(false),
             { SessionId: { } session } => await RateSessionAsync(session, rating, run.RecordedAt, scope).ConfigureAwait(false),
             _ => new RatedTasks([], null),
         };
@@ -81,12 +79,6 @@ internal sealed class Judge(TaskServices services)
             var ofTools = observed.Value?.Judged.ExceptBy(tasks.SelectMany(task => task.Workers), tool => new ToolId(tool.Key)) ?? [];
             judged.AddRange(ofTools.Select(tool => tool.Value with { SessionId = run.SessionId }));
             refusal ??= observed.Refusal;
-        }
-
-        // The reply is not awaited, because the run takes its next verdict only after this one.
-        if (run.TaskId is not null && tasks is [{ OwnRun: { } verdict }, ..])
-        {
-            services.Registry.Get<ActorKeys.Learning>().Tell(verdict, ActorRefs.Nobody);
         }
 
         refusal = await SaveAsync(judged, refusal, hasOutcomes: tasks.Count > 0).ConfigureAwait(false);

@@ -23,9 +23,6 @@ internal sealed record TaskRated(IReadOnlyList<ToolId> Workers, IReadOnlyList<Re
 {
     /// <summary>Whether the rating came from a run to which the task does not belong.</summary>
     public bool BelongsToOtherRun { get; init; }
-
-    /// <summary>The new verdict of the run that records the task, or null.</summary>
-    public TrajectoryCommands.Rate? OwnRun { get; init; }
 }
 
 /// <summary>Counts one outcome for each attempt at a step. An error is a failure, and an answer is only a use until somebody judges it.</summary>
@@ -33,23 +30,6 @@ internal static class WorkerCredit
 {
     /// <summary>Returns the outcomes of a task that has just ended.</summary>
     public static IEnumerable<Outcome> GetOutcomes(TaskState task, string self) => task.Steps.SelectMany(step => GetOutcomes(task, step, self));
-
-    /// <summary>Returns the reason that a task cannot take a rating, or null.</summary>
-    public static Refusal? Validate(TaskState task, TaskEvents.Rated rating)
-    {
-        if (task.Ended is null)
-        {
-            return new Refusal(ErrorCodes.Conflict, $"Task {task.Begun.Id} has not ended. Rate it when it has a result.");
-        }
-
-        if (rating.StepId is not null && !task.Plan.Positions.ContainsKey(rating.StepId))
-        {
-            var known = string.Join(", ", task.Steps.Select(step => step.Step.Id));
-            return new Refusal(ErrorCodes.NotFound, $"Task {task.Begun.Id} has no step '{rating.StepId}'. Use one of: {known}.");
-        }
-
-        return null;
-    }
 
     /// <summary>Counts a valid rating in place of the earlier one. The failure of a task is never held against the steps that completed.</summary>
     /// <param name="log">The outcomes. The caller saves them.</param>
@@ -71,10 +51,7 @@ internal static class WorkerCredit
             [.. steps.SelectMany(step => step.Outcomes).Select(attempt => attempt.Worker).Distinct()],
             [.. decided.SelectMany(step => CountStep(log, task, step, rating))],
             [.. subtasks.Select(step => TaskValidation.GetSubtaskId(task.Begun.Id, step.Step.Id, step.Attempt))]
-        )
-        {
-            OwnRun = isCompleted ? GetOwnRunVerdict(task, after, rating) : null,
-        };
+        );
     }
 
     /// <summary>Judges the latest answers in a worker's history, except those that were rated with their task.</summary>
@@ -159,10 +136,4 @@ internal static class WorkerCredit
 
         static int CountHiddenFailure(OutcomeResult result, bool isPublic) => result == OutcomeResult.Failed && !isPublic ? 1 : 0;
     }
-
-    // The run is recorded after the caller has its result, so the task's rating can come before or after it.
-    private static TrajectoryCommands.Rate? GetOwnRunVerdict(TaskState task, TaskRatings after, TaskEvents.Rated rating) =>
-        after is { OwnRunId: { } run, OfTask: { Work: RatedWork.Task, Score: { } score } } && (after.OfTask == rating || task.Ratings.OwnRunId is null)
-            ? new(task.Begun.Request.TaskType!, run, score)
-            : null;
 }

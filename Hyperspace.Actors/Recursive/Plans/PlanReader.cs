@@ -32,6 +32,7 @@ internal static class PlanReader
         "timeoutMs",
         "output",
         "audience",
+        "shareLessons",
     ];
 
     /// <summary>Parses a plan from JSON text. Returns the plan, or a refusal that describes the error.</summary>
@@ -102,6 +103,7 @@ internal static class PlanReader
         {
             Timeout = timeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : null,
             AudienceName = ReadString(step, "audience", path),
+            ShareLessons = ReadBoolean(step, "shareLessons", path),
         };
     }
 
@@ -214,6 +216,14 @@ internal static class PlanReader
             null => null,
             JsonValue value when value.TryGetValue<string>(out var text) && text.Length is >= 1 and <= MaxStringLength => text,
             _ => throw new JsonException($"{path}.{name} must be a string of 1 to {MaxStringLength} characters."),
+        };
+
+    private static bool? ReadBoolean(JsonObject step, string name, string path) =>
+        step[name] switch
+        {
+            null => null,
+            JsonValue value when value.TryGetValue<bool>(out var flag) => flag,
+            _ => throw new JsonException($"{path}.{name} must be true or false."),
         };
 
     private static int? ReadInteger(JsonObject step, string name, int min, int max, string path) =>

@@ -43,6 +43,11 @@ internal sealed class PlannerCatalog(IReadOnlyList<DiscoveredTool> allowed)
             return $"Step '{stated.Id}' must not have an \"audience\". Remove it.";
         }
 
+        if (plan.Steps.FirstOrDefault(step => step.ShareLessons is not null) is { } sharing)
+        {
+            return $"Step '{sharing.Id}' must not have \"shareLessons\". Remove it.";
+        }
+
         return plan.Steps.FirstOrDefault(step => step.Kind != StepKind.Approval && !_shown.Contains((step.Kind, step.Work))) is { } unknown
             ? $"Step '{unknown.Id}' must name a listed \"tool\" or \"taskType\". If none can do it, respond with \"missing\"."
             : null;

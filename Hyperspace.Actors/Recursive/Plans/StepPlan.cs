@@ -46,6 +46,9 @@ internal sealed record PlanStep(
     /// <summary>The name of the step's audience, or null to use the task's. See <see cref="AudienceRules"/>.</summary>
     public string? AudienceName { get; init; }
 
+    /// <summary>Whether every worker receives the step's lessons, or null to use the task's choice. See <see cref="LessonRules"/>.</summary>
+    public bool? ShareLessons { get; init; }
+
     /// <summary>Whether the step names one tool by its full ID, so that no other worker can run it.</summary>
     public bool NamesWorker => Kind == StepKind.Tool && Work.Contains('/', StringComparison.Ordinal);
 }

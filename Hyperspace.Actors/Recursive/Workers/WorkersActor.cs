@@ -385,6 +385,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
             new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, session.SessionId)
             {
                 Answers = work.Request.Answers,
+                Lessons = work.Request.Lessons,
                 Caller = work.Request.Peer,
                 Traceparent = work.Request.Traceparent,
             }
@@ -395,7 +396,12 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         if (_state.Find(complete.WorkId, complete.TokenId) is { } work)
         {
             // A result that cannot be delivered fails the call, so that the caller is refunded immediately.
-            var done = new TaskDone(complete.Output, ReportFailure(work, complete)) { Blocks = complete.Blocks, IsRejected = complete.IsRejected };
+            var done = new TaskDone(complete.Output, ReportFailure(work, complete))
+            {
+                Blocks = complete.Blocks,
+                IsRejected = complete.IsRejected,
+                RunId = work.FindRun(complete.Runs, _services.Directory),
+            };
             var undeliverable = done.Error is null ? AgentRunner.ToResult(done).Error : null;
             Sender.Tell(undeliverable is null ? new WorkAcknowledged(complete.WorkId) : ErrorText.Parse(undeliverable));
             _asked.Add(work.Id, work.Request, done.Output);

@@ -38,6 +38,17 @@ internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef?
     /// <summary>The time at which an agent last received the work.</summary>
     public TimeSpan StartedAt { get; init; }
 
+    /// <summary>Returns the ID of the last run that has the caller's playbook, or null. The ID allows feedback, so no other caller receives one.</summary>
+    public string? FindRun(IReadOnlyList<MiddlewareRun> runs, IPeerDirectory directory)
+    {
+        if (Request.Lessons is not { Audience: { IsPublic: false } audience } || !directory.IsInAudience(Request.Peer, audience))
+        {
+            return null;
+        }
+
+        return runs.LastOrDefault(run => run.TaskType == Request.TaskType && run.Audience.Owner == audience.Owner)?.RunId;
+    }
+
     /// <summary>Adds the waiters of a repeated request, which receives the progress from now on.</summary>
     public Work Join(WorkerCommands.Assign repeated, IEnumerable<IActorRef> waiters) =>
         this with

@@ -160,10 +160,10 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         {
             parts = parts.ConvertAll(part => IsPlainData(part) ? new(MessagePart.FromText(part.Value!.Content)) : part);
         }
-        else if (message.Parts.All(part => part is { IsData: true, Metadata: null }))
+        else if (message.Parts.All(part => part is { IsData: true, Metadata: null } or { Metadata: A2aRunner.LessonsMark }))
         {
             // Many other agents read only text too.
-            parts.Insert(0, new(MessagePart.FromText(message.Summary)));
+            parts.Insert(0, new(MessagePart.FromText(message.Data ?? "")));
         }
 
         var json = new JsonObject

@@ -20,6 +20,9 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
 {
     public const string TypeName = "a2a";
 
+    /// <summary>The metadata of the text part that has the caller's lessons.</summary>
+    public const string LessonsMark = """{"hyperspace/lessons":true}""";
+
     /// <summary>The input schema that all A2A agents share.</summary>
     public static readonly string InputSchema = """
         {"type":"object","properties":{
@@ -95,6 +98,7 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
             var files = new Dictionary<string, byte[]>(call?.Files ?? ImmutableDictionary<string, byte[]>.Empty);
             var attached = arguments.RootElement.GetArrayOrEmpty("files").Select(file => ToPart(file, files)).ToList();
             var message = sent with { Parts = [.. sent.Parts.Where(part => attached.Count == 0 || part.Text != ""), .. attached] };
+            message = WithLessons(message, call?.Lessons);
             var mask = new CredentialMask(agent.Headers);
             var report = ProgressReports.ForMessages(call?.OnProgress);
             var key = A2aTaskStore.Hash(IdentifyCaller(call, sent), agent.Interface!.Url, agent.Interface.Tenant, definition.Name, parameters);
@@ -124,6 +128,20 @@ internal sealed class A2aRunner(A2aHttpClients http, A2aTaskStore tasks, TimePro
         questionId.Length >= MinIdLength && A2aConfiguration.Parse(configuration) is { Interface: { } address } agent
             ? CancelAsync(new A2aClient(GetHttpClient(agent), address, agent.Headers), questionId)
             : Task.CompletedTask;
+
+    // The agent keeps its own state, so an answer to its question does not repeat the lessons.
+    private static TaskMessage WithLessons(TaskMessage message, TaskLessons? lessons)
+    {
+        if (lessons is not { Texts.Count: > 0 } || message.ReplyTo is not null)
+        {
+            return message;
+        }
+
+        return message with
+        {
+            Parts = [.. message.Parts, MessagePart.FromText(TaskLessons.Format(lessons.Texts)) with { Metadata = LessonsMark }],
+        };
+    }
 
     // A caller without a peer, such as an HTTP buyer, has no references and embeds its files.
     private static MessagePart ToPart(JsonElement file, Dictionary<string, byte[]> contents)

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.A2a;
@@ -25,7 +26,7 @@ internal sealed partial record AgentProfile(
 )
 {
     // Every agent gets the tag "a2a". Callable agents also get "agent", which marks a worker, and one "task.TYPE" tag per skill id.
-    private const string A2aTag = "a2a";
+    private const string A2aTag = WorkerTags.A2a;
     private const string WorkerTag = "agent";
     private const string TaskTypeTagPrefix = "task.";
 

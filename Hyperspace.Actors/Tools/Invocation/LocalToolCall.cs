@@ -86,7 +86,12 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     {
         var free = Amount.Zero(tool.Definition.Price.Currency);
         var parameters = Command.Params.Length == 0 ? "{}" : Command.Params;
-        var call = new PricedCall(LocalKey, new ToolPrice(free)) { OnProgress = OnProgress, ConversationTag = ConversationTag };
+        var call = new PricedCall(LocalKey, new ToolPrice(free))
+        {
+            OnProgress = OnProgress,
+            ConversationTag = ConversationTag,
+            Lessons = Command.Lessons,
+        };
         try
         {
             var unready = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller: null, limit).ConfigureAwait(false);

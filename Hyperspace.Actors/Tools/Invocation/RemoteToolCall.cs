@@ -528,6 +528,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             CompleteOnly = Command.RequiresCompleteResult,
             ResultTag = ResultTag,
             ConversationTag = ConversationTag,
+            Playbook = Command.Lessons?.ToWire(),
             MaxFileBytes = Math.Min(Services.Files.Store.MaxBytes, Command.NeedsInlineFiles ? Runtime.Files.FileLimits.MaxInlineBytes : long.MaxValue),
             WantsProgress = OnProgress is not null,
         };

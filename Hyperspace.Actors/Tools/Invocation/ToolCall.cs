@@ -298,6 +298,7 @@ internal abstract class ToolCall : IDisposable
             Blocks = run.Blocks,
             TruncationNote = run.TruncationNote,
             IsRejected = run.IsRejected,
+            RunId = run.RunId,
         };
     }
 

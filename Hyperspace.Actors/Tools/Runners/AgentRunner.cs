@@ -68,6 +68,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         var message = TaskMessage.FromParameters(parameters, call?.ConversationOwner ?? peer);
         var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), message, task.GetRawText())
         {
+            Lessons = call?.Lessons,
             OnProgress = ProgressReports.ForMessages(call?.OnProgress),
             Traceparent = TraceContext.Current,
         };
@@ -122,7 +123,10 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
 
         var run = ToolRunResult.Success(blocks.Count > 0 ? ContentBlocks.ToText(blocks) : text, structured, blocks);
         return run.TruncationNote is null
-            ? run
+            ? run with
+            {
+                RunId = done.RunId,
+            }
             : ToolRunResult.Failure(
                 ErrorCodes.TooLarge,
                 $"The task failed, because the worker's result exceeds {ToolLimits.MaxResultBytes} bytes. Request less data, or have the worker return a link."

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Hyperspace.Actors.Runtime.Identity;
 using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Runners;
@@ -18,6 +19,9 @@ internal sealed record PricedCall(CallKey Key, ToolPrice Price)
 
     /// <inheritdoc cref="Sales.ToolOrder.ConversationTag"/>
     public string ConversationTag { get; init; } = "";
+
+    /// <inheritdoc cref="WorkerCommands.Assign.Lessons"/>
+    public TaskLessons? Lessons { get; init; }
 
     /// <summary>The contents of the parameters' files by their hashes, for a runner that attaches files.</summary>
     public IReadOnlyDictionary<string, byte[]> Files { get; init; } = ImmutableDictionary<string, byte[]>.Empty;

@@ -19,6 +19,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <summary>The maximum size of the description that replaces a block in the text.</summary>
     public const int MaxOmissionBytes = 350;
 
+    private const int MaxRunIdLength = 64;
     private const int MaxMessageLength = 2000;
     private const int MaxRepeatedLength = 64 * 1024;
     private const int MaxListedOmissions = 5;
@@ -36,6 +37,9 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
 
     /// <summary>Whether the backend reported that it rejected the arguments.</summary>
     public bool IsRejected { get; init; }
+
+    /// <inheritdoc cref="Contracts.Tools.InvocationResult.RunId"/>
+    public string? RunId { get; init; }
 
     /// <summary>Whether the tool's server refused the connection, so that the tool has certainly not run.</summary>
     public bool IsUnsent { get; init; }
@@ -109,6 +113,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         {
             Blocks = blocks,
             IsRejected = outcome.Rejected,
+            RunId = outcome.RunId.Length is > 0 and <= MaxRunIdLength ? outcome.RunId : null,
             TruncationNote = outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength) : parseNote,
         };
     }
@@ -145,6 +150,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             Error = Error ?? "",
             Rejected = IsRejected || ErrorText.HasCode(Error ?? "", ErrorCodes.InvalidParams),
             NotRun = IsUnsent,
+            RunId = RunId ?? "",
             Blocks = { Blocks },
             LeftOut = TruncationNote ?? "",
             DurationUs = (ulong)duration.TotalMicroseconds,

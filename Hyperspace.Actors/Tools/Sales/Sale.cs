@@ -399,6 +399,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         {
             OnProgress = OnProgress is null ? null : progress => OnProgress(progress),
             ConversationTag = order.ConversationTag,
+            Lessons = order.Lessons,
         };
         var parameters = runner.WithCaller(Parameters, order.Caller);
         var run = await FileCalls.RunAsync(seller.Files, seller.Catalog, Tool, parameters, call, stop).ConfigureAwait(false);

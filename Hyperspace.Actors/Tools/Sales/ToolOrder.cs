@@ -4,6 +4,7 @@ using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Sales;
@@ -28,6 +29,9 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
 
     /// <summary>The value with which the calling peer separates its tenants' conversations, or empty.</summary>
     public string ConversationTag { get; init; } = "";
+
+    /// <inheritdoc cref="WorkerCommands.Assign.Lessons"/>
+    public TaskLessons? Lessons { get; init; }
 
     /// <summary>The maximum total size of the result's files, in bytes, or null if the buyer cannot fetch files.</summary>
     public long? MaxFileBytes { get; init; }

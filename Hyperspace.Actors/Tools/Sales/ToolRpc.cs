@@ -83,8 +83,15 @@ internal sealed class ToolRpc(Seller seller)
             .TryBeginAsync(isTask: request.Tool.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal), stop)
             .ConfigureAwait(false);
         var found = await seller.FindAsync(request.Tool, request.Params, streams: false, caller, stop).ConfigureAwait(false);
+        var lessons = request.Playbook is { } playbook ? TaskLessons.FromWire(playbook) : null;
+        if (lessons?.Validate() is { } tooLarge)
+        {
+            found = found with { Tool = null, Refusal = tooLarge };
+        }
+
         var order = WithAgreedPrice(found, request.Agreed) with
         {
+            Lessons = lessons,
             ResultTag = request.ResultTag.Length == PaidOutcomes.TagBytes ? request.ResultTag : ByteString.Empty,
             ConversationTag = request.ConversationTag,
             MaxFileBytes = request.MaxFileBytes > 0 ? request.MaxFileBytes : null,

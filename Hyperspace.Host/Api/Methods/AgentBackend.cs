@@ -4,6 +4,7 @@ using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -28,7 +29,7 @@ internal sealed class AgentBackend(Func<AgentService> getService, IPeerDirectory
     public async Task<AgentLessons> AdviseAsync(Occasion.Run run, Conversation? conversation, CancellationToken cancellationToken) =>
         ApiResults.Require(await getService().AdviseAsync(Scope, run, conversation, cancellationToken));
 
-    public async Task<TrajectoryRecorded> RecordAsync(TrajectoryCommands.Record run) => ApiResults.Require(await getService().RecordAsync(run));
+    public Task<Reply<TrajectoryRecorded>> RecordAsync(TrajectoryCommands.Record run) => getService().RecordAsync(run);
 
     public async Task<FeedbackSaved> RateAsync(RunFeedback feedback) => ApiResults.Require(await getService().RateAsync(feedback, Scope));
 

@@ -68,6 +68,12 @@ internal sealed class AgentStepMethod(AgentBackend backend)
 
     private static bool? IsOpening(Dto.AgentStep request) => request.Conversation is null ? true : request.Opening;
 
+    private static AssignedLessons ToAssignment(Dto.WorkerAssignment task)
+    {
+        CallerRelation? relation = task.Caller is { } caller ? Enum.Parse<CallerRelation>(caller.Relation, ignoreCase: true) : null;
+        return new(task.TaskType, task.Lessons ?? [], relation, task.Caller is { HeldOut: true });
+    }
+
     private static bool ViolatesSchema(Dto.StructuredAnswer answer)
     {
         try
@@ -193,6 +199,7 @@ internal sealed class AgentStepMethod(AgentBackend backend)
         {
             SystemPrompt = request.SystemPrompt,
             Messages = request.Messages,
+            Assignment = request.Assignment is { } task ? ToAssignment(task) : null,
         };
         var built = await backend.AdviseAsync(run, conversation, cancellationToken);
         return guidance with
@@ -212,6 +219,8 @@ internal sealed class AgentStepMethod(AgentBackend backend)
             Adapter = new AdapterRun(request.Model, request.Tools ?? [])
             {
                 HasCrashed = run.Crashed || (run.Structured is { } answer && ViolatesSchema(answer)),
+                HasOutsideLessons = request.Assignment is { } task && ToAssignment(task).Caller == CallerRelation.Outside,
+                IsReviewedAsTask = request.Assignment is { Caller.Reviews: true } && request.Assignment.TaskType == request.TaskType,
                 IsOpening = IsOpening(request),
                 RunId = run.Id,
                 GatewaySettings = RequestScope.Caller.GatewaySettings,
@@ -227,7 +236,8 @@ internal sealed class AgentStepMethod(AgentBackend backend)
 
         try
         {
-            var (recorded, warning) = await RunShortener.SendAsync(record, backend.RecordAsync);
+            var (reply, warning) = await RunShortener.SendAsync(record, backend.RecordAsync);
+            var recorded = ApiResults.Require(reply);
             var isFromGateway = RequestScope.Caller.GatewaySettings is not null;
             var duplicate = _duplicates.Check(record.Scope.Audience, request.TaskType, request.Task, run.Answer, isFromGateway);
             return Warn(Warn(guidance with { RunId = recorded.TrajectoryId }, warning), duplicate);

@@ -1,6 +1,8 @@
 using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Delivery.Retrieval;
+using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -69,9 +71,7 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
         }
 
         var whole = ToRecordCommand(request) with { AwaitsMembers = true };
-        var (recorded, sizeWarning) = await RunShortener.SendAsync(whole, run =>
-            actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(run, cancellationToken: cancellationToken)
-        );
+        var (recorded, sizeWarning) = await SendShortenedAsync<TrajectoryRecorded>(whole, run => run, cancellationToken);
         var costWarning = await OutsideCosts.ReportAsync(actors, whole, recorded.TrajectoryId, cancellationToken);
         var audience = directory.GetAudienceName(recorded.Audience);
         var hint = recorded.IsWaiting
@@ -88,11 +88,32 @@ internal sealed class LearningMethods(PeerActors actors, IPeerDirectory director
         );
     }
 
+    private async Task<(TReply Reply, string? Warning)> SendShortenedAsync<TReply>(
+        TrajectoryCommands.Record run,
+        Func<TrajectoryCommands.Record, object> toCommand,
+        CancellationToken cancellationToken
+    )
+        where TReply : class
+    {
+        var (reply, warning) = await RunShortener.SendAsync(run, SendAsync);
+        return (ApiResults.Require(reply), warning);
+
+        async Task<Reply<TReply>> SendAsync(TrajectoryCommands.Record shortened)
+        {
+            try
+            {
+                return await actors.AskAsync<ActorKeys.Learning, TReply>(toCommand(shortened), cancellationToken: cancellationToken);
+            }
+            catch (JsonRpcException e) when (e.StableCode == ErrorCodes.TooLarge)
+            {
+                return new Refusal(ErrorCodes.TooLarge, e.Message);
+            }
+        }
+    }
+
     private async Task<Dto.RunPreview> PreviewAsync(Dto.SelfImprovingRecordTrajectory request, CancellationToken cancellationToken)
     {
-        var (preview, _) = await RunShortener.SendAsync(ToRecordCommand(request), run =>
-            actors.AskAsync<ActorKeys.Learning, TrajectoryPreview>(new TrajectoryCommands.Preview(run), cancellationToken: cancellationToken)
-        );
+        var (preview, _) = await SendShortenedAsync<TrajectoryPreview>(ToRecordCommand(request), run => new TrajectoryCommands.Preview(run), cancellationToken);
         return new Dto.RunPreview(
             ToApi(preview.Run),
             ApiResults.MapAll(preview.Replacements, r => new Dto.Replacement(r.Field, r.Kind, r.Count)),

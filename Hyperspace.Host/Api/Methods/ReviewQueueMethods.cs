@@ -14,7 +14,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>review.*</c> API methods. With <c>learning.feedback</c>, they are all that a reviewer's link allows.</summary>
-internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, RunInventory runs, LessonInventory inventory, IPeerDirectory directory)
+internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, LessonInventory inventory, IPeerDirectory directory)
 {
     private const int MaxTaskLength = 200;
     private const int MaxReplacements = 32;
@@ -38,42 +38,60 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Run
         List<Dto.ReviewedCorrection> corrections = [];
         foreach (var traced in desk.ListCorrections(reviewer))
         {
-            var found = await Task.WhenAll(traced.Lessons.Select(id => FindCurrentAsync(id, cancellationToken)));
+            var ids = await ListLessonsAsync(traced, cancellationToken);
+            var found = await Task.WhenAll(ids.Select(id => FindCurrentAsync(id, cancellationToken)));
             var lessons = found.OfType<LessonInfo>().Select(ToApi).Distinct().ToList();
             corrections.Add(
                 new(traced.RunId, Truncation.ToLength(traced.Task, MaxTaskLength), traced.Text, lessons, lessons is [] ? traced.Explanation : null)
             );
         }
 
-        var (next, waiting) = desk.FindNext(reviewer, request.Skipped ?? []);
-        var id = request.RunId ?? next;
-        var run = id is null ? null : await FindRunAsync(id, scope);
+        var (next, waiting) = await desk.FindNextAsync(reviewer, request.Skipped ?? []);
+        var run = ToApi(request.RunId is { } id ? await desk.FindAsync(id, reviewer) : next);
         List<Dto.TurnCalls> earlier = [];
         foreach (var (turn, earlierId) in run is null ? [] : desk.FindEarlier(run.RunId!))
         {
-            earlier.Add(new(turn, (await FindRunAsync(earlierId, scope))?.Steps ?? []));
+            earlier.Add(new(turn, ToApi(await desk.FindAsync(earlierId, reviewer))?.Steps ?? []));
         }
 
-        return new(link, run, earlier, corrections, waiting, Notice: run is null && link is not null ? ExplainOtherAudience(reviewer) : null);
+        var queue = new Dto.ReviewQueue(link, run, earlier, corrections, waiting);
+        if (run is null && link is not null)
+        {
+            return queue with { Notice = await ExplainOtherAudienceAsync(reviewer) };
+        }
+
+        return queue;
+    }
+
+    private async Task<IEnumerable<string>> ListLessonsAsync(TracedCorrection traced, CancellationToken cancellationToken)
+    {
+        if (traced.WorkerRun is not var (taskType, citation))
+        {
+            return traced.Lessons;
+        }
+
+        var lessons = await inventory.ListAsync(PersonScope, taskType, cancellationToken);
+        return lessons.Where(entry => entry.Lesson.Sources.Contains(citation)).Select(entry => entry.Id);
     }
 
     // A link keeps its audience when the peer enters a circle, but the agents' new runs go to that circle.
-    private string? ExplainOtherAudience(Reviewer reviewer)
+    private async Task<string?> ExplainOtherAudienceAsync(Reviewer reviewer)
     {
         var isLeftBehind = directory.FindCircle(reviewer.Scope.Audience) is null && !reviewer.Scope.IsPrivateProject;
-        var circles = directory.Circles.Select(circle => reviewer with { Scope = new(circle.Audience) { TaskTypes = reviewer.Scope.TaskTypes } });
-        return isLeftBehind && circles.Any(moved => desk.FindNext(moved, []).Waiting > 0)
-            ? $"Runs are waiting in a circle that this link does not open. Ask its sender to run: hyperspace token update {reviewer.Link} --circle CIRCLE"
-            : null;
+        foreach (var circle in isLeftBehind ? directory.Circles : [])
+        {
+            var moved = reviewer with { Scope = new(circle.Audience) { TaskTypes = reviewer.Scope.TaskTypes } };
+            var (_, waiting) = await desk.FindNextAsync(moved, []);
+            if (waiting > 0)
+            {
+                return $"Runs are waiting in a circle that this link does not open. Ask its sender to run: hyperspace token update {reviewer.Link} --circle CIRCLE";
+            }
+        }
+
+        return null;
     }
 
-    private async Task<Dto.Run?> FindRunAsync(string id, ProjectScope scope) =>
-        await runs.FindAsync(id, new(scope, IsReviewer: true)) is { } found
-            ? ApiResults.From(found.Run, directory) with
-            {
-                Turns = RunMethods.ToTurns(found),
-            }
-            : null;
+    private Dto.Run? ToApi(ListedRun? found) => found is null ? null : ApiResults.From(found.Run, directory) with { Turns = RunMethods.ToTurns(found) };
 
     private async Task<Dto.ReviewedLesson> DecideAsync(Dto.ReviewDecide request, CancellationToken cancellationToken)
     {

@@ -65,7 +65,8 @@ internal sealed class RunMethods(
             ),
         };
 
-    private static string? ToCorrection(object? value) =>
+    /// <summary>Returns a correction as text.</summary>
+    public static string? ToCorrection(object? value) =>
         value is null or string or JsonElement { ValueKind: JsonValueKind.String }
             ? value?.ToString()
             : JsonSerializer.Serialize(value, Client.ApiJson.Options);
@@ -105,7 +106,7 @@ internal sealed class RunMethods(
         var waits = $"The feedback waits {RunLogLimits.FeedbackLifetime.Days} days";
         return saved switch
         {
-            { IsWaiting: false } => new("recorded", saved.Exclusion),
+            { IsWaiting: false } => new("recorded", saved.Notice ?? saved.Exclusion),
             { Author: { } author } => new("waiting", $"{waits} for the peer of {directory.GetDisplayName(author) ?? author}, which recorded the run."),
             _ => new("waiting", $"This peer has no run with this ID. {waits} for the run to {place}."),
         };

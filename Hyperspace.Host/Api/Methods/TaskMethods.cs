@@ -2,15 +2,18 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Akka.Actor;
+using Hyperspace.Actors.Learning.Followers;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Runtime.Persistence.Journal;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
@@ -22,7 +25,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>recursive.*</c> API methods.</summary>
-internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, SkillMethods skills, ShareMode shareMode)
+internal sealed class TaskMethods(
+    PeerActors actors,
+    ActorSystem system,
+    IPeerDirectory directory,
+    AgentService agents,
+    SkillMethods skills,
+    ShareMode shareMode
+)
 {
     private const int TaskIdBytes = 16;
 
@@ -136,6 +146,10 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ? steps.EnumerateArray().SelectMany(step => ListAudienceNames(step.FindMember("plan")).Append(step.FindString("audience")))
             : [];
 
+    private static bool SharesLessons(JsonElement? plan) =>
+        plan?.FindMember("steps") is { ValueKind: JsonValueKind.Array } steps
+        && steps.EnumerateArray().Any(step => step.FindMember("shareLessons")?.ValueKind == JsonValueKind.True || SharesLessons(step.FindMember("plan")));
+
     private static Dto.TaskAttempt ToAttempt(StepAttempt attempt) =>
         new(attempt.Worker?.Value, attempt.StartedAt, attempt.EndedAt, attempt.Cost.ToDecimal(), attempt.Error);
 
@@ -183,9 +197,32 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
     {
         // The read is first, because it refuses a task outside the caller's scope.
         var task = await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Get(new(request.TaskId)), cancellationToken: cancellationToken);
-        var work = new JudgedWork.OfTask(task.Id, request.StepId) { IsFromReport = RequestScope.Caller.Kind == CallerKind.McpClient };
-        await actors.JudgeAsync(work, request.Reward, cancellationToken);
-        return ToApi(task);
+        var isReviewer = RunMethods.IsReviewer(request.By);
+        if (RequestScope.Caller.Kind == CallerKind.McpClient)
+        {
+            // The report of an MCP client records a run of its own.
+            await actors.JudgeAsync(new JudgedWork.OfTask(task.Id, request.StepId) { IsFromReport = true }, request.Reward, cancellationToken);
+            return ToApi(task);
+        }
+
+        var feedback = new RunFeedback(task.Id.Value, request.Reward, isReviewer)
+        {
+            StepId = request.StepId,
+            Correction = RunMethods.ToCorrection(request.Correction),
+            Rater = request.Rater,
+        };
+        var saved = ApiResults.Require(await agents.RateAsync(feedback, actors.Scope));
+
+        // The reply waits until the rating is on disk.
+        if (await JournalSync.RunAsync(system).WaitAsync(cancellationToken) is { } unsynced)
+        {
+            throw JsonRpcException.FromRefusal(unsynced);
+        }
+
+        return ToApi(task) with
+        {
+            Hint = saved.Notice,
+        };
     }
 
     private async Task<Dto.TaskResult> CancelAsync(Dto.RecursiveCancel request, CancellationToken cancellationToken)
@@ -209,6 +246,12 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
     private async Task<Dto.TaskResult> RunAsync(Dto.RecursiveRun request, INotificationSink? client, CancellationToken cancellationToken)
     {
+        if (RequestScope.Caller.IsCodingAgent && (request.ShareLessons || SharesLessons(ApiJson.From(request.Plan))))
+        {
+            const string Message = "No task was started: a model cannot set 'shareLessons'. Omit it, or ask the user to run the task in their own terminal.";
+            throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, Message));
+        }
+
         if (request is { HandlerSessionId: { } handler, SessionId: null, Budget: null })
         {
             request = request with { SessionId = handler };
@@ -237,6 +280,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             HasDeadline = request.TimeoutMs is not null,
             DrawsOnSession = request is { Reserve: false, SessionId: not null },
             IsShared = request.Share,
+            ShareLessons = request.ShareLessons,
+            HandlerSessionId = ToSessionId(request.HandlerSessionId),
             ConversationId = request.ConversationId is { Length: > 0 } conversation ? conversation : null,
             Audience = audience,
             StepAudiences = stepAudiences,
@@ -355,6 +400,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
 
             // The run would lack the reused steps, and their outputs may come from private files.
             IsShared = false,
+            Sharing = earlier.Request.Sharing with { Audience = earlier.Request.RunAudience },
         };
         var run = new TaskCommands.Run(GetSuccessorId(earlier.Id), taskRequest) { EarlierSteps = earlier.Steps };
         return await actors.AskAsync<ActorKeys.Tasks, TaskView>(run, BeginTimeout, cancellationToken);

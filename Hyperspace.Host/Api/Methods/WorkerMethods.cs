@@ -17,7 +17,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the API methods with which a program serves tasks and tool calls while its connection is open.</summary>
-internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ContextBuilder lessons, FileStore files)
+internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, TaskPlaybooks playbooks, FileStore files)
 {
     private const int DefaultConcurrency = 1;
 
@@ -32,10 +32,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                 async (Dto.RecursiveProgress request, CancellationToken ct) =>
                     new Dto.NotedTask(await ReportAsync(new WorkerCommands.ReportProgress(request.TaskId, request.Progress) { TokenId = TokenId }, ct))
             ),
-            ApiMethod.Create(
-                async (Dto.RecursiveComplete request, CancellationToken ct) =>
-                    new Dto.NotedTask(await ReportAsync(CreateResult(request.TaskId, request.Output.GetRawText(), error: null, request.Blocks), ct))
-            ),
+            ApiMethod.Create((Dto.RecursiveComplete request, CancellationToken ct) => CompleteAsync(request, ct)),
             ApiMethod.Create(
                 async (Dto.RecursiveFail request, CancellationToken ct) =>
                     new Dto.NotedTask(
@@ -120,7 +117,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, lessons, tenant, served, sent => files.GrantAsync(sent, holder)));
+            var props = ActorProps.Create(() => new WorkerRelay(workers, command, client, playbooks, tenant, served, sent => files.GrantAsync(sent, holder)));
             var relay = new RelayHandle(system.StartTemporaryChild(Component.Api, props), client.Closed);
             try
             {
@@ -135,6 +132,13 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
         });
         var worker = await served.Task;
         return new(worker.ToolId.Value, directory.GetAudienceName(worker.Audience), directory.DescribeAccess(worker.Audience), serve.ConnectionId);
+    }
+
+    private async Task<Dto.NotedTask> CompleteAsync(Dto.RecursiveComplete request, CancellationToken cancellationToken)
+    {
+        var result = CreateResult(request.TaskId, request.Output.GetRawText(), error: null, request.Blocks);
+        var runs = ApiResults.MapAll(request.Runs ?? [], run => new MiddlewareRun(run.Id, run.TaskType, actors.Scope.Audience));
+        return new(await ReportAsync(result with { Runs = runs }, cancellationToken));
     }
 
     private async Task<Dto.DrainedConnection> DrainAsync(Dto.ToolDrain request, CancellationToken cancellationToken)
@@ -171,7 +175,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
             IActorRef workers,
             WorkerCommands.Serve serve,
             INotificationSink client,
-            ContextBuilder lessons,
+            TaskPlaybooks playbooks,
             string? tenant,
             TaskCompletionSource<WorkerRegistered> served,
             Func<IReadOnlyList<FileRef>, ValueTask<Refusal?>> grant
@@ -187,6 +191,7 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                 RunTask(async () =>
                 {
                     var callers = served.Task.IsCompletedSuccessfully ? (await served.Task).Audience : Audience.Public;
+                    var lessons = await playbooks.AssignAsync(task, callers, tenant);
                     var (message, sent) = (task.Message, task.Message.Files);
                     var assigned = new Dto.AssignedTask(
                         task.WorkId,
@@ -196,11 +201,12 @@ internal sealed class WorkerMethods(PeerActors actors, ActorSystem system, IPeer
                         task.SessionId.Value,
                         task.Traceparent,
                         ApiResults.MapAll(task.Answers, ToAnswer),
-                        await lessons.BuildForWorkerAsync(task, callers, tenant, Context.GetLogger()),
+                        lessons.Lessons,
                         ApiResults.ToReferences(sent),
                         message.Parts is [{ Metadata: null }] ? null : ApiResults.MapAll(message.Parts, ToPart),
                         ApiResults.ToJsonElement(message.Metadata),
-                        message.ConversationId
+                        message.ConversationId,
+                        lessons.Caller is { } caller ? new(caller.ToString().ToLowerInvariant(), lessons.IsHeldOut, task.Lessons!.IsReviewable) : null
                     );
                     Deliver(task.WorkId, assigned, await grant([.. sent.Union(task.Answers.SelectMany(answer => answer.Files))]));
                 })

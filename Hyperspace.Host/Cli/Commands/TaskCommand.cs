@@ -39,6 +39,7 @@ internal static class TaskCommand
                 .Option(r => r.Budget, help: "The maximum cost, in USDC (default: draw on the budget of --session, or else 0).")
                 .Option(r => r.TimeoutMs, "--timeout", "The deadline for the whole task, such as 90s or 3d (default: none while it advances).", ToMilliseconds)
                 .With(r => r.SessionId, r => r.Audience, r => r.Reward, r => r.ConversationId, r => r.Worker)
+                .Option(r => r.ShareLessons, help: "Send the task type's lessons to any worker. A stranger can keep them.")
                 .Option(r => r.Metadata, help: "A JSON object that describes the task to its worker.", parse: Values.Object)
                 .Runs(
                     async (cli, r) =>
@@ -70,9 +71,11 @@ internal static class TaskCommand
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks. For a batch, use 'hyperspace session cancel'.").Runs(
                 async (cli, r) => await ShowAsync(cli, await cli.CallAsync(r), saveFiles: () => { })
             ),
-            new ApiCommand<RecursiveRate>("rate", "Judge a task's result, so that later tasks go to the best worker.")
-                .With(r => r.StepId)
-                .Shows(_ => "Recorded the reward."),
+            new ApiCommand<RecursiveRate>("rate", "Rate or correct a task's result, so that later tasks get the best worker and its lessons.")
+                .Option(r => r.Correction, help: "A remark, or the right answer itself.")
+                .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's or a model's opinion.", initial: "reviewer")
+                .With(r => r.StepId, r => r.Rater)
+                .Shows(task => $"Recorded the rating. {task.Hint}".TrimEnd()),
             ServeCommand.Create(),
         };
 

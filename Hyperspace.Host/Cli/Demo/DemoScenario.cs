@@ -45,10 +45,10 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         await RateAsync(alice, job);
         Report("rate", $"Alice rates each answer against its package.json: {first.Right} are right.");
 
-        // Subscribers ignore a lesson that a program wrote after it had read strangers' answers.
+        // A lesson that a program writes after it has read strangers' answers waits for a person.
         var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { RequestScope.UserHeader, "person" } } };
         using var user = new ApiClient(http, alice.Host.Api, alice.Api.Address.Token).InProject(directory);
-        await CorrectAsync(user, job, alice, bob);
+        await CorrectAsync(user, job);
 
         var (repeat, second) = await AuditAsync(alice, bob);
         await RateAsync(alice, repeat);
@@ -60,7 +60,6 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         var spent = trial.Spent + job.Spent + repeat.Spent;
         Report("settle", $"Alice owes {spent:0.000} USDC, and the workers' ledgers agree.", spent == bobEarned + carolEarned);
 
-        await RecordAsync(alice, job.Steps.Concat(repeat.Steps));
         var report = new DemoReport(_steps, first, second, bobEarned, carolEarned);
         await onEnd(report, user);
         return report;
@@ -94,32 +93,19 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
     private async Task<TaskResult> RunJobAsync(DemoPeer alice, string title, IEnumerable<TaskStep> steps)
     {
         var task = JsonSerializer.SerializeToElement(title);
-        var job = await CallAsync(alice, new RecursiveRun(task, Plan: new([.. steps]), Budget: Budget, TimeoutMs: JobTimeoutMs, Audience: "public"));
+        var run = new RecursiveRun(task, Plan: new([.. steps]), Budget: Budget, TimeoutMs: JobTimeoutMs, Audience: "public", ShareLessons: true);
+        var job = await CallAsync(alice, run);
         return job.Status == "completed" ? job : throw new CommandException($"Demo failed: the job '{title}' did not complete. {job.Error}");
     }
 
     private async Task RateAsync(DemoPeer alice, TaskResult job) =>
         await Task.WhenAll(job.Steps.Select(step => CallAsync(alice, new RecursiveRate(job.TaskId, IsRight(step) ? 1 : 0, step.Id))));
 
-    // A step's rating only ranks its worker. The dashboard plots the rewards of runs.
-    private async Task RecordAsync(DemoPeer alice, IEnumerable<TaskStepResult> answers)
+    private async Task CorrectAsync(ApiClient user, TaskResult job)
     {
-        foreach (var answer in answers)
-        {
-            var package = JsonSerializer.SerializeToElement(answer.Id);
-            var run = new SelfImprovingRecordTrajectory(DemoWorker.TaskType, [new(DemoWorker.TaskType)], IsRight(answer) ? 1 : 0, package, answer.Output);
-            await CallAsync(alice, run with { Audience = "private", Reflect = false });
-        }
-    }
-
-    private async Task CorrectAsync(ApiClient user, TaskResult job, DemoPeer alice, DemoPeer bob)
-    {
-        var correction = new LessonsAdd(DemoWorker.FormatLesson("Blue Oak", UnknownLicense), DemoWorker.TaskType, Audience: "public");
-        var lesson = await user.CallAsync(correction, cancellationToken);
-        Report("correct", $"Alice publishes a lesson: {lesson.Text}", !KnowsLicense(job));
-        await CallAsync(bob, new LearningFollow(DemoWorker.TaskType, alice.Host.PeerId));
-        await PollAsync(bob, new LessonsList(DemoWorker.TaskType, Status: "active"), page => page.Total > 0, "receive Alice's lesson");
-        Report("gossip", "Bob follows Alice's lessons, and his peer receives the correction.");
+        var lesson = await user.CallAsync(new LessonsAdd(DemoWorker.FormatLesson("Blue Oak", UnknownLicense), DemoWorker.TaskType), cancellationToken);
+        Report("correct", $"Alice writes a lesson: {lesson.Text}", !KnowsLicense(job));
+        Report("share", "Alice's next tasks carry the lesson to whichever worker gets them.");
     }
 
     private async Task<decimal> VerifyIncomeAsync(DemoPeer worker, int answers)

@@ -5,7 +5,7 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Demo;
 
-/// <summary>A public worker that names the license of a text. It follows rules instead of a model, so any gain comes from its peer's lessons.</summary>
+/// <summary>A public worker that names the license of a text. It follows rules instead of a model, so any gain comes from its caller's lessons.</summary>
 internal sealed class DemoWorker : IAsyncDisposable
 {
     public const string TaskType = "license";

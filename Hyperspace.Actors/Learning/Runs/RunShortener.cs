@@ -1,15 +1,13 @@
 using System.Text;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Runs;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Host.Api.JsonRpc.Contract;
 
-namespace Hyperspace.Host.Api.Methods;
+namespace Hyperspace.Actors.Learning.Runs;
 
 /// <summary>Fits a run into the limits of a stored run, so that its size never fails the agent that records it.</summary>
-internal static class RunShortener
+public static class RunShortener
 {
     private const int MaxFieldBytes = TrajectoryRules.MaxTextBytes;
     private const int MaxRunBytes = TrajectoryRules.MaxEnvelopeBytes - 1024;
@@ -20,21 +18,20 @@ internal static class RunShortener
     private const int MaxDivisor = 8;
 
     /// <summary>Sends the run within the limits. Returns the reply, and a warning if anything was removed.</summary>
-    public static async Task<(TReply Reply, string? Warning)> SendAsync<TReply>(
+    public static async Task<(Reply<TReply> Reply, string? Warning)> SendAsync<TReply>(
         TrajectoryCommands.Record run,
-        Func<TrajectoryCommands.Record, Task<TReply>> send
+        Func<TrajectoryCommands.Record, Task<Reply<TReply>>> send
     )
+        where TReply : class
     {
+        // Redaction can enlarge the run, because a placeholder can be longer than the text that it replaces.
         for (var divisor = 1; ; divisor *= 2)
         {
             var (shortened, warning) = Shorten(run, MaxFieldBytes / divisor, MaxRunBytes / divisor);
-            try
+            var reply = await send(shortened).ConfigureAwait(false);
+            if (reply.Refusal?.Code != ErrorCodes.TooLarge || divisor == MaxDivisor)
             {
-                return (await send(shortened), warning);
-            }
-            catch (JsonRpcException e) when (e.StableCode == ErrorCodes.TooLarge && divisor < MaxDivisor)
-            {
-                // Redaction has enlarged the run, because a placeholder can be longer than the text that it replaces.
+                return (reply, warning);
             }
         }
     }
