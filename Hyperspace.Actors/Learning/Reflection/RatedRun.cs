@@ -27,6 +27,9 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
     /// <summary>The names of the called tools.</summary>
     public IEnumerable<string> Tools => content.Run.Steps.Select(step => ReflectedCall.GetName(step.Name));
 
+    private List<(string Text, WordDiff? Edit)> Corrections =>
+        field ??= [.. logged.Corrections.Select(correction => (correction, WordDiff.Find(content.Run.Output, correction)))];
+
     /// <summary>Keeps both ends of a text: a conversation's request is at its end, and a result's subject at its start.</summary>
     public static string Shorten(string text, int maxLength) =>
         text.Length <= maxLength ? text : VisibleText.Sanitize($"{text[..(maxLength / 2)]} … {text[^(maxLength / 2)..]}");
@@ -74,13 +77,14 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
             line["calls"] = new JsonArray([.. content.Run.Steps.TakeLast(Math.Min(MaxCalls, (textLength / MinTextLength) + 1)).Select(ToCall)]);
         }
 
-        // A long draft and its edit are shown from just before their first difference.
-        var answer = content.Run.Output;
-        var correction = string.Join(" | ", logged.Corrections);
-        var start = answer.Length > textLength ? answer.AsSpan().CommonPrefixLength(correction) - (textLength / 8) : 0;
-        Add("answer", start > 0 ? VisibleText.Sanitize($"… {answer[start..]}") : answer);
-        Add("correction", start > 0 ? VisibleText.Sanitize($"… {correction[start..]}") : correction);
-        if (!logged.Corrections.Any())
+        // An edit contains the answer.
+        Add("answer", Corrections.Exists(correction => correction.Edit is not null) ? "" : content.Run.Output);
+        if (Corrections.Count > 0)
+        {
+            var length = Math.Max(MinTextLength, textLength / Corrections.Count);
+            line["correction"] = string.Join(" | ", Corrections.Select(correction => correction.Edit?.Format(length) ?? Shorten(correction.Text, length)));
+        }
+        else
         {
             line["verdict"] = logged.Verdict?.IsAccepted switch
             {

@@ -69,7 +69,7 @@ public sealed class CorrectionTests : VirtualTimeTest
         var filler = string.Concat(Enumerable.Repeat("1, 2, ", 650));
         await RateAsync(Order, $"{Order} {filler}AFTER {filler}", run: new([], $"{Order} {filler}BEFORE {filler}"));
 
-        Assert.Matches("BEFORE.*AFTER", await AnswerAsync("""{"lessons":[{"when":"asked","do":"Write AFTER.","for":[1]}]}"""));
+        Assert.Contains("[- BEFORE-]{+ AFTER+}", await AnswerAsync("""{"lessons":[{"when":"asked","do":"Write AFTER.","for":[1]}]}"""));
         Assert.DoesNotContain("pass all", await AnswerAsync(Passed));
     }
 
