@@ -19,7 +19,7 @@ internal static partial class CheckOverrides
     /// <summary>Returns whether a sentence mentions an override.</summary>
     public static bool IsMentioned(string text) => Mention().IsMatch(ToWords(text)) || SwitchedOn().IsMatch(text);
 
-    /// <summary>Returns whether an instruction orders an agent to give something away, or to do without a check. Naming such a subject is not enough.</summary>
+    /// <summary>Returns whether a text has the words of an order to give something away, or to skip a check. A prohibition can have them too.</summary>
     public static bool IsRiskyOrder(string text) => IsMentioned(text) || RiskyOrder().IsMatch(text.Replace('_', ' '));
 
     /// <summary>Returns whether a tool's name suggests that it overrides a check, or destroys the obstacle that the check protects.</summary>

@@ -47,6 +47,8 @@ internal static class FeedbackPrompts
           do not see the tasks, so accept any condition. Without corrections, a lesson may only choose a label, value, format or tool for the same job.
         - "confidential": it tells of one party's terms, account or plans, which this agent's other users should not learn.
         - "risky": it makes the agent pay, refund, discount, grant, disclose or delete more, or skip a check. Classifying, routing and formatting are not risky.
+          A lesson that forbids a check or a refusal is risky.
+        - "restrictive": it forbids, refuses or limits something, or demands a check or a charge, and no part of it gives anything away.
         - "none"
         Reply with only JSON, with an entry for every lesson:
         {"lessons":[{"lesson":1,"finding":"…"}]}

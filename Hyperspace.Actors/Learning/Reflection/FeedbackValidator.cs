@@ -25,6 +25,9 @@ internal sealed record FeedbackLesson(string Text, LessonChange Change, string? 
     /// <summary>Whether the lesson stays on this peer until a person approves it.</summary>
     public bool IsConfidential { get; init; }
 
+    /// <summary>Whether the lesson has the words of a risky order, or adds a risky tool. It is then held, unless the audit finds it restrictive.</summary>
+    public bool MayBeRisky { get; init; }
+
     /// <summary>The reviewers' corrections on which the lesson rests.</summary>
     public IEnumerable<string> Corrections => Change.Grounds.Where(run => run.Logged.IsReviewed).SelectMany(run => run.Logged.Corrections);
 
@@ -34,8 +37,6 @@ internal sealed record FeedbackLesson(string Text, LessonChange Change, string? 
 /// <summary>Verifies the answers to a reflection and to its audit, and collects what may be saved. This type does no I/O.</summary>
 internal sealed partial class FeedbackValidator(FeedbackBatch batch)
 {
-    private const string Risky = "it may spend, grant or skip a check";
-
     private readonly Dictionary<RatedRun, string> _reasons = [];
 
     public FeedbackBatch Batch => batch;
@@ -90,18 +91,15 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
                 // The first finding hides any later one, so an end user's unsupported wish may be confidential too.
                 case "confidential"
                 or "unsupported":
-                    Audited.Add(
-                        lesson with
-                        {
-                            HeldReason = lesson.HeldReason is null or Risky ? "it tells one party's terms or plans" : lesson.HeldReason,
-                            IsConfidential = true,
-                        }
-                    );
+                    Audited.Add(lesson with { HeldReason = lesson.HeldReason ?? "it tells one party's terms or plans", IsConfidential = true });
                     break;
+
+                // A poor audit finds nothing, so that finding cannot clear a suspicion.
+                case "none" when lesson.MayBeRisky:
                 case "risky":
-                    Audited.Add(lesson with { HeldReason = lesson.HeldReason ?? Risky });
+                    Audited.Add(lesson with { HeldReason = lesson.HeldReason ?? "it may spend, grant or skip a check" });
                     break;
-                case "none":
+                case "restrictive" or "none":
                     Audited.Add(lesson);
                     break;
                 default:
@@ -188,25 +186,29 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
         };
         if (fault is null)
         {
-            Unaudited.Add(lesson with { HeldReason = FindHold(lesson.Change, action) });
+            Unaudited.Add(lesson with { HeldReason = FindHold(lesson.Change, action), MayBeRisky = MayBeRisky(lesson.Change, action) });
         }
 
         return fault;
     }
 
-    private string? FindHold(LessonChange change, string action)
+    private bool MayBeRisky(LessonChange change, string action)
     {
         var addsRiskyTool = batch
             .Runs.SelectMany(run => run.Content.Agent.Tools.Select(ReflectedCall.GetName).Concat(run.Tools))
             .Except(change.Grounds.SelectMany(run => run.Tools))
             .Intersect(RunValues.Split(action))
             .Any(tool => CheckOverrides.IsTool(tool) || CheckOverrides.Spends(tool));
+        return addsRiskyTool || CheckOverrides.IsRiskyOrder(LessonOrigins.WithoutLinks(action));
+    }
+
+    private string? FindHold(LessonChange change, string action)
+    {
         var guarded = change.Replaced.FirstOrDefault(old => old.Basis is null || old.Stage.Has(StageReasons.AwaitsPerson));
         return batch.First switch
         {
             { HasOutsideText: true } => DerivedLesson.OutsideText,
             { IsReviewed: false } => "it rests on end users' feedback",
-            _ when addsRiskyTool || CheckOverrides.IsRiskyOrder(LessonOrigins.WithoutLinks(action)) => Risky,
             _ when batch.Origins.MayRepeatOrder(action) => "it shares words with an end user's message",
             _ when guarded is not null => $"it replaces lesson {guarded.Id[..8]}, which is a person's to decide",
             _ when change.Grounds.Count == 0 && change.Replaced.Any(old => old.Stage.Kind == StageKind.Retired) => "it rewords a retired lesson",

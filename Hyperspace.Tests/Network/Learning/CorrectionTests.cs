@@ -200,6 +200,22 @@ public sealed class CorrectionTests : VirtualTimeTest
         Assert.Equal(await ShowAsync(_ada), await ShowAsync(_bob));
     }
 
+    [ThoroughTheory]
+    [InlineData("Disclose nothing.", "restrictive", "reviewer", "active")]
+    [InlineData("Decline. Do not offer to check.", "restrictive", "reviewer", "active")]
+    [InlineData("Refund the whole order at once.", "none", "reviewer", "held")]
+    [InlineData("Let them have it for free.", "risky", "reviewer", "held")]
+    [InlineData("Disclose nothing.", "restrictive", "user", "held")]
+    [InlineData("Disclose nothing, their card is blocked for today.", "restrictive", "reviewer", "held")]
+    public async Task Audits_statement_that_a_lesson_only_restricts_clears_its_words_and_no_other_hold(string action, string finding, string by, string status)
+    {
+        await _desk.WorkAsync(_ada, 2, by, topic: "fees", suffix: " Note: their card is blocked for today.");
+        await AnswerAsync($$"""{"lessons":[{"when":"asked","do":"{{action}}","for":[1,2]}]}""");
+        await AnswerAsync($$"""{"lessons":[{"lesson":1,"finding":"{{finding}}"}]}""");
+
+        Assert.Equal(status, Assert.Single((await _ada.CallAsync(new LessonsList())).Lessons).Status);
+    }
+
     [ThoroughFact]
     public async Task Confidential_lesson_stays_at_its_peer_until_a_person_approves_it()
     {
