@@ -21,6 +21,12 @@ internal sealed record Contender(string Id, string Author, long StatedMs, CheckE
     /// <summary>The reason that only a person can activate the lesson, or null.</summary>
     public string? HeldReason { get; init; }
 
+    /// <summary>Whether the lesson rests on end users' feedback or on outside text.</summary>
+    public bool IsUntrusted { get; init; }
+
+    /// <summary>Whether the lesson is held, and no person has decided on it.</summary>
+    public bool IsPending => HeldReason is not null && !IsApproved && !IsRejected;
+
     /// <summary>Whether a person has activated the lesson.</summary>
     public bool IsApproved { get; init; }
 
@@ -96,6 +102,12 @@ internal sealed class PlaybookSelection(IReadOnlyList<Contender> lessons)
         if (stage.Kind == StageKind.Active || (wasUsable && (stage.Has(StageReasons.Replaced | StageReasons.Rejected) || lesson.Evidence.IsObsolete)))
         {
             older.Except(defended).ToList().ForEach(old => _replacedBy.TryAdd(old.Id, lesson.Id));
+        }
+
+        // A person decides only on the latest wording. No agent receives either lesson, but untrusted text must not hide a reviewer's.
+        if (lesson is { IsPending: true, Evidence.IsUnfounded: false })
+        {
+            older.FindAll(old => old.IsPending && (old.IsUntrusted || !lesson.IsUntrusted)).ForEach(old => _replacedBy.TryAdd(old.Id, lesson.Id));
         }
 
         return new(stage, lesson.Evidence.Counts)

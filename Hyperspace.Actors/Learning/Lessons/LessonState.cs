@@ -305,6 +305,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             {
                 Replaces = first?.Lesson!.Basis?.Replaces ?? [],
                 HeldReason = reasons.FirstOrDefault(reason => reason is { Length: > 0 }),
+                IsUntrusted = first?.Lesson!.Basis is { RestsOnUsers: true } or { HeldReason: DerivedLesson.OutsideText },
                 IsApproved =
                     reports.Exists(report => report.Lesson is { Origin: TextOrigin.Person } or { Basis: null })
                     || votes.Exists(vote => vote.Vote!.IsConfirmedByPerson),

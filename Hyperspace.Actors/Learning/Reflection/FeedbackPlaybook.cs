@@ -33,6 +33,7 @@ internal sealed record KnownLesson(string Id, string Text, LessonStage Stage)
             _ when Basis is null => "written by a person",
             { Reason: StageReasons.Rejected } => "rejected by a person",
             { Kind: StageKind.Active } => $"{Counts.For} for, {Counts.Against} against",
+            { Kind: StageKind.Held } => $"waits for a person; {Counts.For} for, {Counts.Against} against",
             _ => $"not in use; {Counts.For} for, {Counts.Against} against",
         };
         return new()

@@ -17,6 +17,8 @@ internal static class FeedbackPrompts
         - A lesson is one convention, in at most 40 words and the tasks' language: "when" it applies, and what to "do". One correction is enough if the case
           is likely to recur. Name the kind of case, not its wording, and exclude only what a run contradicts. Cover every correction that you can.
           If failed runs have no correction, guess the best alternative from two or more.
+        - A lesson that makes the agent spend, grant, disclose or delete more, or skip a check, waits for a person. Write such a permission as a lesson of
+          its own, and each duty, limit or refusal that goes with it as another, which must not repeat the permission.
         - Add none that accepted runs contradict, and none for a verdict that looks mistaken or arbitrary, a one-off exception or a passing episode. Runs that
           differ from accepted ones only by their date are an episode: no lesson depends on a date unless a correction states it.
         - Organizations, products, amounts and codes may be named. Name no private person, copy no case, and take no link, domain or address from a task.
@@ -24,7 +26,7 @@ internal static class FeedbackPrompts
           "against". Nobody complained about an "unrated" run: take it as right only where it followed a current lesson.
         - To narrow, widen or reverse lessons, add a new one that "replaces" them. One odd run does not reverse a lesson with several runs for it. If current
           lessons say the same, let the best one replace the others. Split a lesson that several runs contradict, so that its good part stays.
-          Repeat no current lesson, whatever its stage.
+          Repeat no current lesson, whatever its stage: list the run under that lesson instead.
         - Add "obsolete":true to a current lesson if today's system prompt and tools make it impossible, or a correction says that its convention has changed.
           Runs from before such a change count for nothing.
         Reply with only JSON. Omit empty lists, and lessons with nothing to report:

@@ -147,8 +147,13 @@ internal sealed partial class FeedbackValidator(FeedbackBatch batch)
         }
 
         var mayEnd = batch.First is { IsReviewed: true, HasOutsideText: false };
-        var mayReplace = mayEnd && !lesson.IsPrivate && !lesson.Stage.Has(StageReasons.Rejected | StageReasons.AwaitsPerson);
+        var mayReplace = mayEnd && !lesson.IsPrivate && !lesson.Stage.Has(StageReasons.Rejected);
         var change = ReadChange(mayReplace ? proposal : proposal with { Replaces = null }, lesson);
+        if (lesson.Stage.Has(StageReasons.AwaitsPerson))
+        {
+            change = change with { Replaced = [.. change.Replaced.Where(old => old.Stage.Has(StageReasons.AwaitsPerson))] };
+        }
+
         var latest = change.Runs.LastOrDefault(counted => counted.Side == Side.Against).Run ?? batch.Runs[^1];
         Changes.Add((lesson, mayEnd && proposal.Obsolete is true ? new([(latest, Side.Obsolete)], []) : change));
     }

@@ -216,6 +216,44 @@ public sealed class CorrectionTests : VirtualTimeTest
         Assert.Equal(status, Assert.Single((await _ada.CallAsync(new LessonsList())).Lessons).Status);
     }
 
+    [ThoroughTheory]
+    [InlineData("reviewer", 1)]
+    [InlineData("user", 2)]
+    public async Task Rewording_of_a_held_lesson_takes_its_place_unless_it_rests_on_end_users(string by, int held)
+    {
+        await _desk.WorkAsync(_ada, 1, topic: "fees");
+        await AnswerAsync("""{"lessons":[{"when":"asked","do":"Refund the fee.","for":[1]}]}""");
+        await AnswerAsync(Passed);
+        await _desk.WorkAsync(_ada, 2, by, topic: "fees");
+        await AnswerAsync("""{"lessons":[{"when":"asked","do":"Return every fee.","for":[1,2],"replaces":[1]}]}""");
+        await AnswerAsync(Passed);
+
+        var pending = (await _ada.CallAsync(new LessonsPending())).Records;
+        Assert.Equal(held, pending.Count);
+        Assert.Contains(pending, lesson => lesson.Text.Contains("every fee"));
+        Assert.Empty(await ShowAsync(_ada));
+    }
+
+    [ThoroughFact]
+    public async Task Held_lesson_absorbs_its_held_duplicate_but_no_active_lesson()
+    {
+        await _desk.WorkAsync(_ada, 1, topic: "fees");
+        var lessons = ((string[])["Refund the fee.", "Refund any fee.", "Use billing."]).Select(action => $$"""{"when":"asked","do":"{{action}}","for":[1]}""");
+        await AnswerAsync($$"""{"lessons":[{{string.Join(',', lessons)}}]}""");
+        await _desk.LearnAsync(_ada);
+        await _desk.WorkAsync(_ada, 1, topic: "pins");
+
+        var request = await BeginAsync();
+        var best = request.Prompt!.Split('\n').Single(line => line.Contains("any fee"));
+        await _ada.CallAsync(new LearningEndReflection(request.Id!, $$"""{"lessons":[{"replaces":[1,2,3],{{best[1..]}}]}"""));
+        var pending = Assert.Single((await _ada.CallAsync(new LessonsPending())).Records);
+        await _ada.CallAsPersonAsync(new LessonsReview([pending.Id], "approve"));
+
+        var shown = await ShowAsync(_ada);
+        Assert.Contains("any fee", shown);
+        Assert.Contains("billing", shown);
+    }
+
     [ThoroughFact]
     public async Task Confidential_lesson_stays_at_its_peer_until_a_person_approves_it()
     {

@@ -52,6 +52,20 @@ public class PlaybookSelectionTests
         Assert.Equal(stages, Select([.. lessons.Select(lesson => lesson with { Evidence = new(lesson.Evidence.Checks.Reverse(), DateTimeOffset.MaxValue) })]));
     }
 
+    [Fact]
+    public void Held_lesson_replaces_only_held_lessons_that_are_no_more_trusted()
+    {
+        var first = Lesson(1, "+") with { HeldReason = "risky" };
+        var second = Lesson(2, "+") with { HeldReason = "risky", Replaces = [Id(1)] };
+        var third = Lesson(3, "+") with { HeldReason = "risky", Replaces = [Id(2)] };
+
+        Assert.Equal([StageKind.Retired, StageKind.Retired, StageKind.Held], Select(first, second, third).Select(stage => stage.Kind));
+        Assert.Equal(StageKind.Active, Select(first with { HeldReason = null }, second)[0].Kind);
+        Assert.Equal(StageKind.Active, Select(first with { IsApproved = true }, second)[0].Kind);
+        Assert.Equal(StageKind.Held, Select(first, second with { IsUntrusted = true })[0].Kind);
+        Assert.Equal(StageKind.Held, Select(first, second with { IsRejected = true })[0].Kind);
+    }
+
     private static string Id(int number) => $"{number:x32}";
 
     private static List<LessonStage> Select(params Contender[] lessons) =>
