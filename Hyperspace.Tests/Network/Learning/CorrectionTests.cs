@@ -73,6 +73,25 @@ public sealed class CorrectionTests : VirtualTimeTest
         Assert.DoesNotContain("pass all", await AnswerAsync(Passed));
     }
 
+    [ThoroughFact]
+    public async Task Audit_contains_each_cited_correction_once()
+    {
+        await RateAsync("First", "Be brief, and sign.");
+        await RateAsync("Second", "Sign with your name.");
+        await RateAsync("Third", "Never mind.");
+        await AnswerAsync("""{"lessons":[{"when":"asked","do":"Be brief.","for":[1]},{"when":"done","do":"Sign.","for":[1,2]}]}""");
+
+        Assert.Equal(
+            [
+                """{"correction":1,"text":"Be brief, and sign."}""",
+                """{"lesson":1,"text":"When asked: Be brief.","corrections":[1]}""",
+                """{"correction":2,"text":"Sign with your name."}""",
+                """{"lesson":2,"text":"When done: Sign.","corrections":[1,2]}""",
+            ],
+            (await AnswerAsync(Passed)).Split("\n\n")[1].Split('\n')[1..]
+        );
+    }
+
     [ThoroughTheory]
     [InlineData(1_100, 15_000)]
     [InlineData(6_000, 20)]
