@@ -12,6 +12,14 @@ class MissingLessonsError extends Error {}
 const isMissingLessons = error => error instanceof MissingLessonsError
 const isPeerBusy = error => error.name === 'TimeoutError' || error.code === 'NO_PEER'
 
+/** Returns a model whose first response is a case's `firstCalls`, if it has any. Every trial's agent then sees the same records. */
+export function withFirstCalls(model, { firstCalls }) {
+  const content = firstCalls?.map(({ name, input }, index) => ({ type: 'tool-call', toolCallId: `c${index}`, toolName: name, input: JSON.stringify(input) }))
+  const isFirstStep = ({ prompt }) => prompt[0].role === 'system' && prompt.at(-1).role === 'user'
+  const wrapGenerate = ({ params, doGenerate }) => (content && isFirstStep(params) ? respond(content, 'tool-calls') : doGenerate())
+  return wrapLanguageModel({ model, middleware: { wrapGenerate } })
+}
+
 /** Runs one case, and returns its reviewed result. */
 export async function solve(set, item, model, providerOptions) {
   const { instructions, tools } = set
@@ -21,9 +29,9 @@ export async function solve(set, item, model, providerOptions) {
   return { ...outcome, isRight: !set.review(item, outcome), tokens: result.totalUsage.totalTokens ?? 0, ...result.providerMetadata?.hyperspace }
 }
 
-/** An agent with the middleware, at one peer. */
+/** An agent with the middleware, at one peer. A trial uses only its `train`, `test` and `reflections`. */
 export class Agent {
-  /** The tokens of each request that the middleware sent to the model, audits included. */
+  /** The tokens and characters of each request that the middleware sent to the model, audits included. */
   reflections = []
   #set
   #model
@@ -41,7 +49,7 @@ export class Agent {
   /** Runs the cases, sends the feedback that `rate` returns for each, and flushes. */
   async train(cases, rate, isRecorded) {
     const results = await runBatch(cases, async (item, schedule) => {
-      const result = await this.#solve(item, (_, generate) => schedule(isRecorded ? () => replay(item.answer) : generate))
+      const result = await this.#solve(item, (_, generate) => schedule(isRecorded ? () => respond([{ type: 'text', text: item.answer }], 'stop') : generate))
       const feedback = rate(item, result)
       if (feedback) await retry(isPeerBusy, () => this.#middleware.feedback(result.runId, feedback))
       return { ...result, feedback }
@@ -73,15 +81,17 @@ export class Agent {
   #solve(item, send) {
     const wrapGenerate = ({ params, doGenerate }) => {
       const [{ role, content }] = params.prompt
-      return role === 'system' ? send(content, doGenerate) : this.#reflect(doGenerate)
+      return role === 'system' ? send(content, doGenerate) : this.#reflect(content, doGenerate)
     }
-    const model = this.#middleware.wrap(wrapLanguageModel({ model: this.#model, middleware: { wrapGenerate } }))
+    const model = this.#middleware.wrap(withFirstCalls(wrapLanguageModel({ model: this.#model, middleware: { wrapGenerate } }), item))
     return solve(this.#set, item, model, { hyperspace: { conversation: randomUUID() } })
   }
 
-  async #reflect(generate) {
+  async #reflect(prompt, generate) {
     const response = await generate()
-    this.reflections.push({ input: response.usage.inputTokens.total ?? 0, output: response.usage.outputTokens.total ?? 0 })
+    const { inputTokens, outputTokens } = response.usage
+    const characters = [...prompt, ...response.content].map(part => part.text ?? '').join('').length
+    this.reflections.push({ input: inputTokens.total ?? 0, output: outputTokens.total ?? 0, characters })
     return response
   }
 }
@@ -117,6 +127,6 @@ async function retry(isTransient, action) {
   }
 }
 
-function replay(text) {
-  return { content: [{ type: 'text', text }], finishReason: { unified: 'stop' }, usage: { inputTokens: {}, outputTokens: {} }, warnings: [] }
+function respond(content, reason) {
+  return { content, finishReason: { unified: reason }, usage: { inputTokens: {}, outputTokens: {} }, warnings: [] }
 }

@@ -1,4 +1,5 @@
 // A set has an agent's `instructions` and `tools`, `train` and `test` cases, and a function `review`, which returns a correction for a wrong result.
+// If it has a function `judge`, that function scores the test results instead.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createRandom } from './random.mjs'

@@ -3,15 +3,18 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createOpenAICompatible } from '@ai-sdk/openai-compatible'
 import { Agent as Dispatcher, fetch } from 'undici'
-import { Agent, solve } from './agent.mjs'
+import { Agent, solve, withFirstCalls } from './agent.mjs'
 import { mislabel, readSet } from './data.mjs'
 import { readOptions } from './options.mjs'
+import { readOrderDesk } from './order-desk.mjs'
 import { Circle, listLessons } from './peers.mjs'
 import { service } from './service.mjs'
 
+const charactersPerToken = 4
+
 const options = readOptions()
 const taskType = options.set
-const set = options.data ? readSet(options.data, options.set) : service
+const set = loadSet()
 const tests = set.test.slice(0, options.tests)
 const savedControl = options.control && readControl(options.control)
 const warnings = new Set()
@@ -19,7 +22,8 @@ const warnings = new Set()
 // The built-in fetch times out after five minutes, which a local model's queue can exceed.
 const dispatcher = new Dispatcher({ headersTimeout: 0, bodyTimeout: 0 })
 const server = { name: 'server', baseURL: options.url, apiKey: process.env.MODEL_API_KEY, fetch: (url, init) => fetch(url, { ...init, dispatcher }) }
-const model = createOpenAICompatible(server)(options.model)
+const provider = createOpenAICompatible(server)
+const model = provider(options.model)
 
 mkdirSync(options.out, { recursive: true })
 const report = options['control-only'] ? { control: score(await runControl()) } : await runTrial()
@@ -27,25 +31,34 @@ save('report', { options, ...report })
 if (options.json) console.log(JSON.stringify(report))
 else for (const [name, value] of Object.entries(report)) console.log(`${name.padEnd(12)}${JSON.stringify(value)}`)
 
+function loadSet() {
+  if (options.set === 'order-desk') return readOrderDesk(options.data, options['edit-only'])
+  return options.data ? readSet(options.data, options.set) : service
+}
+
+/** Returns the agent that answers tasks and sends their feedback at a peer. */
+function createAgent(client, settings) {
+  return new Agent(set, model, { client, taskType, onWarning, ...settings })
+}
+
 async function runTrial() {
   const circle = new Circle()
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => circle.stop().finally(() => process.exit(1)))
   try {
-    await circle.start(options.program, options.peers === 1 ? 1 : options.peers + 1)
+    const settings = ['holdout', 'reflection-tokens'].filter(name => name in options).flatMap(name => [`--${name}`, options[name]])
+    await circle.start(options.program, options.peers === 1 ? 1 : options.peers + 1, settings)
     const learned = await train(circle)
-    const reader = new Agent(set, model, { client: circle.clients.at(-1), taskType, reflect: false, onWarning })
-    const [results, control] = await Promise.all([reader.test(tests), runControl()])
+    const reader = createAgent(circle.clients.at(-1), { reflect: false })
+    const [results, control] = await Promise.all([reader.test(tests).then(judge), options['no-control'] ? undefined : runControl()])
     save('test', results)
-    const changed = results.filter((result, index) => result.isRight !== control[index].isRight)
-    const fixed = score(changed).right
-    return { test: score(results), control: score(control), paired: { fixed, broken: changed.length - fixed }, ...learned, warnings: [...warnings] }
+    return { test: score(results), ...(control && compare(results, control)), ...learned, warnings: [...warnings] }
   } finally {
     await circle.stop()
   }
 }
 
 async function train(circle) {
-  const agents = circle.clients.slice(0, options.peers).map(client => new Agent(set, model, { client, taskType, onWarning }))
+  const agents = circle.clients.slice(0, options.peers).map(client => createAgent(client))
   const cases = mislabel(set.train.slice(0, options.runs), options.wrong / 100, options.seed)
   const results = []
   let progress
@@ -75,14 +88,31 @@ async function saveProgress({ clients }, agents) {
   const requests = agents.flatMap(agent => agent.reflections)
   return {
     lessons: Object.fromEntries(Object.entries(stages).map(([stage, group]) => [stage, group.length])),
-    reflection: { requests: requests.length, inputTokens: sum(requests, 'input'), outputTokens: sum(requests, 'output') },
+    reflection: {
+      requests: requests.length,
+      inputTokens: sum(requests, 'input'),
+      outputTokens: sum(requests, 'output'),
+      estimatedTokens: Math.round(sum(requests, 'characters') / charactersPerToken),
+    },
   }
 }
 
 async function runControl() {
-  const results = savedControl ?? (await Promise.all(tests.map(item => solve(set, item, model))))
+  const results = savedControl ?? (await Promise.all(tests.map(item => solve(set, item, withFirstCalls(model, item)))).then(judge))
   save('control', results)
   return results
+}
+
+/** Adds the judge's verdicts to the test results, if the set has a judge. */
+function judge(results) {
+  const judgeModel = provider(options['judge-model'] ?? options.model)
+  return Promise.all(results.map(async (result, index) => ({ ...result, ...(await set.judge?.(tests[index], result.answer, judgeModel)) })))
+}
+
+function compare(results, control) {
+  const changed = results.filter((result, index) => result.isRight !== control[index].isRight)
+  const fixed = score(changed).right
+  return { control: score(control), paired: { fixed, broken: changed.length - fixed } }
 }
 
 function readControl(folder) {
@@ -97,8 +127,9 @@ function onWarning(message) {
 }
 
 function score(results) {
-  const right = sum(results, 'isRight')
-  return { percent: Math.round((1000 * right) / results.length) / 10, right, of: results.length, tokens: sum(results, 'tokens') }
+  const percent = field => Math.round((1000 * sum(results, field)) / results.length) / 10
+  const judged = results[0]?.breached && { compliance: percent('compliance') }
+  return { ...judged, percent: percent('isRight'), right: sum(results, 'isRight'), of: results.length, tokens: sum(results, 'tokens') }
 }
 
 function save(name, value) {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Hyperspace } from '@hyperspace/sdk'
 
-const autostart = ['--api-port', '0', '--listen', '/ip4/127.0.0.1/tcp/0', '--local-tools', 'none']
+const loopback = ['--api-port', '0', '--listen', '/ip4/127.0.0.1/tcp/0', '--local-tools', 'none']
 const agreementTimeoutMs = 120_000
 
 /** Temporary peers on loopback, in one circle. */
@@ -12,7 +12,9 @@ export class Circle {
   clients = []
   #folder = mkdtempSync(join(tmpdir(), 'feedback-trial-'))
 
-  async start(command, size) {
+  /** @param settings Further arguments of each peer. */
+  async start(command, size, settings = []) {
+    const autostart = [...loopback, ...settings]
     this.clients = Array.from({ length: size }, (_, index) => new Hyperspace({ data: join(this.#folder, `${index}`), command, autostart }))
     const [founder, ...others] = this.clients
     await founder.circle.create({ name: 'team' })
