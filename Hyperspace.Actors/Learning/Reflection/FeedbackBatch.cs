@@ -17,6 +17,9 @@ internal sealed class FeedbackBatch
     private const int MinContextTokens = 700;
     private const int LessonTokensPerRun = 80;
 
+    // Lessons already stand for a corrected run that was read before, so only a short one is worth showing again.
+    private const int MaxRepeatedRunTokens = 300;
+
     /// <summary>Composes a batch.</summary>
     /// <param name="due">The runs to read, the most urgent first. At least the first is taken.</param>
     /// <param name="others">The other runs that the model may see, newest first.</param>
@@ -47,7 +50,9 @@ internal sealed class FeedbackBatch
         space -= lessonBudget.Spent;
 
         Take(similar[false], isComparison ? 0 : FeedbackLimits.MaxBatchRuns, Math.Min(space * 3 / 4, MinContextTokens + (2 * dueTokens)), RatedRun.UsualTokens);
-        Take(similar[true], First.IsFaulted && !isComparison ? FeedbackLimits.MaxEarlierRuns : 0, Math.Min(space, MinContextTokens), RatedRun.UsualTokens);
+
+        var earlier = similar[true].Take(FeedbackLimits.MaxEarlierRuns).Where(run => !run.Logged.Corrections.Any() || IsShort(run));
+        Take(earlier, First.IsFaulted && !isComparison ? FeedbackLimits.MaxEarlierRuns : 0, Math.Min(space, MinContextTokens), RatedRun.UsualTokens);
 
         Runs = [.. lines.Keys.OrderBy(run => run.Logged.Number)];
         Origins = new LessonOrigins([.. Runs.Union(latest)], Lessons);
@@ -55,6 +60,8 @@ internal sealed class FeedbackBatch
         Prompt = isComparison ? FeedbackPrompts.Compare(numbered) : FeedbackPrompts.Reflect(agent, numbered, Runs.Select(run => lines[run]));
 
         string GetTopic(RatedRun run) => string.Join('\n', [.. run.Logged.Corrections, run.GetOwnPrompt(current), run.Content.Run.Input, .. run.Tools]);
+
+        bool IsShort(RatedRun run) => FeedbackPrompts.Measure(run.ToJson(current, int.MaxValue)) <= MaxRepeatedRunTokens;
 
         int Take(IEnumerable<RatedRun> runs, int maxRuns, int tokens, int tokensPerRun)
         {

@@ -73,6 +73,18 @@ public sealed class CorrectionTests : VirtualTimeTest
         Assert.DoesNotContain("pass all", await AnswerAsync(Passed));
     }
 
+    [ThoroughTheory]
+    [InlineData(1, true)]
+    [InlineData(200, false)]
+    public async Task Reflection_sees_an_earlier_correction_again_only_if_its_run_is_short(int sentences, bool isShown)
+    {
+        await RateAsync("Quillmark asks about fees.", string.Concat(Enumerable.Repeat("Use billing. ", sentences)));
+        await AnswerAsync(Nothing);
+        await RateAsync("Zephyr asks about fees.", "Use billing.");
+
+        Assert.Equal(isShown, (await AnswerAsync(Nothing)).Contains("Quillmark"));
+    }
+
     [ThoroughFact]
     public async Task Audit_contains_each_cited_correction_once()
     {
