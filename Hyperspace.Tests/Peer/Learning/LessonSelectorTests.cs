@@ -44,7 +44,7 @@ public sealed class LessonSelectorTests
         _team = directory.AddCircle("team", Self).Audience;
         _client = directory.AddCircle("client", Self).Audience;
         _selector = new(_catalog, new(_catalog, directory, new FakeTimeProvider()), directory);
-        _builder = new(_selector, _catalog, contexts: null!, directory, outcomes: null!, groups: null!, share: 0, new FakeTimeProvider());
+        _builder = new(_selector, _catalog, directory, groups: null!, share: 0, new FakeTimeProvider());
         _reader = new(new(_team) { Project = "shop", OtherCircles = [_client.CircleId!] });
         _lesson = Create($"If the linker reports \"{Error}\", put -lzstd last.") with { Before = [new("make link"), new(Tool: "link")] };
     }

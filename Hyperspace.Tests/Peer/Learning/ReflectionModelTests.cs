@@ -1,7 +1,9 @@
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
+using Hyperspace.Tests.Recursive;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -23,6 +25,44 @@ public sealed class ReflectionModelTests : RealTimeTest
             page => page.Lessons.Any(lesson => lesson is { Text: "refund takes cents.", Generated: true })
         );
         Assert.Single(stub.Requests);
+    }
+
+    [ThoroughTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Configured_model_reads_a_tasks_correction_and_a_strangers_answer_waits_for_the_reviewer(bool isStranger)
+    {
+        var desk = new TriageDesk();
+        await using var stub = await StubModel.StartAsync();
+        stub.ResponseText = number => desk.Answer((string)stub.Requests.ElementAt(number).Body["messages"]![0]!["content"]!);
+        var model = new ModelEndpoint(ModelWire.Ollama, stub.Url, "small-model", null);
+        var buyer = await Network.StartAsync("buyer", options => options with { Learning = options.Learning with { ReflectionModel = model } });
+        var member = await Network.StartAsync("member");
+        await Network.CreateCircleAsync([buyer, member]);
+        var seller = isStranger ? await Network.StartNeighborAsync("stranger") : member;
+        await using var worker = await TaskAgent.ServeAsync(seller, TriageDesk.TaskType, (_, _) => Task.FromResult<JsonNode?>("general"));
+        var run = new RecursiveRun("Question 1 about fees.", TriageDesk.TaskType, Audience: "public", ShareLessons: true);
+        var token = await buyer.CallAsPersonAsync(new TokenCreate("dana", "review", TaskTypes: [TriageDesk.TaskType]));
+        var link = new TestCaller(buyer, "program") { Token = token.Secret };
+
+        await buyer.CallAsync(run);
+        var offered = (await link.CallAsync(new ReviewNext())).Run!;
+        Assert.Null((await link.CallAsync(new LearningFeedback(offered.RunId!, false, "Use billing."))).Hint);
+
+        var queue = await Network.PollAsync(() => link.CallAsync(new ReviewNext()), next => next.Corrections is [{ Lessons.Count: 1 }]);
+        var lesson = queue.Corrections[0].Lessons[0];
+        Assert.DoesNotContain("\"calls\"", desk.Prompts[0].Split("\n\n")[1]);
+        Assert.Equal(isStranger ? "held" : "active", lesson.Status);
+        if (isStranger)
+        {
+            await buyer.CallAsync(run);
+            Assert.Empty(worker.Tasks.Last()["lessons"]!.AsArray());
+            Assert.Equal("active", (await link.CallAsync(new ReviewDecide(lesson.Id, lesson.Text))).Status);
+        }
+
+        await buyer.CallAsync(run);
+        Assert.Contains("Route to billing", $"{Assert.Single(worker.Tasks.Last()["lessons"]!.AsArray())}");
+        await Network.PollAsync(() => member.CallAsync(new PlaybookShow(TriageDesk.TaskType)), shown => shown.Lessons.Count == 1);
     }
 
     [ThoroughFact]
