@@ -72,9 +72,14 @@ internal sealed partial class RatedRun(LoggedRun logged, RunContent content)
         var line = new JsonObject { ["run"] = 0 };
         Add("system", ownPrompt);
         Add("task", content.Turns.Count > 0 ? string.Join('\n', content.Turns) : content.Run.Input);
-        if (content.Run.Steps.Count > 0)
+
+        // The call of a task's only worker would repeat the task and its answer.
+        var calls = content
+            .Run.Steps.Where(step => content.TaskId.Length == 0 || (step.Input, step.Output) != (content.Run.Input, content.Run.Output))
+            .ToList();
+        if (calls.Count > 0)
         {
-            line["calls"] = new JsonArray([.. content.Run.Steps.TakeLast(Math.Min(MaxCalls, (textLength / MinTextLength) + 1)).Select(ToCall)]);
+            line["calls"] = new JsonArray([.. calls.TakeLast(Math.Min(MaxCalls, (textLength / MinTextLength) + 1)).Select(ToCall)]);
         }
 
         // An edit contains the answer.
