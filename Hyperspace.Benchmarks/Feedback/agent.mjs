@@ -29,7 +29,7 @@ export async function solve(set, item, model, providerOptions) {
   return { ...outcome, isRight: !set.review(item, outcome), tokens: result.totalUsage.totalTokens ?? 0, ...result.providerMetadata?.hyperspace }
 }
 
-/** An agent with the middleware, at one peer. A trial uses only its `train`, `test` and `reflections`. */
+/** An agent with the middleware, at one peer. */
 export class Agent {
   /** The tokens and characters of each request that the middleware sent to the model, audits included. */
   reflections = []
@@ -46,10 +46,19 @@ export class Agent {
     this.#middleware = new HyperspaceMiddleware({ ...options, maxWaitMs })
   }
 
+  /** Runs one case. If it is recorded, the model repeats the data's answer. */
+  answer(item, isRecorded, schedule = generate => generate()) {
+    return this.#solve(item, (_, generate) => schedule(isRecorded ? () => respond([{ type: 'text', text: item.answer }], 'stop') : generate))
+  }
+
+  flush() {
+    return this.#middleware.flush()
+  }
+
   /** Runs the cases, sends the feedback that `rate` returns for each, and flushes. */
   async train(cases, rate, isRecorded) {
     const results = await runBatch(cases, async (item, schedule) => {
-      const result = await this.#solve(item, (_, generate) => schedule(isRecorded ? () => respond([{ type: 'text', text: item.answer }], 'stop') : generate))
+      const result = await this.answer(item, isRecorded, schedule)
       const feedback = rate(item, result)
       if (feedback) await retry(isPeerBusy, () => this.#middleware.feedback(result.runId, feedback))
       return { ...result, feedback }

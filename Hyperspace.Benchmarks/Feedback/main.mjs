@@ -5,6 +5,7 @@ import { createOpenAICompatible } from '@ai-sdk/openai-compatible'
 import { Agent as Dispatcher, fetch } from 'undici'
 import { Agent, solve, withFirstCalls } from './agent.mjs'
 import { mislabel, readSet } from './data.mjs'
+import { Buyer } from './delegation.mjs'
 import { readOptions } from './options.mjs'
 import { readOrderDesk } from './order-desk.mjs'
 import { Circle, listLessons } from './peers.mjs'
@@ -41,14 +42,20 @@ function createAgent(client, settings) {
   return new Agent(set, model, { client, taskType, onWarning, ...settings })
 }
 
+/** Returns the first member as a buyer, whose tasks go to an agent at another peer. */
+function createBuyer(circle, client, settings) {
+  return new Buyer(circle.clients[0], { client, agent: createAgent(client, settings) }, taskType)
+}
+
 async function runTrial() {
   const circle = new Circle()
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => circle.stop().finally(() => process.exit(1)))
   try {
     const settings = ['holdout', 'reflection-tokens'].filter(name => name in options).flatMap(name => [`--${name}`, options[name]])
-    await circle.start(options.program, options.peers === 1 ? 1 : options.peers + 1, settings)
+    await circle.start(options.program, options.peers === 1 && !options.delegate ? 1 : options.peers + 1, settings)
+    if (options.delegate) await circle.startStranger(options.program)
     const learned = await train(circle)
-    const reader = createAgent(circle.clients.at(-1), { reflect: false })
+    const reader = options.delegate ? createBuyer(circle, circle.stranger, { reflect: false }) : createAgent(circle.clients.at(-1), { reflect: false })
     const [results, control] = await Promise.all([reader.test(tests).then(judge), options['no-control'] ? undefined : runControl()])
     save('test', results)
     return { test: score(results), ...(control && compare(results, control)), ...learned, warnings: [...warnings] }
@@ -58,7 +65,7 @@ async function runTrial() {
 }
 
 async function train(circle) {
-  const agents = circle.clients.slice(0, options.peers).map(client => createAgent(client))
+  const agents = options.delegate ? [createBuyer(circle, circle.clients[1])] : circle.clients.slice(0, options.peers).map(client => createAgent(client))
   const cases = mislabel(set.train.slice(0, options.runs), options.wrong / 100, options.seed)
   const results = []
   let progress

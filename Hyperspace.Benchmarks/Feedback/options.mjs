@@ -14,6 +14,7 @@ Usage: node main.mjs --set NAME --url URL --model NAME --out FOLDER [options]
   --flush-every N    Flush after N runs of all peers together (default: 50; 30 for 'service'; 6 for 'order-desk').
   --tests N          Score the first N test tasks (default: 200).
   --peers N          Divide each batch among N peers. If N exceeds 1, test at another peer (default: 1).
+  --delegate         Delegate the tasks: to a member's worker while learning, and to a stranger's in the test.
   --only-failures    Leave accepted runs unrated.
   --no-corrections   Rate runs only as right or wrong.
   --edit-only        In 'order-desk', send only the edited reply, without the reviewer's notes.
@@ -44,6 +45,7 @@ export function readOptions() {
   if (!values.set || !values.url || !values.model || !values.out) exit(usage)
   if (!values.data && (values.set !== 'service' || values.recorded || values.wrong)) exit("--recorded, --wrong and every set but 'service' need --data.")
   if (values.set === 'order-desk' && values.wrong) exit("--wrong does not apply to 'order-desk', whose tasks have no single right answer.")
+  if (values.delegate && values.peers) exit('--delegate starts its own three peers. Omit --peers.')
   const integer = (name, fallback, min = 1, max = 100_000) => {
     const value = Number(values[name] ?? fallback)
     return Number.isInteger(value) && value >= min && value <= max ? value : exit(`--${name} must be an integer from ${min} to ${max}, but is ${values[name]}.`)

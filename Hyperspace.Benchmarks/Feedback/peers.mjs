@@ -10,6 +10,8 @@ const agreementTimeoutMs = 120_000
 /** Temporary peers on loopback, in one circle. */
 export class Circle {
   clients = []
+  /** A peer outside the circle, if one was started. */
+  stranger
   #folder = mkdtempSync(join(tmpdir(), 'feedback-trial-'))
 
   /** @param settings Further arguments of each peer. */
@@ -24,6 +26,13 @@ export class Circle {
     }
   }
 
+  /** Starts a peer outside the circle, and connects it to the first member. */
+  async startStranger(command) {
+    this.stranger = new Hyperspace({ data: join(this.#folder, 'stranger'), command, autostart: loopback })
+    const { listen } = await this.clients[0].node.status()
+    await this.stranger.node.connect({ address: listen[0] })
+  }
+
   /** Waits until all peers have the same active lessons. Returns false after a timeout. */
   async waitForAgreement(taskType) {
     for (const end = Date.now() + agreementTimeoutMs; Date.now() < end; await delay(2000)) {
@@ -34,7 +43,7 @@ export class Circle {
   }
 
   async stop() {
-    await Promise.all(this.clients.map(client => client.close()))
+    await Promise.all([...this.clients, this.stranger].map(client => client?.close()))
     rmSync(this.#folder, { recursive: true, force: true })
   }
 }
