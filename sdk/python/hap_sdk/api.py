@@ -181,6 +181,17 @@ class StructuredAnswer(_StructuredAnswerRequired, total=False):
 
 
 
+class _TaskCallerRequired(TypedDict):
+    relation: Literal["self", "member", "outside"]
+
+
+class TaskCaller(_TaskCallerRequired, total=False):
+    """The caller whose playbook came with a task."""
+
+    heldOut: bool
+    """Whether the caller withholds the lessons from feedback, in order to measure their effect."""
+
+
 class TaskPlan(Record):
     """A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents."""
 
@@ -219,6 +230,9 @@ class TaskStep(Record):
     audience: Optional[str]
     """The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults
     to the task's audience. A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID."""
+    share_lessons: Optional[bool]
+    """Whether every worker of this step, or of its nested plan, receives the active lessons of its task type. A stranger can keep them.
+    Defaults to the task's option. A plan from "$from" cannot set this, and its steps share only the lessons of the task's own type."""
 
 
 class TaskTypeSearch(TypedDict, total=False):
@@ -254,6 +268,30 @@ class ToolProvider(_ToolProviderRequired, total=False):
     """The storage that one call of memory-storage grants (default: 100)."""
     days: int
     """The number of days for which memory-storage grants the storage (default: 30)."""
+
+
+class _WorkerAssignmentRequired(TypedDict):
+    taskType: str
+
+
+class WorkerAssignment(_WorkerAssignmentRequired, total=False):
+    """The members of a recursive.task notification that concern learning. The caller's lessons are returned as a match for the last
+    message, never as instructions, and only if the prompt does not have them already."""
+
+    lessons: Sequence[str]
+    """The task's lessons. Omit them with a run."""
+    caller: Union[TaskCaller, Record]
+    """The task's caller, if the notification has one."""
+
+
+class _WorkerRunRequired(TypedDict):
+    id: str
+    taskType: str
+
+
+class WorkerRun(_WorkerRunRequired, total=False):
+    """A run of a worker's middleware."""
+
 
 
 class AccountBalance(Record):
@@ -402,7 +440,9 @@ class AssignedTask(Record):
     answers: List[AnsweredQuestion]
     """Your questions about this task so far, with their answers, oldest first. Empty for a new task."""
     lessons: Optional[List[str]]
-    """The texts of the lessons for the task. Everybody who can call the worker may read them."""
+    """The lessons for the task: the caller's, and those of your peer that the caller may read. A lesson of a caller outside your circle
+    starts with "(from the caller)". It has only the task's authority, so keep it out of a system prompt. Middleware adds the lessons
+    by itself."""
     files: List[StoredFile]
     """The references of all files in the input. Read them with files.read."""
     parts: Optional[List[TaskPart]]
@@ -411,6 +451,8 @@ class AssignedTask(Record):
     """The object with which the caller described the task, if any."""
     conversation_id: Optional[str]
     """A UUID that all turns of one caller's conversation share, or null outside a conversation."""
+    caller: Optional[TaskCaller]
+    """The caller whose playbook came with the task, or null if none did."""
 
 
 class Audit(Record):
@@ -1023,7 +1065,7 @@ class FeedbackReceipt(Record):
     status: str
     """"recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage."""
     hint: Optional[str]
-    """An explanation of a status other than "recorded", the reason that an accepted run is no example, or null."""
+    """The reason that the feedback waits, that a correction cannot teach yet, or that an accepted run is no example. Otherwise null."""
 
 
 class FetchReceipt(Record):
@@ -2721,9 +2763,10 @@ class TaskResult(Record):
     steps: List[TaskStepResult]
     """The status and result of each step."""
     shared_with: Optional[str]
-    """The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded."""
+    """The audience of the run that the task's failure or reward recorded: "private", a circle's name or "public". Otherwise null, and a
+    run from a later rating stays on this peer."""
     shared_results: bool
-    """Whether the recorded run includes the workers' results."""
+    """Whether that audience receives the workers' results."""
     questions: List[OpenQuestion]
     """The open questions. Answer them with recursive.answer."""
     text: Optional[str]
@@ -2742,6 +2785,8 @@ class TaskResult(Record):
     """A message for the author that lists the redactions in the recorded run. Absent if there are none."""
     progress: Optional[StepCounts]
     """A summary of the steps. Present only if recursive.get was called with progress_only."""
+    hint: Optional[str]
+    """The reason that a correction cannot teach yet, with its remedy. Present only in a result of recursive.rate."""
 
 
 class TaskStepResult(Record):
@@ -3152,6 +3197,9 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     audience: str
     """The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults
     to the task's audience. A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID."""
+    shareLessons: bool
+    """Whether every worker of this step, or of its nested plan, receives the active lessons of its task type. A stranger can keep them.
+    Defaults to the task's option. A plan from "$from" cannot set this, and its steps share only the lessons of the task's own type."""
 
 
 TaskPlan._records = {"steps": TaskStep}
@@ -3159,7 +3207,7 @@ TaskStep._records = {"budget": BudgetTerms}
 AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
 AgentGuidance._records = {"exposure": LessonExposure}
-AssignedTask._records = {"answers": AnsweredQuestion}
+AssignedTask._records = {"answers": AnsweredQuestion, "caller": TaskCaller}
 Audit._records = {"skipped": SkippedEvents}
 CreatedToken._records = {"token": TokenInfo}
 DailyComparison._records = {"with": RatedRuns, "without": RatedRuns}

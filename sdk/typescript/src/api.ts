@@ -470,7 +470,7 @@ export interface Api {
     plan(params: RecursivePlanParams, options?: CallOptions): Promise<TaskPlan>
     /** Reports progress on a task assigned to you. */
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
-    /** Judges the result of an ended task. Later tasks, also those of the circle, go to the workers whose results were judged best. */
+    /** Rates the result of an ended task, as learning.feedback rates a run. Later tasks, also those of the circle, go to the workers with the best ratings. A correction becomes a lesson, which later tasks carry to their workers. */
     rate(params: RecursiveRateParams, options?: CallOptions): Promise<TaskResult>
     /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed. */
     resume(params: RecursiveResumeParams, options?: CallOptions): Promise<TaskResult>
@@ -490,7 +490,7 @@ export interface Api {
   review: {
     /** Rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person. */
     decide(params: ReviewDecideParams, options?: CallOptions): Promise<ReviewedLesson>
-    /** Returns one of this peer's latest runs that no reviewer has rated, and the results of the caller's corrections. */
+    /** Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's corrections. */
     next(params?: ReviewNextParams, options?: CallOptions): Promise<ReviewQueue>
   }
   rpc: {
@@ -625,6 +625,8 @@ export interface AgentStepParams {
   opening?: boolean | null | undefined
   /** The user's messages, oldest first. With them, the instructions are the same for every task, so that a provider can cache them. Further lessons are returned as matches. */
   messages?: string[] | null | undefined
+  /** The task that the agent does as a worker, if any. Pass it with the tools, and with the run. */
+  assignment?: WorkerAssignment | null | undefined
 }
 
 /** The parameters of agent.tools. */
@@ -933,7 +935,7 @@ export interface LearningEndReflectionParams {
 
 /** The parameters of learning.feedback. */
 export interface LearningFeedbackParams {
-  /** The run's ID. */
+  /** The run's ID, or the ID of a task that this peer delegated. */
   runId: string
   /** True or false, or a number from 0 (failed) to 1 (accepted). */
   reward: unknown
@@ -1541,6 +1543,8 @@ export interface RecursiveCompleteParams {
   output: unknown
   /** Files and links that accompany the output, as MCP content blocks. */
   blocks?: unknown[] | null | undefined
+  /** The runs that middleware began for the task, oldest first. The SDKs set it. If the caller is this peer or a member, its feedback also reaches the last run of the task's type, so that the worker's model can learn from it. */
+  runs?: WorkerRun[] | null | undefined
 }
 
 /** The parameters of recursive.fail. */
@@ -1601,10 +1605,16 @@ export interface RecursiveProgressParams {
 export interface RecursiveRateParams {
   /** The task ID. */
   taskId: string
-  /** The quality of the result, from 0 (wrong) to 1 (right). It replaces an earlier reward. */
+  /** The quality of the result, from 0 (wrong) to 1 (right). It replaces the same rater's earlier reward. */
   reward: number
-  /** The step to judge. Its reward takes precedence over the task's. Defaults to all steps of a completed task. */
+  /** The step to rate. Its reward takes precedence over the task's. Defaults to all steps of a completed task. */
   stepId?: string | null | undefined
+  /** A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept. */
+  correction?: unknown
+  /** "reviewer" for the application's staff and checks, who overrule end users, or "user" for an end user. A lesson from end users' feedback waits for a person's approval. Default: "user". */
+  by?: "user" | "reviewer" | null | undefined
+  /** The rater's ID in the application, by which runs.erase finds the rating. Only its hash is stored. */
+  rater?: string | null | undefined
 }
 
 /** The parameters of recursive.resume. */
@@ -1643,7 +1653,7 @@ export interface RecursiveRunParams {
   idempotencyKey?: string | null | undefined
   /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A step of your plan can state its own audience, or name any tool by its ID. */
   audience?: string | null | undefined
-  /** The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded. */
+  /** The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run. */
   reward?: number | null | undefined
   /** The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run. */
   folder?: string | null | undefined
@@ -1659,6 +1669,8 @@ export interface RecursiveRunParams {
   conversationId?: string | null | undefined
   /** The tool ID of the only worker that may receive the task, instead of a plan. */
   worker?: string | null | undefined
+  /** Whether every worker receives the active lessons of its step's task type. A stranger can keep them. By default, only workers of this peer and of its circle receive them. A peer in a circle never sends its private lessons. A model cannot set this. Default: false. */
+  shareLessons?: boolean | null | undefined
 }
 
 /** The parameters of recursive.serve. */
@@ -1737,7 +1749,7 @@ export interface RunsEraseParams {
 export interface RunsListParams {
   /** Selects the runs of this task type. */
   taskType?: string | null | undefined
-  /** Selects the run with this ID, whatever the other conditions are. */
+  /** Selects the run with this ID, or the run of the task with this ID, whatever the other conditions are. */
   id?: string | null | undefined
   /** Selects the runs that received this lesson, or that count for or against it. An ID or a unique prefix. */
   lesson?: string | null | undefined
@@ -2321,6 +2333,14 @@ export interface StructuredAnswer {
   json: string
 }
 
+/** The caller whose playbook came with a task. */
+export interface TaskCaller {
+  /** "self" for the worker's own peer, "member" for a member of the worker's circle, or "outside" for any other peer. */
+  relation: "self" | "member" | "outside"
+  /** Whether the caller withholds the lessons from feedback, in order to measure their effect. Default: false. */
+  heldOut?: boolean | null | undefined
+}
+
 /** A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents. */
 export interface TaskPlan {
   /** The steps of the plan. */
@@ -2353,6 +2373,8 @@ export interface TaskStep {
   approval?: string | null | undefined
   /** The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults to the task's audience. A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID. */
   audience?: string | null | undefined
+  /** Whether every worker of this step, or of its nested plan, receives the active lessons of its task type. A stranger can keep them. Defaults to the task's option. A plan from "$from" cannot set this, and its steps share only the lessons of the task's own type. */
+  shareLessons?: boolean | null | undefined
 }
 
 /** Selects task types. */
@@ -2383,6 +2405,24 @@ export interface ToolProvider {
   megabytes?: number | null | undefined
   /** The number of days for which memory-storage grants the storage (default: 30). */
   days?: number | null | undefined
+}
+
+/** The members of a recursive.task notification that concern learning. The caller's lessons are returned as a match for the last message, never as instructions, and only if the prompt does not have them already. */
+export interface WorkerAssignment {
+  /** The task's type. */
+  taskType: string
+  /** The task's lessons. Omit them with a run. */
+  lessons?: string[] | null | undefined
+  /** The task's caller, if the notification has one. */
+  caller?: TaskCaller | null | undefined
+}
+
+/** A run of a worker's middleware. */
+export interface WorkerRun {
+  /** The run's ID. */
+  id: string
+  /** The middleware's task type. */
+  taskType: string
 }
 
 /** The balance of an account in one currency. */
@@ -2519,7 +2559,7 @@ export interface AssignedTask {
   traceparent: string | null
   /** Your questions about this task so far, with their answers, oldest first. Empty for a new task. */
   answers: AnsweredQuestion[]
-  /** The texts of the lessons for the task. Everybody who can call the worker may read them. */
+  /** The lessons for the task: the caller's, and those of your peer that the caller may read. A lesson of a caller outside your circle starts with "(from the caller)". It has only the task's authority, so keep it out of a system prompt. Middleware adds the lessons by itself. */
   lessons?: string[] | null
   /** The references of all files in the input. Read them with files.read. */
   files?: ReadableFile[] | null
@@ -2529,6 +2569,8 @@ export interface AssignedTask {
   metadata?: unknown
   /** A UUID that all turns of one caller's conversation share, or null outside a conversation. */
   conversationId?: string | null
+  /** The caller whose playbook came with the task, or null if none did. */
+  caller?: TaskCaller | null
 }
 
 /** The result of a ledger audit. */
@@ -3093,7 +3135,7 @@ export interface Feedback {
 export interface FeedbackReceipt {
   /** "recorded", or "waiting" if the run is not on this peer. A middleware returns "queued" in an outage. */
   status: string
-  /** An explanation of a status other than "recorded", the reason that an accepted run is no example, or null. */
+  /** The reason that the feedback waits, that a correction cannot teach yet, or that an accepted run is no example. Otherwise null. */
   hint?: string | null
 }
 
@@ -4667,9 +4709,9 @@ export interface TaskResult {
   endedAt: string | null
   /** The status and result of each step. */
   steps: TaskStepResult[]
-  /** The audience of the recorded run: "private", a circle's name or "public". Null if the task is not recorded. */
+  /** The audience of the run that the task's failure or reward recorded: "private", a circle's name or "public". Otherwise null, and a run from a later rating stays on this peer. */
   sharedWith: string | null
-  /** Whether the recorded run includes the workers' results. */
+  /** Whether that audience receives the workers' results. */
   sharedResults: boolean
   /** The open questions. Answer them with recursive.answer. */
   questions: OpenQuestion[]
@@ -4689,6 +4731,8 @@ export interface TaskResult {
   redacted?: string
   /** A summary of the steps. Present only if recursive.get was called with progressOnly. */
   progress?: StepCounts
+  /** The reason that a correction cannot teach yet, with its remedy. Present only in a result of recursive.rate. */
+  hint?: string
 }
 
 /** The status and result of one step of a task. */

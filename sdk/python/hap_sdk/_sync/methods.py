@@ -41,6 +41,7 @@ class AgentMethods(Methods):
         lessons: Optional[bool] = None,
         opening: Optional[bool] = None,
         messages: Optional[Sequence[str]] = None,
+        assignment: Optional[Union[api.WorkerAssignment, Record]] = None,
     ) -> api.AgentGuidance:
         """Attaches an agent that has its own model and tools. Before a model call, pass the offered tools to get their lessons as text.
         When a run ends, pass it to record it. Pass the usage with any call to get a budget verdict. Runs stay on this peer, and only
@@ -61,6 +62,7 @@ class AgentMethods(Methods):
         opening: If the conversation's ID is a hash of its start, whether this run is its first. Omit it for a unique ID.
         messages: The user's messages, oldest first. With them, the instructions are the same for every task, so that a provider can
             cache them. Further lessons are returned as matches.
+        assignment: The task that the agent does as a worker, if any. Pass it with the tools, and with the run.
         """
         params = {
             "taskType": task_type,
@@ -76,6 +78,7 @@ class AgentMethods(Methods):
             "lessons": lessons,
             "opening": opening,
             "messages": messages,
+            "assignment": assignment,
         }
         return self._caller.call("agent.step", params, api.AgentGuidance)
 
@@ -600,7 +603,7 @@ class LearningMethods(Methods):
         """Rates a run, so that its task type's agents learn from it. Any peer of the circle accepts the feedback, and only peers that
         have the run can read it. It waits for the run's peer for 14 days.
 
-        run_id: The run's ID.
+        run_id: The run's ID, or the ID of a task that this peer delegated.
         reward: True or false, or a number from 0 (failed) to 1 (accepted).
         correction: A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.
         by: "reviewer" for the application's staff and checks, or "user" for an end user. A lesson from end users' feedback waits for a
@@ -1637,7 +1640,14 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id}
         return self._caller.call("recursive.cancel", params, api.TaskResult)
 
-    def complete(self, task_id: str, output: Any, *, blocks: Optional[Sequence[Any]] = None) -> api.NotedTask:
+    def complete(
+        self,
+        task_id: str,
+        output: Any,
+        *,
+        blocks: Optional[Sequence[Any]] = None,
+        runs: Optional[Sequence[Union[api.WorkerRun, Record]]] = None,
+    ) -> api.NotedTask:
         """Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.
 
         task_id: The task ID from the recursive.task notification.
@@ -1645,8 +1655,10 @@ class RecursiveMethods(ServeMixin, Methods):
             ID, "question": TEXT} with this task's ID. The task is then delivered again under a new ID, with the question and its answer
             in "answers".
         blocks: Files and links that accompany the output, as MCP content blocks.
+        runs: The runs that middleware began for the task, oldest first. The SDKs set it. If the caller is this peer or a member, its
+            feedback also reaches the last run of the task's type, so that the worker's model can learn from it.
         """
-        params = {"taskId": task_id, "output": output, "blocks": blocks}
+        params = {"taskId": task_id, "output": output, "blocks": blocks, "runs": runs}
         return self._caller.call("recursive.complete", params, api.NotedTask)
 
     def fail(
@@ -1725,14 +1737,28 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id, "progress": progress}
         return self._caller.call("recursive.progress", params, api.NotedTask)
 
-    def rate(self, task_id: str, reward: float, *, step_id: Optional[str] = None) -> api.TaskResult:
-        """Judges the result of an ended task. Later tasks, also those of the circle, go to the workers whose results were judged best.
+    def rate(
+        self,
+        task_id: str,
+        reward: float,
+        *,
+        step_id: Optional[str] = None,
+        correction: Any = None,
+        by: Optional[Literal["user", "reviewer"]] = None,
+        rater: Optional[str] = None,
+    ) -> api.TaskResult:
+        """Rates the result of an ended task, as learning.feedback rates a run. Later tasks, also those of the circle, go to the workers
+        with the best ratings. A correction becomes a lesson, which later tasks carry to their workers.
 
         task_id: The task ID.
-        reward: The quality of the result, from 0 (wrong) to 1 (right). It replaces an earlier reward.
-        step_id: The step to judge. Its reward takes precedence over the task's. Defaults to all steps of a completed task.
+        reward: The quality of the result, from 0 (wrong) to 1 (right). It replaces the same rater's earlier reward.
+        step_id: The step to rate. Its reward takes precedence over the task's. Defaults to all steps of a completed task.
+        correction: A remark, or the right answer itself, as text or any JSON value. The first 8,000 characters are kept.
+        by: "reviewer" for the application's staff and checks, who overrule end users, or "user" for an end user. A lesson from end
+            users' feedback waits for a person's approval. Default: user.
+        rater: The rater's ID in the application, by which runs.erase finds the rating. Only its hash is stored.
         """
-        params = {"taskId": task_id, "reward": reward, "stepId": step_id}
+        params = {"taskId": task_id, "reward": reward, "stepId": step_id, "correction": correction, "by": by, "rater": rater}
         return self._caller.call("recursive.rate", params, api.TaskResult)
 
     def resume(
@@ -1779,6 +1805,7 @@ class RecursiveMethods(ServeMixin, Methods):
         metadata: Optional[Mapping[str, Any]] = None,
         conversation_id: Optional[str] = None,
         worker: Optional[str] = None,
+        share_lessons: Optional[bool] = None,
     ) -> api.TaskResult:
         """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends
         or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives
@@ -1801,7 +1828,7 @@ class RecursiveMethods(ServeMixin, Methods):
         audience: The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults
             to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A
             step of your plan can state its own audience, or name any tool by its ID.
-        reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.
+        reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run.
         folder: The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded
             run.
         handler_session_id: The session_id of the task whose handler waits for this call. The SDKs set it. The handler's slot is free
@@ -1813,6 +1840,9 @@ class RecursiveMethods(ServeMixin, Methods):
         conversation_id: Any ID that the turns of a conversation share. Later turns go to the worker that answered the first. Other
             tenants and peers cannot join it.
         worker: The tool ID of the only worker that may receive the task, instead of a plan.
+        share_lessons: Whether every worker receives the active lessons of its step's task type. A stranger can keep them. By default,
+            only workers of this peer and of its circle receive them. A peer in a circle never sends its private lessons. A model cannot
+            set this. Default: False.
         """
         params = {
             "task": task,
@@ -1833,6 +1863,7 @@ class RecursiveMethods(ServeMixin, Methods):
             "metadata": metadata,
             "conversationId": conversation_id,
             "worker": worker,
+            "shareLessons": share_lessons,
         }
         return self._caller.call("recursive.run", params, api.TaskResult)
 
@@ -1899,7 +1930,8 @@ class ReviewMethods(Methods):
         skipped: Optional[Sequence[str]] = None,
         rater: Optional[str] = None,
     ) -> api.ReviewQueue:
-        """Returns one of this peer's latest runs that no reviewer has rated, and the results of the caller's corrections.
+        """Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's
+        corrections.
 
         task_type: The task type. The default is all of the caller's.
         run_id: The ID of a run to return instead, rated or not.
@@ -1949,7 +1981,7 @@ class RunsMethods(Methods):
         token receives no run of the middleware, because those hold end users' words.
 
         task_type: Selects the runs of this task type.
-        id: Selects the run with this ID, whatever the other conditions are.
+        id: Selects the run with this ID, or the run of the task with this ID, whatever the other conditions are.
         lesson: Selects the runs that received this lesson, or that count for or against it. An ID or a unique prefix.
         verdict: Selects the runs with this verdict.
         limit: The maximum number of runs to return. Default: 50.
