@@ -166,7 +166,7 @@ def input_records(document: Dict[str, Any]) -> List[str]:
 def split_input_records(document: Dict[str, Any]) -> None:
     """Add a NAMEInput copy of each record used in both parameters and results. Inputs are dicts, while results have attributes."""
     schemas = document["components"]["schemas"]
-    outputs = records_in(document, (method["result"] for method in document["methods"]))
+    outputs = records_in(document, [*(method["result"] for method in document["methods"]), *document["x-notifications"]])
     inputs = input_records(document)
     both = [name for name in inputs if name in outputs]
 

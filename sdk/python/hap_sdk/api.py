@@ -181,14 +181,12 @@ class StructuredAnswer(_StructuredAnswerRequired, total=False):
 
 
 
-class _TaskCallerRequired(TypedDict):
-    relation: Literal["self", "member", "outside"]
-
-
-class TaskCaller(_TaskCallerRequired, total=False):
+class TaskCaller(Record):
     """The caller whose playbook came with a task."""
 
-    heldOut: bool
+    relation: Literal["self", "member", "outside"]
+    """"self" for the worker's own peer, "member" for a member of the worker's circle, or "outside" for any other peer."""
+    held_out: Optional[bool]
     """Whether the caller withholds the lessons from feedback, in order to measure their effect."""
 
 
@@ -280,7 +278,7 @@ class WorkerAssignment(_WorkerAssignmentRequired, total=False):
 
     lessons: Sequence[str]
     """The task's lessons. Omit them with a run."""
-    caller: Union[TaskCaller, Record]
+    caller: Union[TaskCallerInput, Record]
     """The task's caller, if the notification has one."""
 
 
@@ -3162,6 +3160,17 @@ class LessonExposureInput(_LessonExposureInputRequired, total=False):
     """Whether the run received no lessons from feedback, so that their effect can be measured."""
     share: float
     """The probability with which the run was held out, or 0 if it is not part of the comparison."""
+
+
+class _TaskCallerInputRequired(TypedDict):
+    relation: Literal["self", "member", "outside"]
+
+
+class TaskCallerInput(_TaskCallerInputRequired, total=False):
+    """The caller whose playbook came with a task."""
+
+    heldOut: bool
+    """Whether the caller withholds the lessons from feedback, in order to measure their effect."""
 
 
 class _TaskStepInputRequired(TypedDict):
