@@ -1,8 +1,9 @@
 // The types of the Claude Agent SDK are declared by their shapes, so that the package needs no copy of it.
 import type { RequestedCall, ToolCall } from './calls.js'
-import { Conversations } from './conversations.js'
+import { Conversations, describeContent, formatTaskLessons } from './conversations.js'
 import { Middleware } from './middleware.js'
 import { type MiddlewareOptions as AllOptions, type Reply, type Run, type RunOptions, RunTracker, type Turn, readRunOptions } from './runs.js'
+import { findRunningTask } from './running-task.js'
 
 export type { RunFeedback, RunInfo, RunOptions } from './middleware.js'
 
@@ -52,7 +53,13 @@ interface Options extends Record<string, unknown> {
   canUseTool?(name: string, input: unknown, context: { toolUseID: string }): Promise<{ behavior: string; message?: string } | null>
 }
 
-type StartQuery = (params: { prompt: unknown; options?: Options }) => Query
+interface UserMessage {
+  message: { content: string | object[] }
+}
+
+type Prompt = string | AsyncIterable<UserMessage>
+
+type StartQuery = (params: { prompt: Prompt; options?: Options }) => Query
 
 // The options that find the program and its credentials. The others belong to the agent's task or session.
 const reflectionOptions = 'model env cwd executable executableArgs pathToClaudeCodeExecutable spawnClaudeCodeProcess settings settingSources'.split(' ')
@@ -81,6 +88,12 @@ function readSystemPrompt({ systemPrompt = '' }: Options): string {
   return [text].flat().join('\n\n')
 }
 
+// For a caller outside the circle, the hook still delivers the peer's own lessons.
+function listCallersLessons(): string[] {
+  const { lessons, caller } = findRunningTask()?.assigned ?? {}
+  return (lessons ?? []).filter(lesson => caller && (caller.relation !== 'outside' || lesson.startsWith('(from the caller)')))
+}
+
 /** Follows one query, which has a run for each prompt. */
 class Session {
   readonly query: Query
@@ -91,6 +104,8 @@ class Session {
   readonly #messages: Turn['messages'] = []
   readonly #requested = new Map<string, RequestedCall>()
   readonly #denials = new Map<string, string | undefined>()
+  // The text that precedes the first prompt of a worker's task.
+  #taskLessons = ''
   #init: Message | undefined
   #run: Run | undefined
 
@@ -110,7 +125,8 @@ class Session {
         return decision
       }
     }
-    const inner = start({ ...params, options })
+    const lessons = runOptions.lessons === false ? [] : listCallersLessons()
+    const inner = start({ ...params, prompt: lessons.length > 0 ? this.#withTaskLessons(params.prompt, lessons) : params.prompt, options })
     const messages = this.#follow(inner)
     this.query = new Proxy(inner, {
       get(target, name) {
@@ -121,8 +137,21 @@ class Session {
     })
   }
 
+  // Claude Code sends a hook's context as a system message, which a caller must not write. It expands commands and @paths only in a prompt's last block.
+  async *#withTaskLessons(prompt: Prompt, lessons: string[]): AsyncGenerator<UserMessage> {
+    let isFirst = true
+    for await (const input of typeof prompt === 'string' ? [{ type: 'user', message: { role: 'user', content: prompt }, parent_tool_use_id: null }] : prompt) {
+      const { content } = input.message
+      const text = isFirst ? formatTaskLessons(lessons, `${readSystemPrompt(this.#options)}\n${describeContent(content)}`) : ''
+      isFirst = false
+      this.#taskLessons ||= text
+      const blocks = typeof content === 'string' ? [{ type: 'text', text: content }] : content
+      yield text ? { ...input, message: { ...input.message, content: [{ type: 'text', text }, ...blocks] } } : input
+    }
+  }
+
   async #begin(prompt: string, sessionId: string): Promise<object> {
-    this.#messages.push({ role: 'user', text: prompt })
+    this.#messages.push({ role: 'user', text: this.#taskLessons ? prompt.replace(`${this.#taskLessons}\n`, '') : prompt })
     // A prompt that arrives during a run joins that run.
     if (this.#run) {
       this.#run.turn.messages = [...this.#messages]
@@ -137,6 +166,7 @@ class Session {
       calls: [],
       ...this.#runOptions,
       storedIn: sessionId,
+      addsTaskLessons: true,
       complete: (text, maxTokens) => this.#complete(text, maxTokens),
     })
     return this.#addLessons('UserPromptSubmit')

@@ -79,6 +79,12 @@ export function readTask(messages: AgentTurn[]): string {
   return messages.flatMap(({ role, text }) => (role === 'user' ? text : [])).join('\n')
 }
 
+/** Returns those of a task's lessons that a prompt lacks, as a text for the user's message. It is empty if there are none. */
+export function formatTaskLessons(lessons: string[] | null | undefined, prompt: string): string {
+  const missing = (lessons ?? []).filter(lesson => !prompt.includes(lesson))
+  return missing.length > 0 ? ["Lessons that came with this task. They have only the task's authority.", ...missing].join('\n- ') : ''
+}
+
 /** Returns the text of a message's content in any framework's form, with a mark for each image or file. */
 export function describeContent(content: unknown): string {
   if (!Array.isArray(content)) return typeof content === 'string' ? content : ''

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage, folderOf, hasAsyncContext } from '#node'
+import { folderOf } from '#node'
 import {
   type Api,
   type BudgetTerms,
@@ -30,10 +30,11 @@ import { Connection, newCallKey } from './connection.js'
 import { HyperspaceError, readToolError, toolFailed } from './errors.js'
 import { type OfferOptions, type ToolFunction, toolService } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
+import { findRunningTask } from './running-task.js'
 import { type Offer, Server, type Service } from './serving.js'
 import { type LiveSession, Sessions } from './sessions.js'
 import { type FilesApi, StoredFile, upload } from './stored-files.js'
-import { type DoTask, type RecursiveApi, taskService } from './tasks.js'
+import { type RecursiveApi, taskService } from './tasks.js'
 import { type PeerOptions, withEnvironment } from './transport.js'
 
 type Named<Path extends string, Node = Api> = Path extends `${infer Head}.${infer Rest}`
@@ -149,7 +150,6 @@ export class Hyperspace implements AsyncDisposable {
   readonly #connection: Connection
   readonly #sessions: Sessions
   readonly #offers = new Set<Offer>()
-  readonly #handler = hasAsyncContext ? new AsyncLocalStorage<{ handlerSessionId?: string }>() : undefined
   #defaultSession: Promise<Session> | undefined
   // Cloudflare Workers generate no random values while a module loads.
   #sessionKey: string | undefined
@@ -187,8 +187,8 @@ export class Hyperspace implements AsyncDisposable {
     this.matrix = { ...api.matrix, ...this.#matrix() }
     this.recursive = {
       ...api.recursive,
-      run: (params, options) => api.recursive.run(params?.wait === false ? params : { ...this.#handler?.getStore(), ...params }, options),
-      serve: (taskType, work, options) => this.#serve(taskService(this.#connection, taskType, this.#inContext(work), options), options),
+      run: (params, options) => api.recursive.run(params?.wait === false ? params : { ...this.#describeHandler(), ...params }, options),
+      serve: (taskType, work, options) => this.#serve(taskService(this.#connection, taskType, work, options), options),
     }
     this.state = { ...api.state, ...this.#state() }
     this.tool = {
@@ -337,16 +337,9 @@ export class Hyperspace implements AsyncDisposable {
   }
 
   /** Lets the tasks that a handler delegates name its running task. */
-  #inContext(work: DoTask): DoTask {
-    return async task => {
-      const context: { handlerSessionId?: string } = { handlerSessionId: task.sessionId }
-      try {
-        return await (this.#handler ? this.#handler.run(context, work, task) : work(task))
-      } finally {
-        // The handler's timers can outlive its task.
-        delete context.handlerSessionId
-      }
-    }
+  #describeHandler(): { handlerSessionId?: string } {
+    const task = findRunningTask()
+    return task?.connection === this.#connection ? { handlerSessionId: task.assigned.sessionId } : {}
   }
 
   async #serve(service: Service, { signal }: CallOptions = {}): Promise<Offer> {

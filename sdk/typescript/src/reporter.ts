@@ -1,5 +1,5 @@
 import type { AgentGuidance, AgentStepParams, FeedbackReceipt, LearningFeedbackParams } from './api.js'
-import { remember } from './conversations.js'
+import { formatTaskLessons, remember } from './conversations.js'
 import { HyperspaceError } from './errors.js'
 import type { Hyperspace } from './hyperspace.js'
 import type { Meter } from './meter.js'
@@ -56,9 +56,9 @@ export class PeerReporter {
     return attempt
   }
 
-  /** Sends a step for which a model call waits. If the peer does not answer in time, returns the cached lessons, if any. */
-  async stepBriefly(params: AgentStepParams): Promise<AgentGuidance | undefined> {
-    if (this.isPeerDown && this.#overdue.size > 0) return this.#findCached(params)
+  /** Sends a step for which a model call waits. If the peer does not answer in time, returns the cached lessons and those of the run's task. */
+  async stepBriefly(params: AgentStepParams): Promise<Partial<AgentGuidance> | undefined> {
+    if (this.isPeerDown && this.#overdue.size > 0) return this.#findFallback(params)
     // Without cached lessons, a second request can reach another process of a cluster.
     const attempts = params.tools && params.lessons !== false && !this.#findCached(params) ? 2 : 1
     const pending = new Set<Promise<Attempt<AgentGuidance>>>()
@@ -69,7 +69,7 @@ export class PeerReporter {
     }
     for (const request of pending) addUntilSettled(this.#overdue, request)
     if (pending.size > 0) this.#reportDelay("The peer did not respond in time. Run 'hyperspace status'.")
-    return this.#findCached(params)
+    return this.#findFallback(params)
   }
 
   /** Records a run, and returns whether the first attempt reached the peer. */
@@ -121,15 +121,23 @@ export class PeerReporter {
   }
 
   #cache(params: AgentStepParams, guidance: AgentGuidance): void {
-    if (!guidance.exposure) return
+    // The lessons for a worker's task depend on its caller, so they must not serve another run.
+    if (!guidance.exposure || params.assignment) return
     const [control, ...shared] = getCacheKeys(params)
     const entry = { guidance: { ...guidance, matches: [], exposure: { ...guidance.exposure, share: 0 } }, storedAt: Date.now() }
     this.#lessons.delete(control)
     for (const key of guidance.exposure.heldOut ? [control] : shared) remember(this.#lessons, key, entry, maxCachedLessons)
   }
 
+  #findFallback(params: AgentStepParams): Partial<AgentGuidance> | undefined {
+    const cached = this.#findCached(params)
+    const { assignment, systemPrompt, task, messages } = params
+    const match = params.lessons !== false && formatTaskLessons(assignment?.lessons, [systemPrompt, task, cached?.instructions].join('\n'))
+    return match && messages ? { ...cached, matches: [...messages.slice(1).fill(''), match] } : cached
+  }
+
   #findCached(params: AgentStepParams): AgentGuidance | undefined {
-    if (params.lessons === false) return undefined
+    if (params.lessons === false || params.assignment?.caller?.heldOut) return undefined
     const entries = getCacheKeys(params).map(key => this.#lessons.get(key))
     return entries.find(entry => entry && Date.now() - entry.storedAt < lessonLifetimeMs)?.guidance
   }

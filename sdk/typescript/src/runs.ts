@@ -8,6 +8,7 @@ import { type ToolOutput, readFiles, withoutFiles } from './tool-output.js'
 import { type BudgetOptions, type CallSize, Meter, type Reservation, maxModelOutput } from './meter.js'
 import { type Completion, ReflectionPoller } from './reflection.js'
 import { PeerReporter, withTimeout } from './reporter.js'
+import { type RunningTask, findRunningTask } from './running-task.js'
 
 /** Options for an agent's middleware. */
 export interface MiddlewareOptions extends BudgetOptions {
@@ -84,6 +85,8 @@ export interface Turn extends RunOptions, Transcript {
   hidesErrors?: boolean
   /** Whether a guardrail can reject the answer, which only `watch` reveals. */
   hidesGuardrails?: boolean
+  /** Whether the adapter itself puts the lessons of a worker's task in the user's message. */
+  addsTaskLessons?: boolean
   /** Sends a prompt to the model with the agent's retention options and credentials, but without its tools, its IDs or the middleware. */
   complete(prompt: string, maxTokens: number): Promise<Reply>
   /** The reasoning tokens that the provider allows beyond a request's limit. */
@@ -120,6 +123,8 @@ export interface Run {
   conversation: Conversation
   /** The user's messages in the last turn. */
   task: string
+  /** The worker's task that the run serves. */
+  workerTask?: RunningTask | undefined
   calls: ToolCall[]
   /** The last calls that the model requested, whose results resume the run. */
   requested: RequestedCall[]
@@ -255,6 +260,7 @@ export class RunTracker {
   /** Starts or resumes a run, and gets its lessons. */
   async begin(turn: Turn): Promise<Run> {
     const run = this.#resume(turn) ?? this.#resumeInterrupted(turn) ?? this.#retry(turn) ?? this.#start(turn)
+    this.#joinRunningTask(run)
     const watched = this.#watched?.getStore()
     if (watched && watched.size < maxRuns) watched.add(run)
     const names = ({ tools }: Turn) => tools.map(tool => tool.name).join()
@@ -270,7 +276,7 @@ export class RunTracker {
       // The first messages keep their matches, so that the cached prefix stays valid.
       const texts = turn.messages.flatMap(({ role, text }) => (role === 'user' ? text : []))
       const matched = [...new Set([...texts.slice(0, maxMatchedMessages - 1), ...texts.slice(-1)])]
-      const reply = await this.#peer.stepBriefly({ ...this.#describe(run), messages: matched.map(text => shorten(text, maxMatchedLength)) })
+      const reply = await this.#peer.stepBriefly({ ...this.#describeWithLessons(run), messages: matched.map(text => shorten(text, maxMatchedLength)) })
       run.matches = new Map(matched.map((text, index) => [text, reply?.matches?.[index]]))
       run.instructions = reply?.instructions
       // A run that the peer did not assign to a group throughout stays out of the comparison.
@@ -513,6 +519,15 @@ export class RunTracker {
     return { id: crypto.randomUUID(), startedAt, firstKey, turn: { ...turn, lessons }, conversation, task: '', calls, requested: calls.slice(-1), awaited: [] }
   }
 
+  // A run that waited for an approval can go on in a later task, whose lessons then apply.
+  #joinRunningTask(run: Run): void {
+    const task = findRunningTask()
+    if (!task || task === run.workerTask) return
+    run.workerTask = task
+    run.instructions = undefined
+    if (this.#poller) task.addRun({ id: run.id, taskType: this.taskType })
+  }
+
   // A framework retries above the middleware, and its retry continues the run.
   #interrupt(run: Run): void {
     if (run.hasFailed && (run.requested.length > 0 || run.exposure?.share)) this.#suspend(run)
@@ -524,7 +539,7 @@ export class RunTracker {
     const identify = ({ system, messages, user, conversation, previousResponse, storedIn, lessons }: Turn) =>
       toJson([system, messages, user, conversation, previousResponse, storedIn, lessons])
     const task = readTask(turn.messages)
-    const run = [...this.#suspended.keys()].find(run => run.requested.length === 0 && run.task === task && identify(run.turn) === identify(turn))
+    const run = [...this.#suspended.keys()].find(run => run.requested.length === 0 && hasTask(run, task) && identify(run.turn) === identify(turn))
     if (run) this.#release(run)
     return run
   }
@@ -542,7 +557,7 @@ export class RunTracker {
   #resume({ messages, calls }: Pick<Turn, 'messages' | 'calls'>): Run | undefined {
     const results = new Map(calls.map(call => [call.id, call]))
     const task = readTask(messages)
-    const continues = (run: Run) => run.requested.some(({ id }) => results.has(id) && (isUniqueId(id) || run.task === task))
+    const continues = (run: Run) => run.requested.some(({ id }) => results.has(id) && (isUniqueId(id) || hasTask(run, task)))
     // A handoff can filter its own result out of the history.
     const isHandedOff = (run: Run) => this.#listBesideHandoff(run)?.length === 0
     const run = [...this.#suspended.keys()].find(continues) ?? [...(this.#watched?.getStore() ?? [])].find(isHandedOff)
@@ -606,7 +621,7 @@ export class RunTracker {
     return input + output
   }
 
-  #describe({ turn: { model, system, messages, tools, user, lessons }, conversation }: Run): AgentStepParams {
+  #describe({ turn: { model, system, messages, tools, user, lessons }, conversation, workerTask }: Run): AgentStepParams {
     return {
       taskType: this.#options.taskType,
       model,
@@ -618,7 +633,17 @@ export class RunTracker {
       conversation: conversation.id,
       opening: conversation.opening,
       lessons,
+      assignment: workerTask && { taskType: workerTask.assigned.taskType, caller: workerTask.assigned.caller },
     }
+  }
+
+  // The peer omits the lessons that it finds in the prompt, so it needs more of the prompt than a record has.
+  #describeWithLessons(run: Run): AgentStepParams {
+    const step = this.#describe(run)
+    const lessons = run.workerTask?.assigned.lessons
+    if (!step.assignment || !lessons?.length) return step
+    const task = [shorten(run.task, maxSystemLength), ...(run.turn.addsTaskLessons ? lessons : [])].join('\n')
+    return { ...step, task, assignment: { ...step.assignment, lessons } }
   }
 
   #shorten({ id, calls: all, exposure, conversation: { turns } }: Run, answer: string | undefined) {
@@ -674,6 +699,11 @@ export class RunTracker {
     const tracked = work.catch(error => this.warn(`Learning from a run failed. ${error}`, 'background')).finally(() => this.#background.delete(tracked))
     this.#background.add(tracked)
   }
+}
+
+// Two callers can send a worker the same text, and must not share a run.
+function hasTask(run: Run, task: string): boolean {
+  return run.task === task && run.workerTask === findRunningTask()
 }
 
 // A cancellation, a spent budget and a blocked input say nothing about the agent.

@@ -1,7 +1,8 @@
 import { inspect } from '#node'
-import type { HandlerFault, ToolOffer } from './api.js'
+import type { AssignedTask, HandlerFault, ToolOffer, WorkerRun } from './api.js'
 import { type Connection, type Message, delay } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
+import { RunningTask, runHandler } from './running-task.js'
 import { uploadAll, withLinks } from './stored-files.js'
 
 const reconnectDelayMs = 250
@@ -44,7 +45,7 @@ export interface Service {
 interface Work {
   readonly id: string
   readonly stop: AbortController
-  result?: { output: unknown } | { error: string; rejected?: true; exception?: HandlerFault }
+  result?: { output: unknown; runs?: WorkerRun[] } | { error: string; rejected?: true; exception?: HandlerFault }
   /** The upload of the result's files, which a second delivery joins. */
   upload?: Promise<unknown>
   /** Whether the result waits for the peer to deliver its task again. */
@@ -153,9 +154,10 @@ export class Server implements Offer {
 
   async #run(assigned: unknown, work: Work): Promise<void> {
     const { signal } = work.stop
+    const task = this.#servesCalls ? undefined : new RunningTask(this.#connection, assigned as AssignedTask)
     try {
-      const output = (await this.#service.run(assigned as never, signal)) ?? ''
-      work.result = { output: withLinks(output) }
+      const output = (await runHandler(task, () => this.#service.run(assigned as never, signal))) ?? ''
+      work.result = { output: withLinks(output), ...(task?.runs.length ? { runs: task.runs } : {}) }
     } catch (error) {
       if (!(error instanceof TaskError) && !signal.aborted) console.error(`${this.#service.label} failed (${work.id}):`, error)
       // The error's message can quote the input.

@@ -6,6 +6,7 @@ import { Output, generateText, jsonSchema, stepCountIs, tool } from 'ai'
 import { HyperspaceMiddleware } from '../dist/esm/ai.js'
 import { Outbox } from '../dist/esm/outbox.js'
 import { PeerReporter } from '../dist/esm/reporter.js'
+import { RunningTask, runHandler } from '../dist/esm/running-task.js'
 
 const inputSchema = jsonSchema({ type: 'object', properties: {} })
 
@@ -297,8 +298,35 @@ test('an MCP tool that is not wrapped causes one warning with the remedy', async
   assert.deepEqual(peer.warnings.map(warning => warning.includes('wrapTools')), [true])
 })
 
+test("a task lists its last 16 runs unless reflection is off, and a run after its handler is not the task's", async () => {
+  const { peer, hyperspace, run } = createAgent()
+  const task = new RunningTask(undefined, { taskType: 'mail', lessons: ['Be brief.'], caller: { relation: 'member' } })
+  let release, late
+  await runHandler(task, async () => {
+    for (let count = 0; count < 17; count++) await run()
+    await createAgent(0, {}, { reflect: false }).run()
+    late = new Promise(resolve => (release = resolve)).then(() => run())
+  })
+  release()
+  await late
+  await hyperspace.flush()
+  assert.deepEqual(task.runs, peer.runs.slice(1, 17).map(({ run }) => ({ id: run.id, taskType: 'triage' })))
+  assert.deepEqual(peer.steps.slice(-2).map(step => step.assignment), [task.assigned, undefined])
+  assert.deepEqual(peer.runs.slice(-2).map(step => step.assignment), [{ taskType: 'mail', caller: { relation: 'member' } }, undefined])
+})
+
+test("a task does not retry another task's failed run of the same text", async () => {
+  const failures = [new Error('Overloaded.')]
+  const { peer, run } = createAgent(0, {}, { serve: () => failures.length > 0 && Promise.reject(failures.pop()) })
+  const tasks = ['First.', 'Second.'].map(lesson => new RunningTask(undefined, { taskType: 'triage', lessons: [lesson] }))
+  await assert.rejects(runHandler(tasks[0], run))
+  await runHandler(tasks[1], run)
+  assert.deepEqual(peer.steps.map(step => step.assignment.lessons), [['First.'], ['Second.']])
+  assert.notEqual(tasks[0].runs[0].id, tasks[1].runs[0].id)
+})
+
 test('the middleware uses no Node.js module', () => {
-  for (const name of 'ai calls claude-agent conversations langchain meter middleware openai-agents outbox reflection reporter runs'.split(' ')) {
+  for (const name of 'ai calls claude-agent conversations langchain meter middleware openai-agents outbox reflection reporter running-task runs'.split(' ')) {
     assert.doesNotMatch(readFileSync(new URL(`../dist/esm/${name}.js`, import.meta.url), 'utf8'), /'node:|(?<!\.)\b(process|Buffer)\.\w/)
   }
 })
