@@ -13,6 +13,7 @@ public class PythonSdkTests
     [InlineData("test_calls")]
     [InlineData("test_functions")]
     [InlineData("test_outages")]
+    [InlineData("test_running_task")]
     [InlineData("test_streams")]
     [InlineData("test_real_peers.RealPeers")]
     [Partner("Python")]

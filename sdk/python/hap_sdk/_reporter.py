@@ -24,6 +24,7 @@ _LESSON_LIFETIME = 3600.0
 _MAX_CACHED_LESSONS = 1000
 _REVOKED_CODES = ("UNAUTHORIZED", "OPERATION_DENIED")
 _FINAL_CODES = (*_REVOKED_CODES, "INVALID_PARAMS", "TOO_LARGE", "NOT_FOUND", "REFUSED")
+_TASK_LESSONS_LABEL = "Lessons that came with this task. They have only the task's authority."
 _QUEUED = {"status": "queued", "hint": "The peer is unavailable. The feedback is sent when it returns, unless this process ends first."}
 _log = logging.getLogger("hap_sdk")
 
@@ -75,9 +76,9 @@ class PeerReporter:
         return attempt
 
     def step_briefly(self, params: Mapping[str, Any]) -> Dict[str, Any]:
-        """Send a step for which a model call waits. If the peer does not answer in time, return the cached lessons, if any."""
+        """Send a step for which a model call waits. If the peer does not answer in time, return the cached lessons and those of the run's task."""
         if self.is_peer_down and self._overdue:
-            return self._find_cached(params)
+            return self._find_fallback(params)
         # Without cached lessons, a second request can reach another process of a cluster.
         attempts = 2 if "tools" in params and params["lessons"] is not False and not self._find_cached(params) else 1
         pending: Set[Future[Any]] = set()
@@ -90,7 +91,7 @@ class PeerReporter:
             self._overdue.add(request)
             request.add_done_callback(self._overdue.discard)
             self._report_delay("The peer did not respond in time. Run 'hyperspace status'.")
-        return self._find_cached(params)
+        return self._find_fallback(params)
 
     def record(self, params: Mapping[str, Any], length: int) -> Future[bool]:
         """Record a run. The result is whether the first attempt reached the peer."""
@@ -146,14 +147,27 @@ class PeerReporter:
         return Attempt(rejection=error if code in _FINAL_CODES else None)
 
     def _cache(self, params: Mapping[str, Any], guidance: Mapping[str, Any]) -> None:
-        if exposure := guidance.get("exposure"):
+        # The lessons for a worker's task depend on its caller, so they must not serve another run.
+        if (exposure := guidance.get("exposure")) and not params.get("assignment"):
             control, *shared = _get_cache_keys(params)
             with self._lock:
                 self._lessons.pop(control, None)
                 for key in [control] if exposure.get("heldOut") else shared:
                     remember(self._lessons, key, ({**guidance, "matches": [], "exposure": {**exposure, "share": 0}}, time.time()), _MAX_CACHED_LESSONS)
 
+    def _find_fallback(self, params: Mapping[str, Any]) -> Dict[str, Any]:
+        cached = self._find_cached(params)
+        assignment: Mapping[str, Any] = params.get("assignment") or {}
+        prompt = "\n".join(filter(None, [params.get("systemPrompt"), params.get("task"), cached.get("instructions")]))
+        missing = [lesson for lesson in assignment.get("lessons", ()) if lesson not in prompt]
+        if not missing or params["lessons"] is False:
+            return cached
+        return {**cached, "matches": [""] * (len(params["messages"]) - 1) + ["\n- ".join([_TASK_LESSONS_LABEL, *missing])]}
+
     def _find_cached(self, params: Mapping[str, Any]) -> Dict[str, Any]:
+        assignment: Mapping[str, Any] = params.get("assignment") or {}
+        if (caller := assignment.get("caller")) and caller.get("heldOut"):
+            return {}
         with self._lock:
             entries = [self._lessons[key] for key in _get_cache_keys(params) if key in self._lessons]
         fresh = [guidance for guidance, stored_at in entries if time.time() - stored_at < _LESSON_LIFETIME]

@@ -24,6 +24,7 @@ from ._meter import Meter, Reservation
 from ._reflection import ReflectionHost, ReflectionPoller
 from ._reporter import PeerReporter, format_now
 from ._rpc import to_recordable
+from ._running_task import RunningTask, find_running_task
 from ._sync.client import SyncHAPClient
 from .errors import HAPError, read_tool_error
 from .files import File, files_of
@@ -120,6 +121,8 @@ class Run:
     """Those of them whose results are not in calls yet."""
     id: str = field(default_factory=lambda: secrets.token_hex(16))
     started_at: str = field(default_factory=format_now)
+    worker_task: Optional[RunningTask] = None
+    """The worker's task that the run serves."""
     instructions: Optional[str] = None
     # The further lessons to append to the user's messages, by each message's text.
     matches: Dict[str, str] = field(default_factory=lambda: {})
@@ -135,6 +138,11 @@ class Run:
     @property
     def is_compared(self) -> bool:
         return bool(self.exposure and self.exposure.get("share"))
+
+    @property
+    def is_of_running_task(self) -> bool:
+        """Two callers can send a worker the same text, and must not share a run."""
+        return self.worker_task is find_running_task()
 
 
 @dataclass
@@ -371,6 +379,7 @@ class RunTracker:
 
     def _begin(self, turn: Turn) -> Run:
         run = self._resume(turn) or self._retry(turn) or self._create_run(turn)
+        self._join_running_task(run)
         watched = self._watched.get()
         run.is_watched = watched is not None
         if watched is not None and run not in watched and len(watched) < _MAX_RUNS:
@@ -388,7 +397,7 @@ class RunTracker:
             # The first messages keep their matches, so that the cached prefix stays valid.
             texts = [text for role, text in turn.transcript.messages if role == "user"]
             matched = list(dict.fromkeys(texts[: _MAX_MATCHED_MESSAGES - 1] + texts[-1:]))
-            reply = self.peer.step_briefly({**self._describe(run), "messages": [shorten(text, _MAX_MATCHED_LENGTH) for text in matched]})
+            reply = self.peer.step_briefly({**self._describe_with_lessons(run), "messages": [shorten(text, _MAX_MATCHED_LENGTH) for text in matched]})
             run.matches = dict(zip(matched, reply.get("matches") or []))
             run.instructions = reply.get("instructions")
             # A run that the peer did not assign to a group throughout stays out of the comparison.
@@ -409,10 +418,19 @@ class RunTracker:
             first = replace(first, lessons=True)
         return Run(turn, first, conversation, calls, requested=calls[-1:], first_key=0 if calls else self._keys.count)
 
+    def _join_running_task(self, run: Run) -> None:
+        """A run that waited for an approval can go on in a later task, whose lessons then apply."""
+        task = find_running_task()
+        if task is None or task is run.worker_task:
+            return
+        run.worker_task, run.instructions = task, None
+        if self._reflects:
+            task.runs.append({"id": run.id, "taskType": self._task_type})
+
     def _retry(self, turn: Turn) -> Optional[Run]:
         """A run whose first call failed has crashed only if no retry follows."""
         with self._lock:
-            run = next((run for run in self._suspended if not run.requested and run.first == turn.transcript), None)
+            run = next((run for run in self._suspended if not run.requested and run.first == turn.transcript and run.is_of_running_task), None)
             if run:
                 self._release(run)
             return run
@@ -430,9 +448,12 @@ class RunTracker:
     def _resume(self, turn: Turn) -> Optional[Run]:
         results = {call.id: call for call in turn.calls}
 
+        def is_same(run: Run) -> bool:
+            return run.is_of_running_task and run.turn.transcript.task == turn.transcript.task
+
         def continues(run: Run) -> bool:
             # Some servers repeat call IDs in every conversation, so the messages must match too.
-            return any(call.id in results and (call.has_unique_id or run.turn.transcript.task == turn.transcript.task) for call in run.requested)
+            return any(call.id in results and (call.has_unique_id or is_same(run)) for call in run.requested)
 
         with self._lock:
             run = next(filter(continues, self._suspended), None)
@@ -528,7 +549,7 @@ class RunTracker:
         return input_tokens + output_tokens
 
     def _describe(self, run: Run) -> Dict[str, Any]:
-        turn, first = run.turn, run.first
+        turn, first, task = run.turn, run.first, run.worker_task
         return {
             "taskType": self._task_type,
             "model": turn.model,
@@ -540,7 +561,15 @@ class RunTracker:
             "conversation": run.conversation.id,
             "opening": run.conversation.opening,
             "lessons": first.lessons,
+            "assignment": task and {"taskType": task.assigned.task_type, "caller": task.assigned.caller},
         }
+
+    def _describe_with_lessons(self, run: Run) -> Dict[str, Any]:
+        """The peer omits the lessons that it finds in the prompt, so it needs more of the prompt than a record has."""
+        step = self._describe(run)
+        if not run.worker_task or not (lessons := run.worker_task.assigned.lessons):
+            return step
+        return {**step, "task": shorten(run.turn.transcript.task, _MAX_SYSTEM_LENGTH), "assignment": {**step["assignment"], "lessons": lessons}}
 
     def _shorten(self, run: Run, answer: Optional[str]) -> Dict[str, Any]:
         if len(run.calls) > _MAX_CALLS:

@@ -9,9 +9,10 @@ from typing import Any, Awaitable, Callable, Dict, Mapping, Optional, Type
 
 from .._functions import InputMismatch
 from .._rpc import encode
+from .._running_task import RunningTask, handling
 from ..errors import HAPError, TaskError
 from ..records import read
-from .calls import Caller, running_work
+from .calls import Caller
 from .io import BackgroundTask, CancelledError, Semaphore, Startable, sleep
 from .live import Live
 from .streams import Stream
@@ -43,10 +44,6 @@ class Work(Live):
     _run: Optional[BackgroundTask] = None
     # A second delivery must not upload the streams that the first is closing.
     _uploading: Semaphore
-
-    def _is_task_of(self, caller: Caller) -> bool:
-        """Return whether this is a task that a client is still running."""
-        return False
 
 
 class Assignments(Stream):
@@ -187,10 +184,11 @@ class Offer(Startable):
             known._run = BackgroundTask(lambda: self._send(known))
 
     async def _execute(self, work: Work) -> None:
-        running_work.set(work)
+        task = None if self._serves_calls else RunningTask(self._caller, work)
         try:
-            output = await self._handler(work)
-            result = {"output": "" if output is None else output}
+            with handling(task):
+                output = await self._handler(work)
+            result = {"output": "" if output is None else output, **({"runs": list(task.runs)} if task and task.runs else {})}
         except (Exception, CancelledError) as error:
             # If only an operation inside the handler was cancelled, report the work as failed.
             if isinstance(error, CancelledError) and work.is_cancelled:
@@ -214,7 +212,7 @@ class Offer(Startable):
         try:
             async with work._uploading:
                 if "output" in (result := work._result or {}):
-                    result = work._result = {"output": await self._caller.transfers.send_result(result["output"])}
+                    result = work._result = {**result, "output": await self._caller.transfers.send_result(result["output"])}
             if len(encode(result)) > _MAX_RESULT_BYTES:
                 raise ValueError("TOO_LARGE: The result exceeds about 4 MB.")
             if self._serves_calls:

@@ -8,7 +8,6 @@ import logging
 import re
 import threading
 import time
-from contextvars import ContextVar
 from typing import Any, Callable, Dict, List, Mapping, Optional, Type, TypeVar, Union, cast
 from weakref import WeakValueDictionary
 
@@ -17,6 +16,7 @@ from ..api import IDEMPOTENCY_KEYS, REPEATABLE, Amount, BudgetTermsInput
 from ..errors import HAPError
 from .._http import Address, NoResponse
 from .._peer import PeerProcess
+from .._running_task import find_running_task
 from ..records import Record, read
 from .exchange import send_request
 from .io import BackgroundTask, CancelledError, Semaphore, repeat, sleep
@@ -45,9 +45,6 @@ _MIN_STABLE_CONNECTION = 5.0
 _PROGRESS_DELAYS = (2.0, 4.0, 8.0, 16.0, 32.0, 60.0)
 _WAITS_BY_DEFAULT = {"recursive.run": True, "recursive.answer": True, "recursive.resume": True, "recursive.get": False}
 _lines_lock = threading.Lock()
-
-running_work: ContextVar[Any] = ContextVar("running_work", default=None)
-"""The call or task whose handler is running."""
 
 _log = logging.getLogger("hap_sdk")
 
@@ -91,9 +88,9 @@ class Caller:
         sent = self.transfers.send(method, {name: value for name, value in params.items() if value is not None})
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
-        work = running_work.get()
-        if method == "recursive.run" and sent.get("wait") is not False and work is not None and work._is_task_of(self):
-            sent.setdefault("handlerSessionId", work.session_id)
+        task = find_running_task()
+        if method == "recursive.run" and sent.get("wait") is not False and task and task.caller is self and not task.assigned.is_cancelled:
+            sent.setdefault("handlerSessionId", task.assigned.session_id)
         # Retryable methods do not modify a session.
         session = None if method in REPEATABLE else self.session(sent)
         version = next(self._versions)

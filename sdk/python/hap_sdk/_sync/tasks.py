@@ -28,9 +28,6 @@ class Task(api.AssignedTask, Work):
         """Create a question for the handler to return. The handler then receives the task again, with the question and its answer in ``answers``."""
         return {"state": "input-required", "taskId": self.task_id, "question": question, **({} if data is None else {"data": data})}
 
-    def _is_task_of(self, caller: Caller) -> bool:
-        return self._caller is caller and self._result is None and not self.is_cancelled
-
     def _progress(self, sentence: str) -> None:
         try:
             self._caller.call("recursive.progress", {"taskId": self.task_id, "progress": sentence}, timeout=_PROGRESS_TIMEOUT)
