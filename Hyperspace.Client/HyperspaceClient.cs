@@ -52,8 +52,8 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
 
     internal IServiceProvider? Services { get; }
 
-    /// <summary>The task whose handler is running.</summary>
-    internal AsyncLocal<TaskContext?> RunningTask { get; } = new();
+    /// <summary>The task of the calling handler, if this client serves it.</summary>
+    private TaskContext? RunningTask => TaskContext.Current is { } task && task.Client == this ? task : null;
 
     /// <inheritdoc/>
     public Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default) =>
@@ -69,7 +69,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
             {
                 return await SendAsync(upload, cancellationToken).ConfigureAwait(false);
             }
-            catch (HyperspaceException e) when (e.Code == "JOURNAL_FAILED" && upload.IsRepeatable && RunningTask.Value is { HasEnded: false })
+            catch (HyperspaceException e) when (e.Code == "JOURNAL_FAILED" && upload.IsRepeatable && RunningTask is not null)
             {
                 // A task's file waits for a full disk, as its text does.
                 await Task.Delay(StorageRetryDelay, ClientConnection.Clock, cancellationToken).ConfigureAwait(false);
@@ -231,10 +231,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
             {
                 Folder = _options.Folder,
             },
-            RecursiveRun { Wait: true, HandlerSessionId: null } run when RunningTask.Value is { HasEnded: false } task => run with
-            {
-                HandlerSessionId = task.SessionId,
-            },
+            RecursiveRun { Wait: true, HandlerSessionId: null } run when RunningTask is { } task => run with { HandlerSessionId = task.SessionId },
 
             // The other SDKs update a session's trace in place, and the announcement's loop relies on that.
             SelfImprovingRecordTrajectory { Steps: { } steps } run when _begunTraces.TryGetValue(steps, out var id) => run with

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using Hyperspace.Client.Api;
 
@@ -7,6 +8,10 @@ namespace Hyperspace.Client;
 public sealed class TaskContext
 {
     private const int MaxProgressLength = 2_048;
+
+    private static readonly AsyncLocal<TaskContext?> Ambient = new();
+
+    private ImmutableList<WorkerRun> _runs = [];
 
     internal TaskContext(HyperspaceClient client, AssignedTask assignment)
     {
@@ -41,6 +46,16 @@ public sealed class TaskContext
     /// <summary>All files in the input. Read them with the client's <c>DownloadAsync</c>.</summary>
     public IReadOnlyList<StoredFile> Files => field ??= [.. (Assignment.Files ?? []).Select(StoredFile.From)];
 
+    /// <summary>The task of the calling handler, for all clients and middleware of the process. Null outside a handler, and after it has returned.</summary>
+    internal static TaskContext? Current
+    {
+        get => Ambient.Value is { HasEnded: false } task ? task : null;
+        set => Ambient.Value = value;
+    }
+
+    /// <summary>The latest runs that middleware began for the task, oldest first, or null if there are none.</summary>
+    internal IReadOnlyList<WorkerRun>? Runs => _runs.IsEmpty ? null : _runs;
+
     /// <summary>Whether the handler has returned. Its timers can outlive it.</summary>
     internal bool HasEnded { get; set; }
 
@@ -60,4 +75,6 @@ public sealed class TaskContext
             Question = question,
             Data = data,
         };
+
+    internal void AddRun(WorkerRun run) => ImmutableInterlocked.Update(ref _runs, runs => [.. runs.Append(run).TakeLast(WorkerRun.MaxCount)]);
 }

@@ -244,6 +244,9 @@ internal sealed class LearningChatClient(IChatClient inner, RunTracker runs, Pee
                 (options?.ResponseFormat as ChatResponseFormatJson)?.Schema,
                 reflection => CompleteAsync(reflection, ReflectionOptions.Create(options, reflection.MaxTokens))
             )
+            {
+                WorkerTask = TaskContext.Current,
+            }
         );
     }
 

@@ -13,7 +13,8 @@ internal sealed class LessonCache(TimeProvider time)
 
     public void Add(AgentStep step, AgentGuidance guidance)
     {
-        if (guidance.Exposure is not { } exposure)
+        // The lessons for a worker's task depend on its caller, so they must not serve another run.
+        if (guidance.Exposure is not { } exposure || step.Assignment is not null)
         {
             return;
         }
@@ -35,7 +36,7 @@ internal sealed class LessonCache(TimeProvider time)
 
     public AgentGuidance? Find(AgentStep step)
     {
-        string[] keys = step.Lessons is false ? [] : [GetControlKey(step), .. GetSharedKeys(step)];
+        string[] keys = step is { Lessons: false } or { Assignment.Caller.HeldOut: true } ? [] : [GetControlKey(step), .. GetSharedKeys(step)];
         lock (_gate)
         {
             return keys.Where(_entries.ContainsKey)

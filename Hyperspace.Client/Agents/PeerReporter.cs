@@ -9,6 +9,7 @@ namespace Hyperspace.Client.Agents;
 internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options)
 {
     private const int MaxWarningTopics = 1000;
+    private const string TaskLessonsLabel = "Lessons that came with this task. They have only the task's authority.";
     private const string OutageTopic = "outage";
     private const string BackgroundTopic = "background";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
@@ -51,7 +52,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
     /// <summary>Sends a step with the current usage. Returns null if the call fails.</summary>
     public async Task<AgentGuidance?> StepAsync(AgentStep step) => (await TryStepAsync(step).ConfigureAwait(false)).Guidance;
 
-    /// <summary>Sends a step for which a model call waits. If the peer does not answer in time, returns the cached lessons or null.</summary>
+    /// <summary>Sends a step for which a model call waits. If the peer does not answer in time, returns the cached lessons and the task's, or null.</summary>
     public async Task<AgentGuidance?> StepBrieflyAsync(AgentStep step)
     {
         // Without cached lessons, a second request can reach another process of a cluster.
@@ -79,7 +80,7 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
             ReportDelay("The peer did not respond in time. Run 'hyperspace status'.");
         }
 
-        return _lessons.Find(step);
+        return FindFallback(step);
     }
 
     /// <summary>Records a run in the background.</summary>
@@ -169,6 +170,20 @@ internal sealed class PeerReporter(IHyperspaceApi api, MiddlewareOptions options
                 or NotSupportedException
                 or ArgumentException
                 or ObjectDisposedException;
+
+    private AgentGuidance? FindFallback(AgentStep step)
+    {
+        var cached = _lessons.Find(step);
+        if (step is not { Assignment.Lessons: { } lessons, Messages: { } messages, Lessons: not false })
+        {
+            return cached;
+        }
+
+        var prompt = string.Join('\n', step.SystemPrompt, step.Task, cached?.Instructions);
+        var missing = lessons.Where(lesson => !prompt.Contains(lesson, StringComparison.Ordinal)).ToList();
+        var match = missing.Count == 0 ? "" : string.Join("\n- ", missing.Prepend(TaskLessonsLabel));
+        return (cached ?? new("", Allowed: true, Warnings: [])) with { Matches = [.. messages.Skip(1).Select(_ => ""), match] };
+    }
 
     private async Task<(AgentGuidance? Guidance, Exception? Error)> TryStepAsync(AgentStep step)
     {

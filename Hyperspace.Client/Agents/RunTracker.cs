@@ -31,6 +31,9 @@ internal sealed record Turn(
     /// <summary>The user's messages as one text.</summary>
     public string UserText { get; init; } = string.Join('\n', Messages.Where(Conversations.IsFromUser).Select(message => message.Text));
 
+    /// <summary>The worker's task whose handler makes the call, or null.</summary>
+    public TaskContext? WorkerTask { get; init; }
+
     public IEnumerable<string> ToolNames => Tools.SelectMany(tool => (tool as HostedMcpServerTool)?.AllowedTools ?? [tool.Name]);
 }
 
@@ -47,6 +50,9 @@ internal sealed class TrackedRun(Turn first, TrackedConversation conversation)
     public Turn First { get; set; } = first;
 
     public Turn Last { get; set; } = first;
+
+    /// <summary>The worker's task that the run serves, or null.</summary>
+    public TaskContext? WorkerTask { get; set; }
 
     public List<ObservedCall> Calls { get; } = [];
 
@@ -114,6 +120,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
     {
         load ??= call => call;
         var run = Resume(turn, load) ?? Start(turn, load);
+        JoinTask(run, turn.WorkerTask);
         EndSuspended((_, since) => options.Time.GetElapsedTime(since) > MaxIdle || _suspended.Count >= MaxRuns);
 
         // Constant instructions keep the provider's prompt cache valid.
@@ -131,7 +138,7 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         if (run.Instructions is null || !hasSameTools || hasNewMessage)
         {
             var messages = ListMatchable(turn);
-            var step = Describe(run) with { Messages = messages.ConvertAll(text => ChatTranscript.Shorten(text, MaxMatchedLength)) };
+            var step = DescribeWithLessons(run) with { Messages = messages.ConvertAll(text => ChatTranscript.Shorten(text, MaxMatchedLength)) };
             var guidance = await peer.StepBrieflyAsync(step).ConfigureAwait(false);
             run.Instructions = guidance?.Instructions;
             run.Matches = messages.Zip(guidance?.Matches ?? []).Where(pair => pair.Second.Length > 0).ToDictionary();
@@ -232,10 +239,11 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         }
     }
 
-    // Some servers repeat call IDs in every conversation, so the conversation must match too.
+    // Some servers repeat call IDs in every conversation, so the conversation must match too. Two callers can send a worker the same text.
     private static bool Continues(Turn next, TrackedRun run)
     {
         var isSame = next.StoredId is null ? next.UserText == run.Last.UserText || AddsUserText(next, run.Last) : next.StoredId == run.Last.StoredId;
+        isSame &= next.WorkerTask == run.WorkerTask;
         if (run.Requested.Count == 0)
         {
             // A run whose first call failed has crashed only if no retry follows.
@@ -300,6 +308,22 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
         var run = new TrackedRun(turn, conversation) { StartedAt = options.Time.GetUtcNow(), FirstKey = turn.Calls.Count > 0 ? 0 : Keys.Count };
         run.Calls.AddRange(turn.Calls.Select(load).Select(Verify));
         return run;
+    }
+
+    // A run that waited for an approval can go on in a later task, whose lessons then apply.
+    private void JoinTask(TrackedRun run, TaskContext? task)
+    {
+        if (task is null || task == run.WorkerTask)
+        {
+            return;
+        }
+
+        run.WorkerTask = task;
+        run.Instructions = null;
+        if (options.Reflect)
+        {
+            task.AddRun(new(run.Id, options.TaskType));
+        }
     }
 
     private ObservedCall Verify(ObservedCall call) => (call.Status == CallStatus.Denied ? null : Log.Take(call)) ?? call;
@@ -400,8 +424,22 @@ internal sealed class RunTracker(PeerReporter peer, MiddlewareOptions options)
             Parameters: ownTools.DistinctBy(tool => tool.Name).ToDictionary(tool => tool.Name, ListParameters),
             SystemPrompt: first.SystemPrompt.Length == 0 ? null : Shorten(first.SystemPrompt, MaxSystemLength),
             Lessons: first.Options.Lessons,
-            Opening: run.Conversation.IsOpening
+            Opening: run.Conversation.IsOpening,
+            Assignment: run.WorkerTask?.Assignment is { } task ? new(task.TaskType, Caller: task.Caller) : null
         );
+    }
+
+    // The peer omits the lessons that it finds in the prompt, so it needs more of the prompt than a record has.
+    private AgentStep DescribeWithLessons(TrackedRun run)
+    {
+        var step = Describe(run);
+        return run.WorkerTask?.Lessons is { Count: > 0 } lessons
+            ? step with
+            {
+                Task = ChatTranscript.Shorten(run.Last.UserText, MaxSystemLength),
+                Assignment = step.Assignment! with { Lessons = lessons },
+            }
+            : step;
     }
 
     private EndedRun Shorten(TrackedRun run, string? answer)

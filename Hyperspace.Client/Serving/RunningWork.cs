@@ -53,13 +53,13 @@ internal sealed class RunningWork(HyperspaceClient client, OfferedService servic
     private async Task<IRequest> HandleAsync(CancellationToken canceled)
     {
         using var trace = StartTrace();
-        client.RunningTask.Value = work.Task;
+        TaskContext.Current = work.Task;
         try
         {
             var result = (await service.RunAsync(work, canceled).ConfigureAwait(false)).Value;
             var blocks = FunctionJson.ToBlocks(result)?.Deserialize<JsonElement[]>();
             var output = ApiJson.From(blocks is null ? result ?? "" : "");
-            return work.Task is null ? new ToolRespond(work.Id, output, Blocks: blocks) : new RecursiveComplete(work.Id, output, blocks);
+            return work.Task is null ? new ToolRespond(work.Id, output, Blocks: blocks) : new RecursiveComplete(work.Id, output, blocks, work.Task.Runs);
         }
         catch (HyperspaceException e) when (e.Code is null)
         {
