@@ -124,6 +124,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
     /// <param name="audience">The peers whose workers may receive the task: "private", a circle's name or "public" (default: trusted peers).</param>
     /// <param name="idempotencyKey">A key of your own, with which a later process receives the same task instead of paying again.</param>
     /// <param name="sessionId">The session that pays, from <see cref="StateBegin"/>. Give a batch one, so that its tasks can replace a lost worker.</param>
+    /// <param name="shareLessons">Whether a worker outside your circle also receives the task type's active lessons. A stranger can keep them.</param>
     /// <param name="cancellationToken">Cancels waiting. The task continues.</param>
     /// <exception cref="HyperspaceException">The peer rejected the task or is unreachable. A failed task is returned instead.</exception>
     public Task<TaskResult> RunTaskAsync(
@@ -133,12 +134,13 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
         string? audience = null,
         string? idempotencyKey = null,
         string? sessionId = null,
+        bool shareLessons = false,
         CancellationToken cancellationToken = default
     )
     {
         var terms = budget is { } max ? new BudgetTerms(max) : null;
         var run = new RecursiveRun(input, taskType, SessionId: sessionId, Budget: terms, IdempotencyKey: idempotencyKey, Audience: audience);
-        return CallAsync(run, cancellationToken);
+        return CallAsync(run with { ShareLessons = shareLessons }, cancellationToken);
     }
 
     /// <summary>Offers a function as a tool until the returned offer is disposed. It replaces this client's earlier offer of the name.</summary>
