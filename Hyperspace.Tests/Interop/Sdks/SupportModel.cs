@@ -14,6 +14,10 @@ namespace Hyperspace.Tests.Interop.Sdks;
 internal sealed partial class SupportModel
 {
     public const string Error = "Invalid reason: expected a reason code such as RC-DAMAGED or RC-LATE.";
+    public const string Correction = "Sign every answer with the shop's name.";
+
+    /// <summary>The action of the lesson that the model draws from <see cref="Correction"/>.</summary>
+    public const string CorrectedAction = "Close with the signature of the shop.";
     public const int NoLimit = 100_000;
     private static readonly string[] Failures = ["Invalid reason", "Function failed", "An error occurred"];
 
@@ -52,6 +56,11 @@ internal sealed partial class SupportModel
         if (prompt.StartsWith("Audit", StringComparison.Ordinal))
         {
             return new { role = "assistant", content = """{"lessons":[{"lesson":1,"finding":"none"}]}""" };
+        }
+
+        if (prompt.Contains(Correction, StringComparison.Ordinal))
+        {
+            return new { role = "assistant", content = $$"""{"lessons":[{"when":"a customer is greeted","do":"{{CorrectedAction}}","for":[1]}]}""" };
         }
 
         var tool = FailedTool().Match(prompt).Groups[1].Value;

@@ -13,10 +13,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 
-/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "ask", "add" or "wait".</summary>
+/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "ask", "add", "lessons" or "wait".</summary>
 internal sealed record ScriptInput(string Step, int Value = 0, StoredFile? File = null);
 
-internal sealed record ScriptOutput(int Value = 0, int Version = 0, string? Conversation = null, StoredFile? File = null);
+internal sealed record ScriptOutput(int Value = 0, int Version = 0, string? Conversation = null, StoredFile? File = null, string[]? Lessons = null);
 
 /// <summary>One SDK on one transport. An SDK's error becomes a <see cref="HyperspaceException"/>.</summary>
 internal interface ISdkDriver : IDisposable
@@ -24,8 +24,8 @@ internal interface ISdkDriver : IDisposable
     /// <summary>The name of the driver, and of its tool and its task type.</summary>
     string Name { get; }
 
-    /// <summary>Offers the scripted handler as a tool and as a worker.</summary>
-    Task ServeAsync(int version = 1, int atOnce = 8);
+    /// <summary>Offers the scripted handler as a tool and as a worker. The audience is the worker's.</summary>
+    Task ServeAsync(int version = 1, int atOnce = 8, string? audience = null);
 
     /// <summary>Passes all requests to the SDK at once.</summary>
     Task<T[]> CallAsync<T>(params IEnumerable<IRequest<T>> requests);
@@ -61,11 +61,13 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
 
     public string Name => name;
 
-    public async Task ServeAsync(int version, int atOnce)
+    public async Task ServeAsync(int version, int atOnce, string? audience)
     {
         (_started, _gate) = (0, new(TaskCreationOptions.RunContinuationsAsynchronously));
         _offers.Add(await _client.OfferAsync(name, "Follows a script.", (ScriptInput input) => HandleAsync(input, version, null), atOnce: atOnce));
-        _offers.Add(await _client.ServeAsync(name, (ScriptInput input, TaskContext task) => HandleAsync(input, version, task), atOnce: atOnce));
+        _offers.Add(
+            await _client.ServeAsync(name, (ScriptInput input, TaskContext task) => HandleAsync(input, version, task), audience: audience, atOnce: atOnce)
+        );
     }
 
     public Task<T[]> CallAsync<T>(IEnumerable<IRequest<T>> requests) => Task.WhenAll(requests.Select(request => _client.CallAsync(request)));
@@ -109,6 +111,8 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
                 return new ScriptOutput(File: await _client.UploadAsync(Encoding.UTF8.GetBytes(text.ToUpperInvariant()), "loud.txt"));
             case "nest":
                 return (await _client.RunTaskAsync(name, input with { Step = "echo" })).GetOutput<ScriptOutput>();
+            case "lessons":
+                return new ScriptOutput(Lessons: [.. task!.Lessons]);
             case "ask" when task!.Answers.Count == 0:
                 return task.Ask("Which step?");
             case "add" when task!.Answers.Count < 2:
@@ -153,7 +157,7 @@ internal sealed class ProcessDriver : ISdkDriver
 
     public string Name { get; }
 
-    public Task ServeAsync(int version, int atOnce) =>
+    public Task ServeAsync(int version, int atOnce, string? audience) =>
         SendAsync(
             "serve",
             new
@@ -161,6 +165,7 @@ internal sealed class ProcessDriver : ISdkDriver
                 Name,
                 version,
                 atOnce,
+                audience,
             }
         );
 

@@ -134,6 +134,53 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         Assert.Equal(bed.Drivers.Count, total.Calls);
     }
 
+    // The shared peer is the stranger, because a circle would change the audiences of the other scenarios.
+    [ThoroughFact]
+    public async Task Corrected_tasks_lesson_reaches_a_members_worker_and_a_strangers_only_if_shared()
+    {
+        bed.Package.SkipIfUnavailable();
+        await using var model = await LoopbackSite.StartAsync(new SupportModel().Map);
+        string[] learning = ["--embedder", "none", "--holdout", "0", "--reflection-model", $"openai={model.Urls.Single()},model=support"];
+        await using var caller = await Client.Testing.TestPeer.StartAsync(learning, SdkTestbed.Program);
+        await using var member = await Client.Testing.TestPeer.StartAsync(["--embedder", "none"], SdkTestbed.Program);
+        await caller.Client.CallAsync(new CircleCreate("team"));
+        await member.Client.CallAsync(new CircleJoin((await caller.Client.CallAsync(new CircleInvite("team"))).Ticket));
+        await caller.Client.CallAsync(new NodeConnect((await Owner.CallAsync(new NodeInfo())).Listen[0]));
+        var memberId = (await member.Client.CallAsync(new NodeInfo())).PeerId;
+        var (callers, members) = (bed.StartLocalDrivers(caller.DataDirectory), bed.StartLocalDrivers(member.DataDirectory));
+        try
+        {
+            await Task.WhenAll(members.Concat(bed.Drivers.Take(SdkTestbed.LocalDrivers)).Select(sdk => sdk.ServeAsync(audience: "public")));
+            await Task.WhenAll(callers.Select(CorrectAsync)).WaitAsync(HangGuard.Program);
+        }
+        finally
+        {
+            await Task.WhenAll(members.Select(sdk => sdk.CloseAsync()));
+            callers.Concat(members).ToList().ForEach(sdk => sdk.Dispose());
+        }
+
+        async Task CorrectAsync(ISdkDriver sdk)
+        {
+            var first = await DelegateAsync(sdk, memberId);
+            Assert.Empty(first.GetOutput<ScriptOutput>().Lessons!);
+            Assert.Null((await sdk.CallAsync(new RecursiveRate(first.TaskId, 0, Correction: SupportModel.Correction, By: "reviewer")))[0].Hint);
+            var page = await Eventually.PollAsync(() => caller.Client.CallAsync(new LessonsList(sdk.Name, Status: "active")), page => page.Total > 0);
+            var lesson = Assert.Single(page.Lessons).Text;
+
+            Assert.Contains(SupportModel.CorrectedAction, lesson);
+            var atMember = Assert.Single((await DelegateAsync(sdk, memberId)).GetOutput<ScriptOutput>().Lessons!);
+            Assert.EndsWith(lesson, atMember);
+            Assert.Equal([$"(from the caller) {atMember}"], (await DelegateAsync(sdk, bed.PeerId, shareLessons: true)).GetOutput<ScriptOutput>().Lessons!);
+            Assert.Empty((await DelegateAsync(sdk, bed.PeerId)).GetOutput<ScriptOutput>().Lessons!);
+        }
+
+        static async Task<TaskResult> DelegateAsync(ISdkDriver sdk, string peerId, bool shareLessons = false)
+        {
+            var input = ApiJson.From(new ScriptInput("lessons"));
+            return (await sdk.CallAsync(new RecursiveRun(input, sdk.Name, Worker: $"{peerId}/task.{sdk.Name}", ShareLessons: shareLessons)))[0];
+        }
+    }
+
     [ThoroughFact]
     [Nightly]
     public Task Burst_beyond_every_limit_of_the_peer_succeeds() => BurstAsync(tasks: 5_000, notes: 6_000);

@@ -14,6 +14,7 @@ async function handle({ step, value, file }, name, version, task) {
   if (step === 'reject') throw new TaskError('unwanted')
   if (step === 'shout') return { file: new File([(await file.text()).toUpperCase()], 'loud.txt') }
   if (step === 'nest') return (await client.recursive.run({ task: { step: 'echo', value }, taskType: name })).output
+  if (step === 'lessons') return { lessons: task.lessons ?? [] }
   if (step === 'ask') {
     const [next] = task.answers
     if (!next) return task.ask('Which step?')
@@ -28,11 +29,11 @@ async function handle({ step, value, file }, name, version, task) {
 }
 
 const commands = {
-  async serve({ name, version, atOnce }) {
+  async serve({ name, version, atOnce, audience }) {
     started = 0
     gate = new Promise(resolve => (release = resolve))
     offers.push(await client.tool.offer(input => handle(input, name, version), { name, description: 'Follows a script.', atOnce }))
-    offers.push(await client.recursive.serve(name, task => handle(task.data, name, version, task), { atOnce }))
+    offers.push(await client.recursive.serve(name, task => handle(task.data, name, version, task), { atOnce, audience }))
   },
   call: ({ method, requests }) => Promise.all(requests.map(params => client.call(method, params))),
   started: () => started,

@@ -17,7 +17,7 @@ class Driver:
         self.logged = logging.handlers.BufferingHandler(capacity=10_000)
         logging.getLogger("hap_sdk").addHandler(self.logged)
 
-    async def serve(self, name, version, atOnce):
+    async def serve(self, name, version, atOnce, audience=None):
         self.count, self.gate = 0, asyncio.Event()
 
         async def handle(step, value, file=None, task=None):
@@ -30,6 +30,8 @@ class Driver:
                 return {"file": File((await file.read()).upper(), name="loud.txt")}
             if step == "nest":
                 return (await self.client.recursive.run({"step": "echo", "value": value}, name)).output
+            if step == "lessons":
+                return {"lessons": task.lessons or []}
             if step == "ask":
                 if not task.answers:
                     return task.ask("Which step?")
@@ -48,7 +50,7 @@ class Driver:
             return await handle(**task.data, task=task)
 
         self.offers.append(await self.client.tool.offer(handle, name=name, description="Follows a script.", at_once=atOnce))
-        self.offers.append(await self.client.recursive.serve(name, work, at_once=atOnce))
+        self.offers.append(await self.client.recursive.serve(name, work, at_once=atOnce, audience=audience))
 
     async def call(self, method, requests):
         return await asyncio.gather(*(self.client.call(method, params) for params in requests))
