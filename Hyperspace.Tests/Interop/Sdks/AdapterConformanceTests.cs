@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Runtime.Configuration;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
@@ -12,6 +13,7 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
 {
     private const string Claude = "claude-agent";
     private const string Anthropic = "ai-sdk-anthropic";
+    private const string StrangersLesson = "Quote every price in groats.";
     private static readonly string[] OnePerLanguage = ["csharp", "ai-sdk", "langchain-python"];
     private static readonly string[] ModelWrappers = ["csharp", "ai-sdk", "langchain-js", "langchain-python", "openai-agents-js", "openai-agents-python"];
 
@@ -112,6 +114,65 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
 
         // Claude Code adds all lessons as a hook's context.
         Assert.True(adapter == Claude || _model.Requests.DistinctBy(request => string.Concat(SupportModel.GetTexts(request, "system"))).Count() == 1);
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Adapters))]
+    public async Task Corrected_task_teaches_a_members_worker_and_each_task_has_only_its_callers_lessons_once(string adapter)
+    {
+        var peers = await Network.StartStrangersAsync(3, WithoutHoldout);
+        var (caller, member, stranger) = (peers[0], peers[1], peers[2]);
+        await Network.CreateCircleAsync([caller, member]);
+        await stranger.CallAsync(new LessonsAdd(StrangersLesson, "support"));
+
+        await WhileServingAsync(await CreateAgentAsync(adapter, member) with { Reflect = true }, member, async () =>
+        {
+            var first = await DelegateAsync(caller, member, "hi alpha");
+            Assert.Null((await caller.CallAsync(new RecursiveRate(first.TaskId, 0, Correction: SupportModel.Correction, By: "reviewer"))).Hint);
+            await Network.UntilAsync(async () =>
+            {
+                await DelegateAsync(member, member, "flush");
+                return (await caller.CallAsync(new LessonsList("support", Status: "active"))).Total > 0;
+            });
+            await Task.WhenAll(
+                DelegateAsync(caller, member, "hi bravo"),
+                DelegateAsync(caller, member, "hi charlie paste"),
+                DelegateAsync(stranger, member, "hi delta", shareLessons: true),
+                DelegateAsync(stranger, member, "hi echo paste", shareLessons: true),
+                DelegateAsync(stranger, member, "hi foxtrot")
+            );
+        });
+
+        Assert.Contains(SupportModel.CorrectedAction, Assert.Single((await caller.CallAsync(new LessonsList("support"))).Lessons).Text);
+        Assert.Single(_model.Reflections, request =>
+            SupportModel.GetTexts(request, "user")[^1] is var text && !text.StartsWith("Audit", StringComparison.Ordinal)
+        );
+        Assert.All((string[])["hi bravo", "hi charlie"], task => Assert.Equal(1, CountInRequest(task, SupportModel.CorrectedAction).Total));
+        Assert.All((string[])["hi delta", "hi echo"], task => Assert.Equal((1, 1), CountInRequest(task, StrangersLesson)));
+        Assert.All((string[])["hi bravo", "hi charlie", "hi foxtrot"], task => Assert.Equal((0, 0), CountInRequest(task, StrangersLesson)));
+    }
+
+    [ThoroughTheory]
+    [MemberData(nameof(Languages))]
+    public async Task Task_in_an_outage_has_its_callers_lessons_and_a_cache_that_no_task_has_reduced(string adapter)
+    {
+        var peers = await Network.StartStrangersAsync(2, WithoutHoldout);
+        var (worker, stranger) = (peers[0], peers[1]);
+        await stranger.CallAsync(new LessonsAdd(StrangersLesson, "support"));
+        var balancer = await StartBalancerAsync(worker, task => Task.FromResult(task.StartsWith("down", StringComparison.Ordinal) ? 502 : 200));
+
+        await WhileServingAsync(await CreateAgentAsync(adapter, balancer, "hi alpha"), worker, async () =>
+        {
+            await DelegateAsync(worker, worker, "hi bravo paste");
+            await DelegateAsync(stranger, worker, "down charlie", shareLessons: true);
+            await DelegateAsync(stranger, worker, "down delta");
+            await DelegateAsync(worker, worker, "down echo");
+            await DelegateAsync(worker, worker, "hi foxtrot");
+        });
+
+        Assert.Equal((1, 1), CountInRequest("down charlie", StrangersLesson));
+        Assert.Equal((0, 0), CountInRequest("down delta", StrangersLesson));
+        Assert.All((string[])["down delta", "down echo"], task => Assert.Equal((1, 0), CountInRequest(task, SupportModel.GetLesson("refund"))));
     }
 
     [ThoroughTheory]
@@ -270,17 +331,58 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
         Assert.Contains(ConformanceAgent.ProviderUser, $"{request}");
     }
 
+    private static PeerOptions WithoutHoldout(int _, PeerOptions options) => options with { Learning = options.Learning with { HoldoutPercent = 0 } };
+
+    private static async Task<TaskResult> DelegateAsync(TestPeer caller, TestPeer worker, string task, bool shareLessons = false)
+    {
+        var result = await caller.CallAsync(new RecursiveRun(task, "support", Worker: $"{worker.Id}/task.support", ShareLessons: shareLessons));
+        Assert.True(result.Status == "completed", result.Error);
+        return result;
+    }
+
+    /// <summary>Counts a lesson in all of a task's model request, and in the user's own text.</summary>
+    private (int Total, int BesideTask) CountInRequest(string task, string lesson)
+    {
+        var request = Assert.Single(_model.Requests, request => SupportModel.GetTexts(request, "user").Exists(text => text.Contains(task)));
+        return (request["messages"]!.ToJsonString().AsSpan().Count(lesson), string.Concat(SupportModel.GetTexts(request, "user")).AsSpan().Count(lesson));
+    }
+
+    private async Task WhileServingAsync(ConformanceAgent agent, TestPeer peer, Func<Task> delegateTasks)
+    {
+        var serving = (agent with { ServesAt = peer.DataDirectory }).RunAsync();
+        await Network.UntilAsync(
+            async () => serving.IsCompleted || (await peer.CallAsync(new ToolList())).Any(tool => tool.Name == "task.support"),
+            HangGuard.Program
+        );
+        Assert.Null(serving.IsCompleted ? (await serving).Code : null);
+        try
+        {
+            await delegateTasks();
+        }
+        finally
+        {
+            await DelegateAsync(peer, peer, "stop");
+            Assert.Null((await serving).Code);
+        }
+    }
+
     private async Task<ConformanceAgent.Report> RunBehindBalancerAsync(string adapter, TestPeer peer, Func<string, Task<int>> getStatus, params string[] tasks)
+    {
+        var report = await (await CreateAgentAsync(adapter, await StartBalancerAsync(peer, getStatus), tasks)).RunAsync();
+        Assert.Null(report.Code);
+        return report;
+    }
+
+    /// <summary>Gives a peer a lesson, and returns a stopped peer whose data directory leads to it through a balancer.</summary>
+    private async Task<TestPeer> StartBalancerAsync(TestPeer peer, Func<string, Task<int>> getStatus)
     {
         await peer.CallAsync(new LessonsAdd(SupportModel.GetLesson("refund"), "support"));
         var token = (await peer.CallAsPersonAsync(new TokenCreate("shop", "remote", TaskTypes: ["support"]))).Secret;
-        await using var balancer = await LoopbackSite.StartAsync(new FaultyBalancer(peer, token, getStatus).Map);
-        var agent = await CreateAgentAsync(adapter, Network.Add("balancer"), tasks);
-        await File.WriteAllTextAsync(Path.Combine(agent.Data, Client.PeerLocation.UrlFileName), $"{balancer.Urls.Single()}/");
-        await File.WriteAllTextAsync(Path.Combine(agent.Data, Client.PeerLocation.TokenFileName), token);
-        var report = await agent.RunAsync();
-        Assert.Null(report.Code);
-        return report;
+        var site = await Network.StartSiteAsync(new FaultyBalancer(peer, token, getStatus).Map);
+        var balancer = Network.Add("balancer");
+        await File.WriteAllTextAsync(Path.Combine(balancer.DataDirectory, Client.PeerLocation.UrlFileName), $"{site.Urls.Single()}/");
+        await File.WriteAllTextAsync(Path.Combine(balancer.DataDirectory, Client.PeerLocation.TokenFileName), token);
+        return balancer;
     }
 
     private async Task InstallAsync()

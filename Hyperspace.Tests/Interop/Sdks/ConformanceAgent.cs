@@ -39,6 +39,12 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
     /// <summary>The ID of a run to which an end user gives the reward 0.75.</summary>
     public string? Rates { get; init; }
 
+    /// <summary>
+    /// The data directory of a peer at which the agent serves its task type after its own tasks, with a client that is not the middleware's. The handler
+    /// flushes for the task "flush", ends the agent for "stop", and adds its task's lessons to a task that ends with "paste".
+    /// </summary>
+    public string? ServesAt { get; init; }
+
     public async Task<Report> RunAsync()
     {
         if (Adapter == "csharp")
@@ -114,6 +120,7 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
             }
 
             await (Rates is null ? Task.CompletedTask : hyperspace.FeedbackAsync(Rates, new(0.75)));
+            await (ServesAt is null ? Task.CompletedTask : ServeAsync(hyperspace, agent, options));
         }
         catch (HyperspaceException e)
         {
@@ -122,6 +129,28 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
 
         await hyperspace.FlushAsync();
         return new([.. runs], code, [.. warnings]);
+    }
+
+    private async Task ServeAsync(HyperspaceMiddleware hyperspace, IChatClient agent, ChatOptions options)
+    {
+        var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var client = new HyperspaceClient(new() { DataDirectory = ServesAt });
+        await client.ServeAsync(TaskType, HandleAsync, audience: "public", atOnce: 8);
+        await stopped.Task;
+
+        async Task<string> HandleAsync(string text, TaskContext task)
+        {
+            var prompt = text.EndsWith("paste", StringComparison.Ordinal) ? string.Join('\n', [text, .. task.Lessons]) : text;
+            await (
+                text switch
+                {
+                    "stop" => Task.FromResult(stopped.TrySetResult()),
+                    "flush" => hyperspace.FlushAsync(),
+                    _ => RespondAsync(agent, [new(ChatRole.System, Instructions), new(ChatRole.User, prompt)], options),
+                }
+            );
+            return "Done.";
+        }
     }
 
     private async Task<ChatResponse> RespondAsync(IChatClient agent, List<ChatMessage> messages, ChatOptions options)

@@ -6,7 +6,7 @@ import logging.handlers
 import os
 import sys
 
-from hap_sdk import HAPError
+from hap_sdk import HAPClient, HAPError
 
 ERROR = "Invalid reason: expected a reason code such as RC-DAMAGED or RC-LATE."
 INSTRUCTIONS = "You are a support agent."
@@ -121,6 +121,23 @@ async def create_openai_agent():
     return hyperspace, run
 
 
+async def serve(hyperspace, run):
+    stopped = asyncio.Event()
+
+    async def handle(task):
+        if task.task == "stop":
+            stopped.set()
+        elif task.task == "flush":
+            await hyperspace.aflush()
+        else:
+            await run("\n".join([task.task, *task.lessons]) if task.task.endswith("paste") else task.task)
+        return "Done."
+
+    async with HAPClient(data=job["servesAt"]) as client:
+        await client.recursive.serve(job["taskType"], handle, audience="public", at_once=8)
+        await stopped.wait()
+
+
 async def main():
     log = logging.handlers.BufferingHandler(1000)
     logging.getLogger("hap_sdk").addHandler(log)
@@ -135,6 +152,8 @@ async def main():
                 await hyperspace.afeedback(result, by="reviewer", reward=False, correction="Greet by name.")
         if "rates" in job:
             hyperspace.feedback(job["rates"], reward=0.75)
+        if "servesAt" in job:
+            await serve(hyperspace, run)
     except HAPError as error:
         code = error.code
     await hyperspace.aflush()

@@ -1,10 +1,11 @@
 // The JavaScript agents of AdapterConformanceTests. ConformanceAgent.cs describes the argument, the tools and the output.
 import { mkdtempSync, rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { z } from 'zod'
 
-const { adapter, url, apiKey, tasks, streams, server, rates, ...options } = JSON.parse(process.argv[2])
+const { adapter, url, apiKey, tasks, streams, server, rates, servesAt, ...options } = JSON.parse(process.argv[2])
 // A framework must not reach the internet, where LangChain looks for a tokenizer.
 const { fetch } = globalThis
 globalThis.fetch = (target, init) => (String(target).startsWith(url) ? fetch(target, init) : Promise.resolve(new Response('', { status: 404 })))
@@ -133,7 +134,8 @@ const adapters = {
     const tools = mapFunctions((name, execute) => sdk.tool(name, name, schema.shape, async input => toResult(execute(input))))
     async function run(prompt) {
       const options = {
-        model: 'claude-sonnet-4-5',
+        // A newer model receives a hook's context as a system message.
+        model: servesAt ? 'claude-opus-5' : 'claude-sonnet-4-5',
         systemPrompt: instructions,
         cwd: home,
         env: { HOME: home, PATH: process.env.PATH, ANTHROPIC_BASE_URL: url, ANTHROPIC_API_KEY: 'none', CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC: '1' },
@@ -149,6 +151,23 @@ const adapters = {
 }
 
 const { hyperspace, run } = await adapters[adapter]()
+
+async function serve() {
+  // The middleware is an ES module, so this worker has another copy of the SDK.
+  const { Hyperspace } = createRequire(import.meta.url)('../../../../../sdk/typescript/dist/cjs/index.js')
+  const client = new Hyperspace({ data: servesAt })
+  const stopped = Promise.withResolvers()
+  async function handle({ task, lessons }) {
+    if (task === 'stop') stopped.resolve()
+    else if (task === 'flush') await hyperspace.flush()
+    else await run(task.endsWith('paste') ? [task, ...lessons].join('\n') : task)
+    return 'Done.'
+  }
+  await client.recursive.serve(options.taskType, handle, { audience: 'public', atOnce: 8 })
+  await stopped.promise
+  await client.close()
+}
+
 const runs = []
 let code
 try {
@@ -158,6 +177,7 @@ try {
     if (task === 'hello') await hyperspace.feedback(result, { by: 'reviewer', reward: false, correction: 'Greet by name.' })
   }
   if (rates) await hyperspace.feedback(rates, { reward: 0.75 })
+  if (servesAt) await serve()
 } catch (error) {
   code = error.code ?? error.cause?.code ?? error.stack
 }
