@@ -188,6 +188,8 @@ class TaskCaller(Record):
     """"self" for the worker's own peer, "member" for a member of the worker's circle, or "outside" for any other peer."""
     held_out: Optional[bool]
     """Whether the caller withholds the lessons from feedback, in order to measure their effect."""
+    reviews: Optional[bool]
+    """Whether this peer's Review page offers the task, so that it need not offer the worker's run too."""
 
 
 class TaskPlan(Record):
@@ -3171,6 +3173,8 @@ class TaskCallerInput(_TaskCallerInputRequired, total=False):
 
     heldOut: bool
     """Whether the caller withholds the lessons from feedback, in order to measure their effect."""
+    reviews: bool
+    """Whether this peer's Review page offers the task, so that it need not offer the worker's run too."""
 
 
 class _TaskStepInputRequired(TypedDict):

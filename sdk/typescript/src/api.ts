@@ -2339,6 +2339,8 @@ export interface TaskCaller {
   relation: "self" | "member" | "outside"
   /** Whether the caller withholds the lessons from feedback, in order to measure their effect. Default: false. */
   heldOut?: boolean | null | undefined
+  /** Whether this peer's Review page offers the task, so that it need not offer the worker's run too. Default: false. */
+  reviews?: boolean | null | undefined
 }
 
 /** A plan that divides a task into steps. Independent steps run concurrently, and a failed step stops only its dependents. */
