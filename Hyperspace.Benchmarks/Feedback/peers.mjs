@@ -29,8 +29,8 @@ export class Circle {
   /** Starts a peer outside the circle, and connects it to the first member. */
   async startStranger(command) {
     this.stranger = new Hyperspace({ data: join(this.#folder, 'stranger'), command, autostart: loopback })
-    const { listen } = await this.clients[0].node.status()
-    await this.stranger.node.connect({ address: listen[0] })
+    const { listen } = await this.clients[0].node.info()
+    await this.stranger.node.connect({ multiaddr: listen[0] })
   }
 
   /** Waits until all peers have the same active lessons. Returns false after a timeout. */
