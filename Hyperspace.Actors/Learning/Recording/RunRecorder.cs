@@ -104,27 +104,7 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
         var access = leader.Access;
         var now = time.GetUtcNow();
         var playbook = new PlaybookKey(command.TaskType, access.GetReflectionAudience(command));
-        var content = new RunContent
-        {
-            Id = id,
-            Run = redacted,
-            Project = LearningAccess.GetProject(command.Scope, playbook.Audience) ?? "",
-            PublishesCounts = access.PublishesCounts(command),
-            ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
-            ContextId = command.ContextId ?? "",
-            SessionId = command.SessionId ?? "",
-            TaskId = command.Task?.TaskId.Value ?? "",
-            StepId = command.Task?.StepId ?? "",
-            WorkerPeers = { command.Task?.WorkerPeers ?? [] },
-            WorkerRunId = command.Task?.WorkerRun?.RunId ?? "",
-            GatewaySettings = command.Adapter?.GatewaySettings ?? "",
-        };
-        if (command.Adapter is { } agent)
-        {
-            content.Agent = new() { SystemPrompt = _repeated.Redact(agent.SystemPrompt ?? ""), Tools = { agent.Tools } };
-            content.Turns.AddRange(agent.Turns.Select(_repeated.Redact));
-        }
-
+        var content = ComposeContent(id, command, redacted, playbook.Audience, access);
         var exposure = command is { Adapter: null, Task: null } ? contexts?.FindExposure(content) : command.Exposure;
         content.Lessons.AddRange(exposure?.Lessons ?? []);
 
@@ -152,6 +132,32 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             HasCrashed = command.Adapter is { HasCrashed: true },
             Failures = command.SkipsReflection || command.Task is not null ? null : MaskFailures(command, run.HasOutsideText),
         };
+    }
+
+    private RunContent ComposeContent(string id, TrajectoryCommands.Record command, Trajectory redacted, Audience audience, LearningAccess access)
+    {
+        var content = new RunContent
+        {
+            Id = id,
+            Run = redacted,
+            Project = LearningAccess.GetProject(command.Scope, audience) ?? "",
+            PublishesCounts = access.PublishesCounts(command),
+            ResultTags = { (command.Adapter?.CallKeys ?? []).Select(key => ResultTags.Compute(_self, command.Scope, key)) },
+            ContextId = command.ContextId ?? "",
+            SessionId = command.SessionId ?? "",
+            TaskId = command.Task?.TaskId.Value ?? "",
+            StepId = command.Task?.StepId ?? "",
+            WorkerPeers = { command.Task?.WorkerPeers ?? [] },
+            WorkerRunId = command.Task?.WorkerRun?.RunId ?? "",
+            GatewaySettings = command.Adapter?.GatewaySettings ?? "",
+        };
+        if (command.Adapter is { } agent)
+        {
+            content.Agent = new() { SystemPrompt = _repeated.Redact(agent.SystemPrompt ?? ""), Tools = { agent.Tools } };
+            content.Turns.AddRange(agent.Turns.Select(_repeated.Redact));
+        }
+
+        return content;
     }
 
     /// <summary>Confirms a conversation's run if it was stored now, or earlier by its token. An erased ID and another caller's ID are refused alike.</summary>

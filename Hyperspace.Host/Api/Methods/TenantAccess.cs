@@ -110,6 +110,11 @@ internal sealed class TenantAccess(PeerActors actors, CachedTools cached)
             Dto.LearningReflect reflect => reflect with { TaskType = resolve(reflect.TaskType) },
             Dto.LessonsAdd add => add with { TaskType = resolve(add.TaskType) },
             Dto.PlaybookShow show => show with { TaskType = resolve(show.TaskType) },
+            // A run of another task type must not fail the task.
+            Dto.RecursiveComplete { Runs: { } runs } done => done with
+            {
+                Runs = [.. runs.Select(run => run.TaskType == TaskTypes.Default ? run with { TaskType = resolve(run.TaskType) } : run)],
+            },
             Dto.RunsErase { TaskType: not null } erase => erase with { TaskType = resolve(erase.TaskType) },
             Dto.RunsList { Input: not null } search => search with { TaskType = resolve(search.TaskType) },
             Dto.SelfImprovingCurriculum curriculum => curriculum with { TaskType = resolve(curriculum.TaskType) },
