@@ -14,7 +14,6 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class RunsCommand
 {
     private const int MaxLineLength = 78;
-    private const string IdHelp = "The run's ID, as shown by 'hyperspace runs list'.";
 
     public static Command Create() =>
         new("runs", "Record, rate and inspect runs: agents' steps for a task.")
@@ -26,7 +25,7 @@ internal static class RunsCommand
             Show(),
             Record(),
             new ApiCommand<LearningFeedback>("rate", "Rate or correct an agent's run, so that its task type learns from it.")
-                .Argument(r => r.RunId, "ID", IdHelp)
+                .Argument(r => r.RunId, "ID", "The run's ID, as shown by 'hyperspace runs list', or a task's ID.")
                 .Argument(r => r.Reward, help: "true, false, or a number from 0 to 1.", parse: ParseReward)
                 .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's opinion.", initial: "reviewer")
                 .Option(r => r.Correction, help: "A remark, or the right answer itself.")
@@ -51,7 +50,7 @@ internal static class RunsCommand
 
     private static Command Show()
     {
-        var id = new Argument<string>("ID") { Description = IdHelp };
+        var id = new Argument<string>("ID") { Description = "The run's ID, as shown by 'hyperspace runs list'." };
         return new Command("show", "Show a run, its steps and its feedback.") { id }.Runs(async cli =>
         {
             const string Unknown = "No run has this ID. It may have expired or been erased, or be on another peer. For the IDs, run 'hyperspace runs list'.";

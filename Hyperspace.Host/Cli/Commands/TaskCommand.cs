@@ -5,6 +5,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -75,7 +76,7 @@ internal static class TaskCommand
                 .Option(r => r.Correction, help: "A remark, or the right answer itself.")
                 .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's or a model's opinion.", initial: "reviewer")
                 .With(r => r.StepId, r => r.Rater)
-                .Shows(task => $"Recorded the rating. {task.Hint}".TrimEnd()),
+                .Runs((cli, r) => cli.ShowAsync(WithDefaultRater(cli, r), task => $"Recorded the rating. {task.Hint}".TrimEnd())),
             ServeCommand.Create(),
         };
 
@@ -102,6 +103,10 @@ internal static class TaskCommand
             await ShowAsync(cli, task, await SaveOrListFilesAsync(cli, task, cli.Get(folder) ?? cli.Get(copies), isResult));
         }
     }
+
+    // A coding agent may rate a task, but not as a reviewer.
+    private static RecursiveRate WithDefaultRater(CommandContext cli, RecursiveRate request) =>
+        ApiClient.User == CallerKind.CodingAgent && cli.Parsed.GetResult("--by") is null ? request with { By = "user" } : request;
 
     /// <summary>Saves the files of a task's output and questions if they were asked for. Returns the action that prints a line for each file.</summary>
     private static async Task<Action> SaveOrListFilesAsync(CommandContext cli, TaskResult task, DirectoryInfo? folder, bool isResult)

@@ -40,6 +40,7 @@ internal sealed class NameResolver(ApiClient api, CancellationToken cancellation
                 RecursiveCancel r => r with { TaskId = await FindTaskAsync(r.TaskId) },
                 RecursiveList { Before: { } task } r => r with { Before = await FindTaskAsync(task) },
                 RecursiveRate r => r with { TaskId = await FindTaskAsync(r.TaskId) },
+                LearningFeedback r => r with { RunId = await FindTaskAsync(r.RunId) },
                 MicropaymentsChannelOpen r => r with { Payee = await FindPeerAsync(r.Payee) },
                 MicropaymentsChannelPay r => r with { ChannelId = await FindChannelAsync(r.ChannelId) },
                 MicropaymentsChannelTopUp r => r with { ChannelId = await FindChannelAsync(r.ChannelId) },

@@ -9,8 +9,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Host.Cli.Demo;
 
 /// <summary>
-/// Runs the demo on three real peers that are strangers to each other. Alice pays Bob and Carol to audit licenses, rates their answers, publishes a
-/// correction, and repeats the job. Every step verifies its result.
+/// Runs the demo on three real peers that are strangers to each other. Alice pays Bob and Carol to audit licenses, rates their answers, writes a
+/// lesson, and repeats the job. Every step verifies its result.
 /// </summary>
 internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, CancellationToken cancellationToken)
 {

@@ -127,6 +127,7 @@ internal static class CommandExamples
         "task resume TASK_ID --budget 0.2",
         "task cancel TASK_ID",
         "task rate TASK_ID 0.9",
+        "task rate TASK_ID 0 --correction 'Name the source of each figure.'",
         "task serve research --price 0.05 -- python3 research.py",
         "session begin 5",
         "session list",
