@@ -137,9 +137,12 @@ public sealed class JudgementTests : VirtualTimeTest
 
         await _buyer.CallAsync(new RecursiveRate(task.TaskId, 1));
         Assert.Equal("accepted", (await _buyer.CallAsync(new RunsList()))[0].Verdict);
-
-        await _buyer.CallAsync(Review(run, false));
         Assert.Equal((1, 0), Count());
+
+        // A reviewer overrules end users, whichever ID they rated.
+        await _buyer.CallAsync(Review(run, false));
+        await _buyer.CallAsync(new RecursiveRate(task.TaskId, 1));
+        Assert.Equal((0, 1), Count());
     }
 
     [Fact]

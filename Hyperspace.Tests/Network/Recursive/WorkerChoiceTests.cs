@@ -134,7 +134,7 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
     }
 
     [Fact]
-    public async Task Worker_receives_only_the_lessons_that_all_of_its_callers_may_read()
+    public async Task Worker_receives_its_callers_lessons_and_only_those_of_its_peer_that_all_callers_may_read()
     {
         var host = Network.Peers[1];
         await Caller.CallAsync(new LessonsAdd("Carry the one.", "sum"));
@@ -145,7 +145,7 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
         await Caller.CallAsync(new RecursiveRun(Sum, "sum"));
         await LimitAsync(worker, TestNetwork.CircleName);
         await Caller.CallAsync(new RecursiveRun(Sum, "sum"));
-        Assert.Equal(["[]", """["Carry the one."]"""], worker.Tasks.Select(task => task["lessons"]!.ToJsonString()));
+        Assert.Equal(["""["Carry the one."]""", """["Carry the one."]"""], worker.Tasks.Select(task => task["lessons"]!.ToJsonString()));
     }
 
     [Fact]
