@@ -65,9 +65,9 @@ public sealed record ReviewNext(
     [MaxLength(256)] string? Rater = null
 ) : IRequest<ReviewQueue>;
 
-/// <summary>Rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person.</summary>
+/// <summary>Approves, rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person.</summary>
 /// <param name="Id">The lesson's whole ID.</param>
-/// <param name="Text">The new text.</param>
+/// <param name="Text">The new text, or the same text to approve the lesson.</param>
 /// <param name="Reject">Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer.</param>
 [Method("review.decide", Allow.Dashboard | Allow.Review, ResultText.Trusted)]
 public sealed record ReviewDecide([MaxLength(64)] string Id, [MaxLength(2048)] string? Text = null, bool Reject = false) : IRequest<ReviewedLesson>;

@@ -488,7 +488,7 @@ export interface Api {
     rate(params: ReputationRateParams, options?: CallOptions): Promise<RatedPeers>
   }
   review: {
-    /** Rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person. */
+    /** Approves, rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person. */
     decide(params: ReviewDecideParams, options?: CallOptions): Promise<ReviewedLesson>
     /** Returns one of this peer's latest runs or completed tasks that no reviewer has rated, and the results of the caller's corrections. */
     next(params?: ReviewNextParams, options?: CallOptions): Promise<ReviewQueue>
@@ -1717,7 +1717,7 @@ export interface ReputationRateParams {
 export interface ReviewDecideParams {
   /** The lesson's whole ID. */
   id: string
-  /** The new text. */
+  /** The new text, or the same text to approve the lesson. */
   text?: string | null | undefined
   /** Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer. Default: false. */
   reject?: boolean | null | undefined

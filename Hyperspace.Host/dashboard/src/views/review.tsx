@@ -184,7 +184,7 @@ const Correction = ({ of: item, onOpen, onChanged }: { of: ReviewedCorrection; o
 )
 
 function Lesson({ of: lesson, onChanged }: { of: ReviewedLesson; onChanged(): void }) {
-  const [action, setAction] = useState<'reword' | 'reject'>()
+  const [action, setAction] = useState<'approve' | 'reword' | 'reject'>()
   const dialog = { onClose: () => setAction(undefined), onDone: () => (setAction(undefined), onChanged()) }
   return (
     <div class="taught">
@@ -192,9 +192,15 @@ function Lesson({ of: lesson, onChanged }: { of: ReviewedLesson; onChanged(): vo
       <small>
         <Status of={lesson.status} />
         {lesson.explanation && <span>because {lesson.explanation}</span>}
+        {lesson.status === 'held' && <button class="plain" onClick={() => setAction('approve')}>Approve</button>}
         {lesson.status !== 'retired' && <button class="plain" onClick={() => setAction('reword')}>Reword</button>}
         {lesson.status !== 'retired' && <button class="plain" onClick={() => setAction('reject')}>Reject</button>}
       </small>
+      {action === 'approve' && (
+        <Confirm title="Approve the lesson" action="Approve" subject={<blockquote>{lesson.text}</blockquote>} submit={() => peer.review.decide({ id: lesson.id, text: lesson.text })} {...dialog}>
+          Agents and workers then receive it with any customer’s task.
+        </Confirm>
+      )}
       {action === 'reword' && <Reword lesson={lesson} {...dialog} />}
       {action === 'reject' && (
         <Confirm title="Reject the lesson" action="Reject" danger subject={<blockquote>{lesson.text}</blockquote>} submit={() => peer.review.decide({ id: lesson.id, reject: true })} {...dialog}>

@@ -26,7 +26,9 @@ type Period = { x: number; label: string } & { [key in Group]?: RatedRuns }
 
 const getRate = (runs: RatedRuns) => (100 * runs.accepted) / runs.rated
 const formatRate = (runs: RatedRuns | undefined) => runs?.rated && `${Math.round(getRate(runs))} %`
-const isRated = (run: Run) => run.verdict !== 'unrated'
+// A failed task is recorded although nobody rated it, so a batch's few failures would look like its whole reward.
+const isFailedTask = (run: Run) => run.output == null && run.steps.some(step => !step.ok && step.name.includes('/task.'))
+const isRated = (run: Run) => run.verdict !== 'unrated' && !isFailedTask(run)
 
 // A member's run has no list of lessons, and a run in the holdout hides it until a person has rated that run.
 function getGroup({ exposure }: Run): Group {

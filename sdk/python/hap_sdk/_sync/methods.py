@@ -1912,10 +1912,10 @@ class ReviewMethods(Methods):
     """review.*"""
 
     def decide(self, id: str, *, text: Optional[str] = None, reject: Optional[bool] = None) -> api.ReviewedLesson:
-        """Rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person.
+        """Approves, rewords or rejects a lesson from feedback. A rewording counts as approved. Requires a person.
 
         id: The lesson's whole ID.
-        text: The new text.
+        text: The new text, or the same text to approve the lesson.
         reject: Whether to reject the lesson instead. That binds the circle if this peer is an admin, and otherwise this peer. Default:
             False.
         """
