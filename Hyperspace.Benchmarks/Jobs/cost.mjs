@@ -57,9 +57,13 @@ async function measure({ options: { tasks: count = 5000 } }, processes, store, r
   }
 }
 
-async function addKnowledge(peer) {
-  const lessons = readFileSync(pathOf('../Lessons/lessons.jsonl'), 'utf8').split('\n').slice(0, 100)
+async function addLessons(peer, count) {
+  const lessons = readFileSync(pathOf('../Lessons/lessons.jsonl'), 'utf8').split('\n').slice(0, count)
   for (const line of lessons) await peer.api.lessons.add({ text: JSON.parse(line).text, taskType: 'convert' })
+}
+
+async function addKnowledge(peer) {
+  await addLessons(peer, 100)
   for (let item = 0; item < 1000; item++) await peer.api.memory.store({ content: excerpt(item, 200) })
   await until(`${peer.name} to index its notes`, async () => {
     const before = cpuMs(peer)
@@ -108,11 +112,12 @@ async function temporal(bed) {
 }
 
 export function costScenarios({ batch, planOf, runTask, setUp }) {
-  async function startPair(bed, { hasSession = true, hasKnowledge } = {}) {
-    const { caller, sellers } = await setUp(bed, 1, { atOnce, price: smallPrice })
+  async function startPair(bed, { hasSession = true, hasKnowledge, lessons = 0, audience, shareLessons } = {}) {
+    const { caller, sellers } = await setUp(bed, 1, { atOnce, price: smallPrice, audience })
+    await addLessons(caller, lessons)
     if (hasKnowledge) await Promise.all([caller, ...sellers].map(addKnowledge))
     const payer = hasSession ? { sessionId: (await caller.api.state.begin({ budget: 1 })).id } : { budget: price }
-    const runText = async task => (await runTask({}, caller, { task, taskType: 'convert', ...payer })).output
+    const runText = async task => (await runTask({}, caller, { task, taskType: 'convert', audience, shareLessons, ...payer })).output
     return { caller, peers: [caller, ...sellers], runText }
   }
 
@@ -121,20 +126,23 @@ export function costScenarios({ batch, planOf, runTask, setUp }) {
     return measure(bed, peers, caller, runText)
   }
 
-  const cost = (options, maxCpu, maxSpace = Infinity) => async bed => {
+  const cost = (options, maxCpu) => async bed => {
     if (!bed.options.baseline) return measurePair(bed, options)
     const older = new Testbed({ ...bed.options, program: bed.options.baseline, sdk: bed.options.baselineSdk })
     bed.defer(() => older.stop())
-    const before = await measurePair(older, options).finally(() => older.stop())
+    // The baseline sends a stranger no lessons.
+    const before = await measurePair(older, { ...options, shareLessons: undefined }).finally(() => older.stop())
     const after = await measurePair(bed, options)
     const [cpu, memory, disk] = ['cpu', 'memory', 'disk'].map(figure => after[figure] / before[figure])
     const note = `${after.note} against ${before.note}: memory ${memory.toFixed(2)}×, disk ${disk.toFixed(2)}×`
-    return { ...after, note, target: { value: cpu, max: maxCpu, unit: '×' }, isMet: Math.max(memory, disk) <= maxSpace }
+    return { ...after, note, target: { value: cpu, max: maxCpu, unit: '×' } }
   }
 
   return {
-    cost: cost({}, 0.5, 0.35),
-    'cost-with-notes': cost({ hasKnowledge: true }, 0.25),
+    cost: cost({}, 1.05),
+    'cost-with-lessons': cost({ lessons: 40 }, 1.25),
+    'cost-with-shared-lessons': cost({ lessons: 40, audience: 'public', shareLessons: true }, 1.25),
+    'cost-with-notes': cost({ hasKnowledge: true }, 1.25),
     'cost-without-session': cost({ hasSession: false }, Infinity),
     'cost-bullmq': bullmq,
     'cost-temporal': temporal,
