@@ -11,7 +11,7 @@ const hyperspace = new Hyperspace({ data })
 const session = await hyperspace.state.begin({ budget: { max: 0.5 } })
 const started = Date.now()
 const results = await Promise.all(packages.map(name =>
-  hyperspace.recursive.run({ task: read(findLicense(name)), taskType: 'license', audience: 'public', sessionId: session.id })))
+  hyperspace.recursive.run({ task: read(findLicense(name)), taskType: 'license', audience: 'public', shareLessons: true, sessionId: session.id })))
 const seconds = (Date.now() - started) / 1000
 
 const mismatches = []
