@@ -84,7 +84,8 @@ internal sealed class ReviewQueueMethods(PeerActors actors, ReviewDesk desk, Les
             var (_, waiting) = await desk.FindNextAsync(moved, []);
             if (waiting > 0)
             {
-                return $"Runs are waiting in a circle that this link does not open. Ask its sender to run: hyperspace token update {reviewer.Link} --circle CIRCLE";
+                var command = $"hyperspace token update {reviewer.Link} --circle CIRCLE";
+                return $"Runs are waiting in a circle that this link does not open. Ask its sender to run: {command}";
             }
         }
 

@@ -189,13 +189,12 @@ public partial class TaskExecutionDecisionTests
     }
 
     [Theory]
-    [InlineData(false, null)]
-    [InlineData(true, "\"3\"")]
-    public void Recorded_run_contains_results_only_if_they_are_shared(bool includesResults, string? result)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Recorded_run_is_whole_and_states_whether_its_copy_has_results(bool includesResults)
     {
-        var (_, _, steps, output, _, _) = Record(new TaskSharing(null, includesResults, 1))!;
-        var (_, _, _, _, stepOutput, _, _, _, _) = Assert.Single(steps);
-        Assert.Equal((result, result), (output, stepOutput));
+        var run = Record(new TaskSharing(null, includesResults, 1))!;
+        Assert.Equal(("3", "3", includesResults), (run.Output, Assert.Single(run.Steps).Output, run.Task!.IncludesResults));
     }
 
     private static TrajectoryCommands.Record? Record(TaskSharing sharing, bool isPrivate = false)
