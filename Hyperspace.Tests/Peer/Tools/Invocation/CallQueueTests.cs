@@ -103,6 +103,33 @@ public class CallQueueTests
     }
 
     [Fact]
+    public void Slot_is_used_again_after_a_call_has_taken_the_grant_of_a_withdrawn_request()
+    {
+        (byte, byte) enter = (0, 0);
+        (byte, byte)[] script =
+        [
+            enter,
+            enter,
+            (4, 0),
+            enter,
+            enter,
+            (2, 0),
+            (4, 174),
+            enter,
+            enter,
+            enter,
+            (4, 0),
+            enter,
+            enter,
+            (4, 33),
+            enter,
+            enter,
+            (4, 96),
+        ];
+        No_slot_idles_while_work_waits_and_no_work_runs_twice_or_on_standby(script, slots: 2);
+    }
+
+    [Fact]
     public void Provider_that_offers_slots_and_refuses_every_call_gets_few_vouchers_until_the_standstill_timeout()
     {
         var queue = new CallQueueState("self");
@@ -177,6 +204,8 @@ public class CallQueueTests
         private readonly List<QueueEffect.Request> _grants = [];
         private readonly Dictionary<long, Queue<Action>> _streams = [];
         private readonly HashSet<long> _withdrawn = [];
+        private readonly HashSet<long> _withdrawing = [];
+        private int _displacedGrants;
         private TimeSpan _now;
 
         public List<QueuedWork> Waiting { get; } = [];
@@ -229,6 +258,16 @@ public class CallQueueTests
                 _now = _messages.Count == 0 ? _queue.WakeAt!.Value : _now;
                 Act(4, 0);
             }
+
+            // A call that overtakes a withdrawal takes that request's grant, so the caller's own stays unused until the provider ends it. No other may.
+            if (_displacedGrants > 0 && _grants is [var unused, ..])
+            {
+                _displacedGrants--;
+                _grants.Remove(unused);
+                _now += QueueLimits.GrantLifetime;
+                Send(unused, () => _queue.OnEnded(unused, isUnreachable: false, _now));
+                Settle();
+            }
         }
 
         private static T Take<T>(List<T> items, int pick)
@@ -264,6 +303,11 @@ public class CallQueueTests
                 Assert.NotEqual(Third, start.Candidate);
             }
 
+            if (effect is QueueEffect.Withdraw(var id))
+            {
+                _withdrawing.Add(id);
+            }
+
             _messages.AddRange(effect is QueueEffect.Report ? [] : [() => Receive(effect)]);
         }
 
@@ -286,6 +330,7 @@ public class CallQueueTests
                     break;
                 case QueueEffect.Start call when _grants.Find(grant => grant.Target == call.Candidate.Target) is { } grant:
                     _grants.Remove(grant);
+                    _displacedGrants += _withdrawing.Contains(grant.Id) ? 1 : 0;
                     Running.Add(call);
                     Send(grant, () => _queue.OnEnded(grant, isUnreachable: false, _now));
                     break;
