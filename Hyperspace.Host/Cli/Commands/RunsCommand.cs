@@ -77,10 +77,11 @@ internal static class RunsCommand
     }
 
     // The peer validates the range, and explains any other text.
-    private static JsonNode ParseReward(string text) =>
+    /// <summary>Reads a reward: true, false or a number.</summary>
+    public static JsonNode ParseReward(string text) =>
         text switch
         {
-            "true" or "false" => text == "true",
+            "true" or "false" => text == "true" ? 1 : 0,
             _ when decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
             _ => text,
         };

@@ -73,6 +73,8 @@ internal static class TaskCommand
                 async (cli, r) => await ShowAsync(cli, await cli.CallAsync(r), saveFiles: () => { })
             ),
             new ApiCommand<RecursiveRate>("rate", "Rate or correct a task's result, so that later tasks get the best worker and its lessons.")
+                .Argument(r => r.TaskId)
+                .Argument(r => r.Reward, help: "true, false, or a number from 0 to 1.", parse: RunsCommand.ParseReward)
                 .Option(r => r.Correction, help: "A remark, or the right answer itself.")
                 .Option(r => r.By, help: "'reviewer' for yourself or a check, or 'user' for an end user's or a model's opinion.", initial: "reviewer")
                 .With(r => r.StepId, r => r.Rater)
