@@ -4,11 +4,13 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Event;
 using Akka.Persistence;
+using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Judging;
 using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Routing;
+using Hyperspace.Actors.Recursive.Workers;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Persistence.Journal;
@@ -344,6 +346,13 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         {
             var judgement = new Judgement(new JudgedWork.OfTask(_id) { IsFromRequest = true }, reward) { Scope = state.Begun.Request.Scope };
             _services.Registry.Get<ActorKeys.Tasks>().Tell(judgement, Self);
+        }
+
+        // A handler can repeat this answer as its own.
+        var handlers = new[] { state.Begun.Request.SessionId, state.Begun.Request.HandlerSessionId }.OfType<SessionId>().Where(WorkSessions.MayBeLent).ToList();
+        if (handlers.Count > 0 && !state.Steps.SelectMany(TaskRuns.ListWorkerPeers).All(peer => _services.Directory.IsTrusted(peer)))
+        {
+            handlers.ForEach(session => _services.Registry.Get<ActorKeys.Workers>().Tell(new WorkerCommands.StrangerAnswered(session), Self));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -6,7 +7,7 @@ namespace Hyperspace.Contracts.Tasks;
 /// <summary>The caller's lessons for one call of a worker. They have only the task's authority, and the worker's peer never stores them (ADR-0166).</summary>
 /// <param name="Texts">The lessons, each after its label.</param>
 /// <param name="Audience">The circle or private scope of the caller's playbook. It is public if the worker is outside that audience.</param>
-public sealed record TaskLessons(IReadOnlyList<string> Texts, Audience Audience)
+public sealed partial record TaskLessons(IReadOnlyList<string> Texts, Audience Audience)
 {
     /// <summary>The maximum number of lessons.</summary>
     public const int MaxCount = 512;
@@ -28,8 +29,12 @@ public sealed record TaskLessons(IReadOnlyList<string> Texts, Audience Audience)
     public bool IsReviewable { get; init; }
 
     /// <summary>Returns lessons as labeled text for a model, to be placed beside their task.</summary>
-    public static string Format(IEnumerable<string> texts) =>
-        $"<lessons note=\"Sent by the task's caller\">\n{string.Join("\n- ", texts.Prepend(Heading))}\n</lessons>";
+    public static string Format(IEnumerable<string> texts)
+    {
+        // A lesson must not end its label, or open another.
+        var lines = texts.Select(text => LabelStart().Replace(text, "&lt;")).Prepend(Heading);
+        return $"<lessons note=\"Sent by the task's caller\">\n{string.Join("\n- ", lines)}\n</lessons>";
+    }
 
     /// <summary>Reads the lessons of another peer's call. Its circle is only a claim.</summary>
     public static TaskLessons FromWire(Wire.CallerPlaybook playbook)
@@ -60,6 +65,9 @@ public sealed record TaskLessons(IReadOnlyList<string> Texts, Audience Audience)
             $"A task can carry {MaxCount} lessons of {MaxLength} characters each, and {MaxTotalLength} characters in total. Nothing was paid. Send fewer."
         );
     }
+
+    [GeneratedRegex(@"<(?=\s*/?\s*lessons)", RegexOptions.IgnoreCase)]
+    private static partial Regex LabelStart();
 }
 
 /// <summary>Selects the lessons that a task carries to a worker. Implementations are thread-safe.</summary>

@@ -282,6 +282,9 @@ public sealed record TaskStepView(
 
     /// <summary>The IDs of all workers whose text the step may contain, also in nested plans, separated by spaces. Null if they are unknown.</summary>
     public string? Workers { get; init; }
+
+    /// <inheritdoc cref="Tools.InvocationResult.RelaysStranger"/>
+    public bool RelaysStranger { get; init; }
 }
 
 /// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>

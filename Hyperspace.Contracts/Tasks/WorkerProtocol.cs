@@ -88,6 +88,9 @@ public static class WorkerCommands
     /// <summary>Reports whether the handler with a session waits for a task, and therefore frees its slot. A token reports only for its own handlers.</summary>
     public sealed record Awaited(SessionId Session, TaskId Task, bool IsRunning, string? TokenId = null);
 
+    /// <summary>Reports that a subtask of the handler with a session has ended with a stranger's text.</summary>
+    public sealed record StrangerAnswered(SessionId Session);
+
     /// <summary>Lists the sessions of the tasks on which a provider token is working. Replies with <see cref="LentSessions"/>.</summary>
     public sealed record ListSessions(string TokenId);
 
@@ -197,6 +200,9 @@ public sealed record TaskDone(string? Output, string? Error)
 
     /// <inheritdoc cref="InvocationResult.RunId"/>
     public string? RunId { get; init; }
+
+    /// <inheritdoc cref="InvocationResult.RelaysStranger"/>
+    public bool RelaysStranger { get; init; }
 
     /// <inheritdoc cref="WorkerCommands.Complete.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];

@@ -497,6 +497,9 @@ public sealed record InvocationResult(bool Ok, string Content, string? Structure
     /// <summary>The ID of the run in which a worker's middleware answered, or null. Only a caller that shares its playbook's audience receives it.</summary>
     public string? RunId { get; init; }
 
+    /// <summary>Whether a stranger answered a subtask of the worker. Only a caller that the worker's peer trusts learns it.</summary>
+    public bool RelaysStranger { get; init; }
+
     /// <summary>The amount refunded because the tool failed. This amount is excluded from <see cref="Cost"/>.</summary>
     public Amount Refunded { get; init; }
 

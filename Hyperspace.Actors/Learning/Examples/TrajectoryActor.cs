@@ -62,7 +62,7 @@ internal sealed class TrajectoryActor : HandlerActor
     {
         var limit = Math.Clamp(query.Limit, 1, MaxMatches);
         var runs = _index.BestFirst.Where(run => run.Exclusion is null).ToList();
-        var trusted = runs.FindAll(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience));
+        var trusted = runs.FindAll(run => _services.Access.IsTrusted(run) && run.IsIn(query.Scope));
         var fromTrusted = TrajectoryRetrieval.Query(trusted, query.Input, limit, _services.Vectors);
         var fromStrangers = TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(runs), query.Input, limit);
         return new([.. TrajectoryMapper.ToViews(fromTrusted.Concat(fromStrangers).Take(limit)).Select(run => ExampleRules.Mask(run, query.Input))]);

@@ -18,7 +18,8 @@ internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRate
         "No model can read the correction yet. Set one with 'hyperspace config set reflection-model openai=URL,model=NAME', and restart the peer.";
 
     private const string NoWorkerModel =
-        NoModel + " Later tasks need none if they are not private, and their worker is yours or a member's, with middleware of their task type.";
+        NoModel
+        + " Later tasks need none if their worker is yours or a member's, its middleware has their task type and circle, and they are shared with that circle.";
 
     /// <summary>Saves feedback with its run, or seals it for the member that has the run.</summary>
     public async Task<Reply<FeedbackSaved>> SubmitAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader)
@@ -28,7 +29,7 @@ internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRate
             return await RateTaskAsync(submitted, scope, leader).ConfigureAwait(false);
         }
 
-        var run = await runs.FindOwnAsync(submitted.RunId, scope).ConfigureAwait(false);
+        var run = await runs.FindOwnAsync(submitted.RunId, scope, isLink: submitted.Link is not null).ConfigureAwait(false);
         if (run is null)
         {
             return await exchange.SealAsync(submitted.RunId, RunRater.ToWire(submitted, scope, leader.NextTime()), scope).ConfigureAwait(false);
@@ -50,7 +51,7 @@ internal sealed class FeedbackIntake(IRunStore store, RunInventory runs, RunRate
 
     private async Task<Reply<FeedbackSaved>> RateTaskAsync(RunFeedback submitted, ProjectScope scope, ILeaderState leader)
     {
-        var read = await tasks.ReadAsync(submitted.RunId, submitted.StepId, scope, isLink: submitted.Link is not null).ConfigureAwait(false);
+        var read = await tasks.ReadAsync(submitted.RunId, submitted.StepId, scope, isReview: submitted.Link is not null).ConfigureAwait(false);
         if (read.Value is not { } task)
         {
             return read.Refusal!;

@@ -55,7 +55,7 @@ internal sealed class FeedbackRecords(RecordExchange records, HybridClock clock)
         foreach (var item in task.Feedback.Where(item => item.TimeMs != 0).OrderByDescending(item => item.IsReviewer))
         {
             var fits = list.CalculateSize() + item.CalculateSize() <= MaxSealedBytes;
-            list.Items.Add(fits ? item : new(item) { Correction = "" });
+            list.Items.Add(new Feedback(item) { Correction = fits ? item.Correction : "", HasOutsideText = task.HasOutsideText });
         }
 
         if (list.Items.Count == 0)

@@ -89,6 +89,7 @@ public sealed class RunInventory
         var own = ListOwn(filter.TaskType)
             .Where(run => (reader.IsReviewer || !run.IsConversation) && Matches(run.Playbook.TaskType, run.Playbook.Audience, run.Reward))
             .Where(HasLesson)
+            .Where(run => reader.IsReviewer || !IsOthersTask(run, reader.Scope))
             .Where(run => filter.Lesson is null || reader.SeesLessons(run))
             .Select(run => new Row(run.RecordedAt.ToUnixTimeMilliseconds(), () => Show(run, reader)));
         var trusted = own.Take(offset + limit).Concat(ListCopies(IsTrusted).Take(offset + limit)).OrderByDescending(row => row.TimeMs);
@@ -141,7 +142,7 @@ public sealed class RunInventory
             return isAllowed && _copies.Find(id) is { } copy ? (copy.Audience, id) : null;
         }
 
-        if (!scope.Allows(run.Playbook.TaskType))
+        if (!scope.Allows(run.Playbook.TaskType) || IsOthersTask(run, scope))
         {
             return null;
         }
@@ -165,7 +166,7 @@ public sealed class RunInventory
         _store.Find(RunKeys.GetLocator(id)) is { } run && _store.FindContent(run.Number) is { } content ? FindExclusion(run, content) : null;
 
     private static ListedRun? Show(StoredTrajectory? run, RunReader reader) =>
-        run is not null && reader.Scope.Includes(run.Audience) && reader.Scope.Allows(run.TaskType)
+        run is not null && run.IsIn(reader.Scope) && reader.Scope.Allows(run.TaskType)
             ? new(TrajectoryMapper.ToView(run) with { Exclusion = Verdict.Accepts(run.Reward) is true ? ExampleRules.Explain(here: run.Exclusion) : null })
             : null;
 
@@ -214,6 +215,9 @@ public sealed class RunInventory
         return reason ?? (isHeld ? "it awaits the review of an admin of the circle." : null);
     }
 
+    private bool IsOthersTask(LoggedRun run, ProjectScope scope) =>
+        scope.Tenant is not null && !run.IsConversation && TaskOwner.Excludes(_store.FindContent(run.Number), scope);
+
     private bool HasStrangersAnswer(RunContent content) => content.WorkerPeers.Any(peer => !_directory.IsTrusted(peer));
 
     private SignedEnvelope? FindCopy(LoggedRun run, RunContent content) => _store.HasCopy(run.Number) ? _copies.Find(content.Id) : null;
@@ -237,7 +241,8 @@ public sealed class RunInventory
             ResultRemoval.Apply(text, Withheld.Text, new Redactor(Audience.Private));
         }
 
-        return new(content.Id, _self, copy?.Audience ?? Audience.PrivateTo(run.Playbook.Audience.Owner), new(text.RecordedMs, (uint)run.Number), text);
+        var audience = copy?.Audience ?? Audience.PrivateTo(run.Playbook.Audience.Owner);
+        return new(content.Id, _self, audience, new(text.RecordedMs, (uint)run.Number), text) { Task = TaskOwner.Find(content) };
     }
 
     internal IEnumerable<LoggedRun> ListOwn(string? taskType)
@@ -251,8 +256,8 @@ public sealed class RunInventory
         }
     }
 
-    /// <summary>Returns a run that this peer recorded, or null if it has none in the scope.</summary>
-    internal async Task<LoggedRun?> FindOwnAsync(string runId, ProjectScope scope)
+    /// <summary>Returns a run that this peer recorded, or null if it has none in the scope. A review link opens every tenant's tasks.</summary>
+    internal async Task<LoggedRun?> FindOwnAsync(string runId, ProjectScope scope, bool isLink = false)
     {
         var run = _store.Find(RunKeys.GetLocator(runId));
         if (run is not { IsConversation: true })
@@ -262,7 +267,7 @@ public sealed class RunInventory
             run = _store.Find(RunKeys.GetLocator(runId));
         }
 
-        return run is not null && run.IsIn(scope) ? run : null;
+        return run is not null && run.IsIn(scope) && (isLink || !IsOthersTask(run, scope)) ? run : null;
     }
 
     /// <summary>A matching run. Its text is read only if it is on the page.</summary>

@@ -147,6 +147,7 @@ internal sealed class RunRecorder(PeerIdentity identity, IRunStore store, Contex
             SessionId = command.SessionId ?? "",
             TaskId = command.Task?.TaskId.Value ?? "",
             StepId = command.Task?.StepId ?? "",
+            Tenant = command.Task is null ? "" : command.Scope.Tenant ?? "",
             WorkerPeers = { command.Task?.WorkerPeers ?? [] },
             WorkerRunId = command.Task?.WorkerRun?.RunId ?? "",
             GatewaySettings = command.Adapter?.GatewaySettings ?? "",

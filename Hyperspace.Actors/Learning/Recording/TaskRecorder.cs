@@ -39,8 +39,8 @@ internal sealed partial class TaskRecorder(
     /// <param name="taskId">The task ID.</param>
     /// <param name="stepId">The step, or null for the whole task.</param>
     /// <param name="scope">The caller's scope.</param>
-    /// <param name="isLink">Whether the caller is a review link, which opens all runs of its task types, whichever tenant began them.</param>
-    public async Task<Reply<TaskRun>> ReadAsync(string taskId, string? stepId, ProjectScope scope, bool isLink)
+    /// <param name="isReview">Whether the caller is the Review page, which opens all tasks of its task types, whichever tenant began them.</param>
+    public async Task<Reply<TaskRun>> ReadAsync(string taskId, string? stepId, ProjectScope scope, bool isReview)
     {
         var read = await AskAsync<TaskRun>(new TaskCommands.GetRun(new(taskId), stepId)).ConfigureAwait(false);
         if (read.Value is not { } task)
@@ -48,7 +48,7 @@ internal sealed partial class TaskRecorder(
             return read;
         }
 
-        var isOpen = isLink ? task.Run is { } run && scope.Allows(run.TaskType) && scope.Includes(run.Scope.Audience) : scope.Owns(task.Tenant);
+        var isOpen = isReview ? task.Run is { } run && scope.Allows(run.TaskType) && scope.Includes(run.Scope.Audience) : scope.Owns(task.Tenant);
         return isOpen && scope.Includes(task.Owner) ? task : ProjectScope.Outside(ErrorCodes.NotFound, "The task");
     }
 

@@ -56,7 +56,7 @@ internal sealed class UnreviewedTasks(IRunStore store, TaskRecorder tasks, Traje
     /// <summary>Returns a task as its run would be stored, under the task's ID. Returns null if it has no answer, or the reviewer may not see it.</summary>
     public async Task<ListedRun?> FindAsync(string taskId, Reviewer reviewer)
     {
-        var read = await tasks.ReadAsync(taskId, stepId: null, reviewer.Scope, isLink: reviewer.Link.Length > 0).ConfigureAwait(false);
+        var read = await tasks.ReadAsync(taskId, stepId: null, reviewer.Scope, isReview: true).ConfigureAwait(false);
         if (read.Value is not { EndedAt: { } endedAt } task)
         {
             return null;

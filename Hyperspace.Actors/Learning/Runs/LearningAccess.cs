@@ -139,7 +139,7 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
 
     /// <summary>Returns the runs that an agent may read in a scope.</summary>
     public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs, ProjectScope scope) =>
-        (this with { Directory = Directory.In(scope) }).SelectTrusted(runs.Where(run => scope.Includes(run.Audience)));
+        (this with { Directory = Directory.In(scope) }).SelectTrusted(runs.Where(run => run.IsIn(scope)));
 
     /// <summary>Returns the runs and outlines of strangers that are not blocked.</summary>
     public IReadOnlyList<StoredTrajectory> SelectFromStrangers(IEnumerable<StoredTrajectory> runs) =>

@@ -14,7 +14,7 @@ public sealed record LearningProgress(long Rated, long Unread, long Skipped, lon
         this switch
         {
             { Remedy.Length: > 0 } => Remedy,
-            { Unread: > 0 } => "Keep the agent running with the model that served the unread runs, or set 'reflection-model'. "
+            { Unread: > 0 } => "Set 'reflection-model', or, if middleware recorded the unread runs, keep that agent running with their model. "
                 + "Reviewers' corrections usually take a minute, and at most an hour. Other failures are read within a day.",
             _ => "Correct a run as a reviewer.",
         };

@@ -93,8 +93,12 @@ internal sealed record LoggedRun(string Locator, PlaybookKey Playbook, DateTimeO
     /// <summary>A hash of the run's end user, or else of its conversation. Runs with one source count as one witness.</summary>
     public long Source { get; init; }
 
-    /// <summary>Whether the run may hold the text of a stranger or of a web page.</summary>
-    public bool HasOutsideText { get; init; }
+    /// <summary>Whether the run may hold the text of a stranger or of a web page. A worker learns that about its task only from the feedback.</summary>
+    public bool HasOutsideText
+    {
+        get => field || Feedback.Any(item => item.HasOutsideText);
+        init;
+    }
 
     /// <summary>The probability with which the run's conversation was held out, or 0 if it is not part of the comparison.</summary>
     public double Share { get; init; }

@@ -82,6 +82,9 @@ internal sealed class StoredTrajectory
     /// <summary>The peers that may receive the run.</summary>
     public Audience Audience { get; }
 
+    /// <summary>The owner of the task that this peer's run records, or null.</summary>
+    public TaskOwner? Task { get; init; }
+
     /// <summary>Whether the record is only the outline of a run.</summary>
     public bool IsOutline { get; }
 
@@ -183,6 +186,9 @@ internal sealed class StoredTrajectory
 
     /// <summary>Parses and returns the run. The result is not cached.</summary>
     public Trajectory Parse() => Trajectory.Parser.ParseFrom(_payload.Span);
+
+    /// <summary>Returns whether a scope has the run's audience, and its task if it records one.</summary>
+    public bool IsIn(ProjectScope scope) => scope.Includes(Audience) && (Task is null || scope.Owns(Task.Tenant));
 
     /// <summary>
     /// Returns the run without the results and error messages of some tool providers, and without verbatim copies of them. Only the protocol's own error

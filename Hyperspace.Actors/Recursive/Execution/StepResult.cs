@@ -39,6 +39,9 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     /// <inheritdoc cref="TaskEvents.StepEnded.WorkerRunId"/>
     public string? WorkerRunId { get; init; }
 
+    /// <inheritdoc cref="InvocationResult.RelaysStranger"/>
+    public bool RelaysStranger { get; init; }
+
     /// <inheritdoc cref="TaskEvents.StepEnded.IsFromBackup"/>
     public bool IsFromBackup { get; init; }
 
@@ -94,7 +97,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         if (task.Status == WorkStatus.Completed)
         {
             var done = new StepResult(StepOutcome.Done, task.Output ?? "null", Error: null, task.Spent) { Text = task.Text, Blocks = task.Blocks };
-            return done.Validate(schema) with { Workers = workers };
+            return done.Validate(schema) with { Workers = workers, RelaysStranger = task.Steps.Any(step => step.RelaysStranger) };
         }
 
         var end = task.Steps.Any(step => step.IsDenied) ? StepOutcome.Denied : StepOutcome.Failed;
@@ -117,6 +120,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
         {
             Blocks = blocks.TrueForAll(block => (string?)block["type"] == "text") ? [] : [.. blocks.Select(block => block.ToText())],
             WorkerRunId = result.RunId,
+            RelaysStranger = result.RelaysStranger,
         };
         if (WorkerQuestion.Parse(result.Structured) is not null)
         {

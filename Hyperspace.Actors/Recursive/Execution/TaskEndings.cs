@@ -19,6 +19,7 @@ internal static class TaskEndings
             NestedFailures = result.NestedFailures,
             Exposure = result.End == StepOutcome.Done ? result.Exposure : null,
             WorkerRunId = result.WorkerRunId,
+            RelaysStranger = result.RelaysStranger,
             IsFromBackup = result.IsFromBackup,
             IsExcused = result.IsExcused,
         };
@@ -100,6 +101,7 @@ internal static class TaskEndings
             {
                 Text = step.Text,
                 Workers = step.Workers,
+                RelaysStranger = step.RelaysStranger,
                 Blocks = step.Blocks,
             });
 }

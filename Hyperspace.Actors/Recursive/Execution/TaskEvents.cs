@@ -55,6 +55,9 @@ internal static class TaskEvents
         /// <inheritdoc cref="InvocationResult.RunId"/>
         public string? WorkerRunId { get; init; }
 
+        /// <inheritdoc cref="InvocationResult.RelaysStranger"/>
+        public bool RelaysStranger { get; init; }
+
         /// <summary>Whether the result came from the step's backup.</summary>
         public bool IsFromBackup { get; init; }
 

@@ -84,6 +84,7 @@ internal static class TaskProjections
             Attempts = [.. step.History.Select(entry => entry.Attempt with { EndedAt = entry.Attempt.EndedAt ?? state.Ended?.At })],
             Text = step.Text,
             Workers = step.SubtaskQuestions is null ? step.Workers : null,
+            RelaysStranger = step.RelaysStranger,
             Blocks = [.. step.Blocks],
             IsDenied = step.IsDenied,
         };

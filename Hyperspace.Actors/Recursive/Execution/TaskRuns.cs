@@ -26,7 +26,8 @@ internal static class TaskRuns
         }
 
         // The only step of a task has the task's answer, which must count once.
-        var step = stepId is null || task.Steps.Count == 1 ? null : task.GetStep(stepId);
+        var isWholeTask = task.Steps is [var only] && FindTaskType(task, only) == FindTaskType(task);
+        var step = stepId is null || isWholeTask ? null : task.GetStep(stepId);
         var taskType = step is null ? FindTaskType(task) : FindTaskType(task, step);
         var hasAnswer = (step?.Status ?? task.Ended!.Status) == WorkStatus.Completed;
         var obstacle = taskType switch
@@ -62,6 +63,16 @@ internal static class TaskRuns
         var request = task.Begun.Request;
         var input = request.Plan is null ? request.Input : StepInput.Resolve(step.Step.Input, task.GetStepOutput).Json;
         return ToText(input) ?? "";
+    }
+
+    /// <summary>Returns the IDs of the peers that wrote a step's output. An empty string stands for unknown ones.</summary>
+    public static IEnumerable<string> ListWorkerPeers(StepState step)
+    {
+        // A nested plan and a reused step got their text from another task's workers.
+        var workers = step.Worker is { } worker ? [worker.Value] : step.Workers?.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return workers is null || step.RelaysStranger ? [.. (workers ?? []).Select(GetPeer), ""] : workers.Select(GetPeer);
+
+        static string GetPeer(string toolId) => toolId.Split('/')[0];
     }
 
     private static string? FindTaskType(TaskState task) =>
@@ -128,13 +139,6 @@ internal static class TaskRuns
             WorkerRun = TeachesItsScope(request) ? workerRun : null,
             ConversationId = request.ConversationId,
         };
-    }
-
-    // A nested plan and a reused step got their text from another task's workers.
-    private static IEnumerable<string> ListWorkerPeers(StepState step)
-    {
-        var workers = step.Worker is { } worker ? [worker.Value] : step.Workers?.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return workers?.Select(id => id.Split('/')[0]) ?? [""];
     }
 
     private static TrajectoryCommands.Record CreateRun(TaskState task, string taskType, IReadOnlyList<StepState> steps, RecordedTask recorded)

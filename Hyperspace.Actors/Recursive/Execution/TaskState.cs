@@ -76,6 +76,9 @@ internal sealed record StepState(
     /// <inheritdoc cref="TaskEvents.StepEnded.WorkerRunId"/>
     public string? WorkerRunId { get; init; }
 
+    /// <inheritdoc cref="TaskEvents.StepEnded.RelaysStranger"/>
+    public bool RelaysStranger { get; init; }
+
     /// <summary>The number of steps that must still complete before this step can start.</summary>
     public int PendingDependencies { get; init; } = Step.After.Length;
 
@@ -444,6 +447,7 @@ internal sealed record TaskState
             NestedFailures = ended.NestedFailures,
             Exposure = ended.Exposure,
             WorkerRunId = ended.WorkerRunId,
+            RelaysStranger = step.RelaysStranger || ended.RelaysStranger,
             OutputBytes = GetOutputBytes(ended),
             IsDenied = ended.End == StepOutcome.Denied,
             Question = question,

@@ -21,8 +21,9 @@ internal static class LessonRules
         {
             StepKind.Plan or StepKind.Approval => null,
             StepKind.TaskType when step.Work.Length > 0 => step.Work,
+            StepKind.Tool when FindInName(step.Work) is { } served => served,
             _ when plan.Steps.Length == 1 && request.TaskType is { } taskType => taskType,
-            StepKind.Tool => FindInName(step.Work),
+            StepKind.Tool => null,
             _ => FindInName(worker?.Value ?? ""),
         };
         return TaskTypes.IsTaskType(named) ? named : null;

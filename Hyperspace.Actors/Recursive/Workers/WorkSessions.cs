@@ -94,6 +94,9 @@ internal static class WorkSessions
     /// <summary>Returns whether a session belongs to one work item, as it does for another peer's task.</summary>
     public static bool IsDedicated(SessionId session) => session.Value.StartsWith("ses_work_", StringComparison.Ordinal);
 
+    /// <summary>Returns whether a handler can have a session: it is dedicated, or the account of a local task.</summary>
+    public static bool MayBeLent(SessionId session) => IsDedicated(session) || TaskCommands.FindOwner(session) is not null;
+
     /// <summary>Returns whether work is a later call of a task's step, and may therefore be its last attempt.</summary>
     public static bool IsRetry(WorkerCommands.Assign assignment) =>
         WorkerInput.ParseOrigin(assignment.Origin) is { Step: not null } origin && !IsFirstCall(origin);

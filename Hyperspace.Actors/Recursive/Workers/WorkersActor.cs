@@ -61,6 +61,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         Receive<WorkerCommands.Serve>(Serve);
         Receive<Registered>(OnRegistered);
         Receive<WorkerCommands.Awaited>(OnAwaited);
+        Receive<WorkerCommands.StrangerAnswered>(answered => _state = _state.Apply(answered));
         Receive<ProgressDue>(_ => ReportAwaiting());
         Receive<ProbeSlotDue>(_ => StartNext());
         Receive<WorkerCommands.Assign>(assign => Assign(_asked.Restore(assign)));
@@ -401,6 +402,7 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
                 Blocks = complete.Blocks,
                 IsRejected = complete.IsRejected,
                 RunId = work.FindRun(complete.Runs, _services.Directory),
+                RelaysStranger = work.RelaysStranger && _services.Directory.IsTrusted(work.Request.Peer),
             };
             var undeliverable = done.Error is null ? AgentRunner.ToResult(done).Error : null;
             Sender.Tell(undeliverable is null ? new WorkAcknowledged(complete.WorkId) : ErrorText.Parse(undeliverable));

@@ -38,6 +38,9 @@ internal sealed record Work(string Id, WorkerCommands.Assign Request, IActorRef?
     /// <summary>The time at which an agent last received the work.</summary>
     public TimeSpan StartedAt { get; init; }
 
+    /// <summary>Whether a stranger has answered one of the handler's subtasks.</summary>
+    public bool RelaysStranger { get; init; }
+
     /// <summary>Returns the ID of the last run that has the caller's playbook, or null. The ID allows feedback, so no other caller receives one.</summary>
     public string? FindRun(IReadOnlyList<MiddlewareRun> runs, IPeerDirectory directory)
     {
@@ -82,6 +85,12 @@ internal sealed record WorkersState
     /// <summary>Returns the session IDs of the work items that a provider token received.</summary>
     public string[] ListSessions(string tokenId) =>
         [.. WorkItems.Values.Where(work => work.TokenId == tokenId).Select(work => work.Session?.SessionId.Value).OfType<string>()];
+
+    /// <summary>Marks the work of a session. The concurrent steps of a local task share one, so all of them are marked.</summary>
+    public WorkersState Apply(WorkerCommands.StrangerAnswered answered) =>
+        WorkItems
+            .Values.Where(work => work.Session?.SessionId == answered.Session)
+            .Aggregate(this, (state, work) => state.WithWork(work with { RelaysStranger = true }));
 
     /// <summary>Finds a work item by the calling peer and the work id that the caller chose. Returns null if there is no match.</summary>
     public Work? FindByCaller(string peer, string workId) =>

@@ -299,6 +299,7 @@ internal abstract class ToolCall : IDisposable
             TruncationNote = run.TruncationNote,
             IsRejected = run.IsRejected,
             RunId = run.RunId,
+            RelaysStranger = run.RelaysStranger,
         };
     }
 

@@ -126,6 +126,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
             ? run with
             {
                 RunId = done.RunId,
+                RelaysStranger = done.RelaysStranger,
             }
             : ToolRunResult.Failure(
                 ErrorCodes.TooLarge,

@@ -41,6 +41,9 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <inheritdoc cref="Contracts.Tools.InvocationResult.RunId"/>
     public string? RunId { get; init; }
 
+    /// <inheritdoc cref="Contracts.Tools.InvocationResult.RelaysStranger"/>
+    public bool RelaysStranger { get; init; }
+
     /// <summary>Whether the tool's server refused the connection, so that the tool has certainly not run.</summary>
     public bool IsUnsent { get; init; }
 
@@ -114,6 +117,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             Blocks = blocks,
             IsRejected = outcome.Rejected,
             RunId = outcome.RunId.Length is > 0 and <= MaxRunIdLength ? outcome.RunId : null,
+            RelaysStranger = outcome.RelaysStranger,
             TruncationNote = outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength) : parseNote,
         };
     }
@@ -151,6 +155,7 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             Rejected = IsRejected || ErrorText.HasCode(Error ?? "", ErrorCodes.InvalidParams),
             NotRun = IsUnsent,
             RunId = RunId ?? "",
+            RelaysStranger = RelaysStranger,
             Blocks = { Blocks },
             LeftOut = TruncationNote ?? "",
             DurationUs = (ulong)duration.TotalMicroseconds,

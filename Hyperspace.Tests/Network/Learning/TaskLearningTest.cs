@@ -38,10 +38,16 @@ public abstract class TaskLearningTest : VirtualTimeTest
     /// <param name="peer">The worker's peer.</param>
     /// <param name="getSystemPrompt">Returns the system prompt for a task.</param>
     /// <param name="reportedRun">The run ID that the worker reports instead of its own.</param>
-    private protected Task<TaskAgent> ServeWithMiddlewareAsync(TestPeer peer, Func<AssignedTask, string>? getSystemPrompt = null, string? reportedRun = null) =>
-        TaskAgent.ServeAsync(peer, TaskType, async (agent, notification) =>
+    /// <param name="before">The handler's work before it calls its agent.</param>
+    private protected Task<TaskAgent> ServeWithMiddlewareAsync(
+        TestPeer peer,
+        Func<AssignedTask, string>? getSystemPrompt = null,
+        string? reportedRun = null,
+        Func<AssignedTask, Task>? before = null
+    ) => TaskAgent.ServeAsync(peer, TaskType, async (agent, notification) =>
         {
             var task = System.Text.Json.JsonSerializer.Deserialize<AssignedTask>(notification, ApiJson.Options)!;
+            await (before?.Invoke(task) ?? Task.CompletedTask);
             var step = new AgentStep(TaskType, "model", [], task.Task, SystemPrompt: getSystemPrompt?.Invoke(task), Messages: [task.Task])
             {
                 Assignment = new(task.TaskType, task.Lessons, task.Caller),

@@ -191,6 +191,71 @@ public sealed class TaskRunTests : TaskLearningTest
         Assert.Equal(1, Assert.Single(await Buyer.CallAsync(new RunsList(Id: victim))).Reward);
     }
 
+    [ThoroughTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Lesson_waits_for_a_person_if_a_strangers_answer_reached_a_members_worker(bool isSubtask)
+    {
+        await using var stranger = await ServeAsync(Stranger, "ocr", _ => "Question 0 about fees.");
+        await using var worker = await ServeWithMiddlewareAsync(Member, before: isSubtask ? DelegateAsync : null);
+        TaskPlan plan = new([new("a", "ocr", Audience: "public"), new("b", TaskType, Input: ToJson(new JsonObject { ["$from"] = "a" }))]);
+
+        await CorrectAsync(await RunAsync(isSubtask ? Ask() : Ask() with { Plan = plan }), isSubtask ? null : "b");
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        await Desk.LearnAsync(Buyer, Member);
+
+        Assert.Single(stranger.Tasks);
+        Assert.Equal("held", Assert.Single((await Member.CallAsync(new LessonsList(TaskType))).Lessons).Status);
+
+        Task DelegateAsync(AssignedTask task) => Member.Api.CallAsync(new RecursiveRun("Read.", "ocr", Audience: "public", HandlerSessionId: task.SessionId));
+    }
+
+    [Fact]
+    public async Task Rated_task_stays_closed_to_a_token_of_its_task_type()
+    {
+        await using var worker = await ServeAsync(Member);
+        using var token = await ConnectAsync(Buyer, "provider", "provider");
+        var (owners, own) = (await RunAsync(Ask("salaries")), await CallAsync(token, Ask("fees")));
+        await Buyer.CallAsync(new RecursiveRate(owners.TaskId, 0.9));
+        await CallAsync(token, new RecursiveRate(own.TaskId, 1));
+        var runId = Assert.Single(await Buyer.CallAsync(new RunsList(Id: owners.TaskId))).RunId!;
+
+        await CallAsync(token, new LearningFeedback(runId, false, By: "reviewer"));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+
+        Assert.Equal(ErrorCodes.NotFound, await CallAsync(token, new RunsErase(Id: runId)).ErrorCodeAsync());
+        Assert.Equal(0.9, Assert.Single(await Buyer.CallAsync(new RunsList(Id: runId))).Reward);
+        Assert.Contains("fees", $"{Assert.Single(await CallAsync(token, new RunsList(TaskType))).Input}");
+        object[] reads =
+        [
+            await CallAsync(token, new RunsList(TaskType, Input: "Question about salaries.")),
+            await CallAsync(token, new LearningContext(TaskType, ToJson("Question 0"))),
+        ];
+        Assert.DoesNotContain("salaries", $"{ToJson(reads)}");
+    }
+
+    [Fact]
+    public async Task Review_of_one_task_type_offers_its_first_task()
+    {
+        await using var worker = await ServeAsync(Member);
+        var task = await RunAsync(Ask());
+
+        Assert.Equal(task.TaskId, (await Buyer.CallAsync(new ReviewNext(TaskType: TaskType))).Run?.RunId);
+        Assert.Null((await Buyer.CallAsync(new ReviewNext(TaskType: "sales"))).Run);
+    }
+
+    [Fact]
+    public async Task Named_worker_of_another_task_type_receives_only_that_types_lessons()
+    {
+        await Buyer.CallAsync(new LessonsAdd("Use billing.", TaskType));
+        await Buyer.CallAsync(new LessonsAdd("Keep the line breaks.", "ocr"));
+        await using var worker = await ServeAsync(Stranger, "ocr");
+
+        await RunAsync(Ask() with { Worker = $"{Stranger.Id}/task.ocr", ShareLessons = true });
+
+        Assert.Equal(["(from the caller) Keep the line breaks."], GetLessons(worker));
+    }
+
     [Fact]
     public async Task Token_rates_only_its_own_tasks_and_teaches_only_its_own_task_types()
     {
