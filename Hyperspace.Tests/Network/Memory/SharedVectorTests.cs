@@ -107,7 +107,10 @@ public sealed class SharedVectorTests : VirtualTimeTest
     public async Task Search_does_not_wait_for_the_author_of_a_new_note()
     {
         await StartAsync(hasModel: false);
-        await StoreAsync(Fact);
+        var id = await StoreAsync(Fact);
+
+        // A member confirms a note once it is on disk, which is just before its search has it.
+        await Network.UntilAsync(() => _member.Get<VectorStore>().Count(VectorKind.Note, [id]).Pending == 1, EmbeddingQueue.SupplyTimeout / 2);
 
         Assert.Equal(Fact, await SearchAsync(_member));
     }
