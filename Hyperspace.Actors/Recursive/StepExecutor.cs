@@ -7,6 +7,7 @@ using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
@@ -297,6 +298,14 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         // A named worker, or that of an attempt from before a restart, has no claim yet. Its call proceeds in any case.
         _ = messages.TryClaim(state, step, worker, attempt);
         await Task.Delay(delay, services.Time, CancellationToken.None).ConfigureAwait(false);
+
+        // Each canceled task frees a slot for the next, whose own cancellation may still be in flight.
+        if (await IsAbandonedAsync(state).ConfigureAwait(false))
+        {
+            turn?.Dispose();
+            return (TaskAccounts.Canceled, null);
+        }
+
         var selected = (turn?.Provider as WorkerCandidate)?.Tool;
         if (selected is null && IsStranger(worker))
         {
@@ -401,6 +410,10 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var ended = await services.AskAsync<ActorKeys.Tasks, TaskView>(wait, GetTimeToDeadline(state) + TaskLimits.DeadlineGracePeriod).ConfigureAwait(false);
         return await messages.HoldAsync(state, ended.Value?.Output).ConfigureAwait(false) ?? ended;
     }
+
+    /// <inheritdoc cref="HandlerTasks.IsAbandoned"/>
+    public async Task<bool> IsAbandonedAsync(TaskState state) =>
+        !state.Handlers.IsEmpty && HandlerTasks.IsAbandoned(await Task.WhenAll(state.Handlers.Select(services.GetHandlerStatusAsync)).ConfigureAwait(false));
 
     /// <summary>Sends an answer to the subtask that asked.</summary>
     public Task<Reply<TaskView>> ForwardAsync(TaskCommands.Answer answer) => services.AskAsync<ActorKeys.Tasks, TaskView>(answer, GracePeriod);

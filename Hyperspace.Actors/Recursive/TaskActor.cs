@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
@@ -85,8 +86,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<TaskMessages.Resume>(_ =>
         {
             ReportQuestions();
+            CheckHandlers();
             Execute(_execution.CloseStaleListEntry(Now));
         });
+        Command<TaskMessages.CheckHandlers>(_ => CheckHandlers());
+        Command<Abandoned>(m => Execute(m.Handlers == _execution.State!.Handlers ? _execution.Cancel(Now) : _execution));
         Command<TaskMessages.Progressed>(m => Execute(_execution.OnProgressed(m.StepId, m.Peer, m.Progress)));
         Command<BudgetResolved>(m => Execute(_execution.OnBudgetResolved(m.Request, Now)));
         Command<FundingCompleted>(m => Execute(_execution.OnFunded(m.Refusal, _subscribers.HasRunCallers, Now)));
@@ -168,6 +172,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private void OnRecovered()
     {
         ReportClaims();
+        CheckHandlers();
         SchedulePassivation();
         Execute(_execution.OnRecovered(Now));
     }
@@ -320,6 +325,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             SchedulePassivation();
         }
 
+        if (write.Events is [TaskEvents.Begun or TaskEvents.Joined, ..])
+        {
+            CheckHandlers();
+        }
+
         if (write.Events[^1] is TaskEvents.Ended ended)
         {
             ReportOutcome(_execution.State!, ended);
@@ -341,6 +351,16 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private void ReportOutcome(TaskState state, TaskEvents.Ended ended)
     {
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportEnded(_id, ended.Status, ended.At), Self);
+        if (state.Begun.Request.HandlerSessionId is not null)
+        {
+            _services.Registry.Get<ActorKeys.Tasks>().Tell(new TaskMessages.ReportHandlers(_id, []), Self);
+        }
+
+        if (ended.Status == WorkStatus.Canceled && state.Steps.Exists(step => step.Attempt > 0))
+        {
+            _services.Registry.Get<ActorKeys.Tasks>().Tell(new TaskMessages.SessionCanceled(state.SessionId), Self);
+        }
+
         _services.Outcomes.Record(WorkerCredit.GetOutcomes(state, _services.Outcomes.Self));
         if (state.Begun.Request.Sharing.Reward is { } reward)
         {
@@ -526,6 +546,18 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
     }
 
+    // The report comes first, so that a cancellation either finds this task or precedes the check.
+    private void CheckHandlers()
+    {
+        if (_execution.State is { Ended: null, Handlers.IsEmpty: false } state && _services.Registry.TryGet<ActorKeys.Tasks>(out var tasks))
+        {
+            tasks.Tell(new TaskMessages.ReportHandlers(_id, state.Handlers), Self);
+            _executor
+                .IsAbandonedAsync(state)
+                .PipeTo(Self, success: isAbandoned => isAbandoned ? new Abandoned(state.Handlers) : new BackgroundWorkEnded(), failure: ReportException);
+        }
+    }
+
     private void Rate(TaskEvents.Rated rating)
     {
         var sender = Sender;
@@ -607,6 +639,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     }
 
     private sealed record BudgetResolved(Reply<TaskRequest> Request);
+
+    private sealed record Abandoned(ImmutableHashSet<SessionId> Handlers) : INoSerializationVerificationNeeded;
 
     private sealed record FundingCompleted(Refusal? Refusal);
 

@@ -1,17 +1,21 @@
+using System.Collections.Immutable;
 using Akka.Actor;
+using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Judging;
 using Hyperspace.Actors.Recursive.Listing;
 using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Recursive.Routing;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive;
 
 /// <summary>
 /// The entry point for all task commands and judgements. The actor validates task ids, because they are used as the names of sharded entities.
-/// It also periodically resumes tasks that a crash interrupted, and owns the <see cref="BudgetClaims"/>.
+/// It also periodically resumes tasks that a crash interrupted, owns the <see cref="BudgetClaims"/>, and passes a session's
+/// cancellation to the tasks of its handlers.
 /// </summary>
 internal sealed class TasksActor : HandlerActor, IWithTimers
 {
@@ -22,6 +26,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
     private static readonly TimeSpan ResumeDelay = TimeSpan.FromSeconds(3);
 
     private readonly BudgetClaims _claims = new();
+    private readonly Dictionary<TaskId, ImmutableHashSet<SessionId>> _handlers = [];
     private readonly ModelPlanner? _planner;
 
     public TasksActor(IActorRef tasks, IActorRef list, Judge judge, SessionCanceler canceler, ModelPlanner? planner)
@@ -49,6 +54,15 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
                     e => new Refusal(ErrorCodes.Internal, $"The cancellation failed with an internal error: {e.Message}")
                 )
         );
+        Receive<TaskMessages.ReportHandlers>(OnHandlersReported);
+        Receive<TaskMessages.SessionCanceled>(canceled =>
+        {
+            canceler.StopCalls(canceled.SessionId);
+            foreach (var (task, _) in _handlers.Where(task => task.Value.Any(handler => handler.IsPartOf(canceled.SessionId))))
+            {
+                tasks.Tell(new TaskMessages.CheckHandlers(task), ActorRefs.NoSender);
+            }
+        });
         Receive<BudgetClaims.Report>(_claims.Apply);
         Receive<BudgetClaims.Query>(query => Sender.Tell(_claims.Get(query)));
         Receive<TaskCommands.List>(list.Forward);
@@ -81,6 +95,15 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
 
         var problem = $"Invalid task id: expected 1 to {MaxIdLength} characters from A-Z a-z 0-9 _ -. Use the id returned by recursive.run.";
         Sender.Tell(new Refusal(ErrorCodes.InvalidParams, problem));
+    }
+
+    private void OnHandlersReported(TaskMessages.ReportHandlers report)
+    {
+        _handlers.Remove(report.Task);
+        if (!report.Handlers.IsEmpty)
+        {
+            _handlers[report.Task] = report.Handlers;
+        }
     }
 
     private void OnPlan(TaskCommands.Plan plan)

@@ -31,6 +31,7 @@ internal static class TasksJournal
     public static JournalFormat Format { get; } =
         new JournalFormat(Mapper)
             .Map<TaskEvents.Begun, TaskBegunV1>("task-begun:1", ToMessage, ToRecord)
+            .Map<TaskEvents.Joined, TaskJoinedV1>("task-joined:1")
             .Map<TaskEvents.StepStarted, StepStartedV1>("task-step-started:1")
             .Map<TaskEvents.StepEnded, StepEndedV1>("task-step-ended:1")
             .Map<TaskEvents.BackupStarted, BackupStartedV1>("task-backup-started:1")

@@ -224,6 +224,7 @@ internal sealed partial record SessionState
         )
         {
             StepCount = Trace.Count,
+            IsCanceled = Ended is { IsCanceled: true },
             RunningTasks = OpenTasks,
             RunningCalls = Open.Count - OpenTasks,
             HasPrivateSteps = Trace.HasPrivateSteps,

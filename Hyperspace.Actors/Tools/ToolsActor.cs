@@ -16,6 +16,8 @@ namespace Hyperspace.Actors.Tools;
 /// </summary>
 internal sealed class ToolsActor : HandlerActor
 {
+    private static readonly Refusal CanceledHandler = new(ErrorCodes.SessionEnded, "The handler's task was canceled, so nothing was run or paid.");
+
     private readonly Dictionary<ToolCall, IActorRef> _calls = [];
     private readonly InvocationServices _services;
 
@@ -27,13 +29,7 @@ internal sealed class ToolsActor : HandlerActor
         Receive<InvokeWithProgress>(observed => Start(observed.Invoke, onProgress: observed.OnProgress));
         Receive<ToolCommands.Stream>(StartStream);
         Receive<ToolCommands.Abort>(Abort);
-        Receive<ToolCommands.AbortWaiting>(abort =>
-        {
-            foreach (var call in _calls.Keys.Where(call => call.Command.SessionId.GetRoot() == abort.SessionId))
-            {
-                call.AbortIfWaiting();
-            }
-        });
+        Receive<ToolCommands.CancelAll>(cancel => CancelAll(cancel.SessionId));
         Receive<Ended>(OnEnded);
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.LoadProviders>(discovery.Forward);
@@ -60,6 +56,25 @@ internal sealed class ToolsActor : HandlerActor
         }
     }
 
+    private void CancelAll(SessionId session)
+    {
+        _services.Cancellations.Add(session);
+        var calls = _calls.Keys.Where(call => call.Command is { IsTaskStep: false, CancelsEarlierCall: false }).ToList();
+        foreach (var call in calls.Where(call => call.Command.SessionId.IsPartOf(session) || IsOnlyForCanceledHandlers(call.Command)))
+        {
+            call.Cancel();
+        }
+    }
+
+    // Calls with one idempotency key share one run.
+    private bool IsOnlyForCanceledHandlers(ToolCommands.Invoke invoke) =>
+        HasCanceledHandler(invoke) && _calls.Keys.Select(call => call.Command).Where(other => SharesRun(invoke, other)).All(HasCanceledHandler);
+
+    private bool HasCanceledHandler(ToolCommands.Invoke invoke) => invoke.HandlerSessionId is { } handler && _services.Cancellations.Contains(handler);
+
+    private static bool SharesRun(ToolCommands.Invoke first, ToolCommands.Invoke second) =>
+        first.IdempotencyKey is { } key && key == second.IdempotencyKey && first.SessionId == second.SessionId;
+
     private static bool IsTargetOf(ToolCommands.Abort abort, ToolCommands.Invoke invoke) =>
         invoke is { CancelsEarlierCall: false } && invoke.SessionId == abort.SessionId && (invoke.IdempotencyKey ?? invoke.CallId) == abort.Key;
 
@@ -80,6 +95,11 @@ internal sealed class ToolsActor : HandlerActor
         if (invoke is { CancelsEarlierCall: true, IdempotencyKey: { } key })
         {
             Abort(new ToolCommands.Abort(invoke.SessionId, key));
+        }
+        else if (HasCanceledHandler(invoke))
+        {
+            Sender.Tell(CanceledHandler);
+            return;
         }
 
         // The queue has already limited a task's calls, and waiting calls must not block their own cancellation.

@@ -36,8 +36,8 @@ namespace Hyperspace.Client.Api;
 /// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
 /// <param name="HandlerSessionId">
-/// The sessionId of the task whose handler waits for this call. The SDKs set it. The handler's slot is free meanwhile, and that session pays if the call names
-/// neither a session nor a budget.
+/// The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task cancels this one, and that session pays if the call names
+/// neither a session nor a budget. The handler's slot is free while it waits.
 /// </param>
 /// <param name="Reserve">Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.</param>
 /// <param name="Files">References from PUT /files to send with the task. A reference can also stand anywhere in the task's data.</param>
@@ -149,7 +149,7 @@ public sealed record RecursiveList(
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string? Status = null
 ) : IRequest<IReadOnlyList<ListedTask>>;
 
-/// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
+/// <summary>Cancels a task, and the subtasks and calls of its handlers. A worker that has started keeps its price. Has no effect on an ended task.</summary>
 /// <param name="TaskId">The task ID.</param>
 [Method("recursive.cancel", Allow.Agent, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<TaskResult>;

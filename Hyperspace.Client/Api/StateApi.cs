@@ -55,12 +55,13 @@ public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadO
 public sealed record StateEnd([MaxLength(128)] string SessionId, object? Result = null, int From = 0) : IRequest<Session>;
 
 /// <summary>
-/// Ends a session, and cancels its tasks and the tool calls that wait for a slot. No new payment starts afterwards. Steps that have started stay paid, and a
-/// running tool call continues unless you send tool.cancel. Also works after state.end. A token can cancel only a session whose running tasks it started.
+/// Ends a session, and stops all work that it caused: its tasks, tool calls and model requests, and those of its tasks' handlers, whichever session pays. Work
+/// that another caller also awaits continues. A stopped tool call is refunded, but a worker that has started keeps its price. Also works after state.end. A
+/// token can cancel only a session whose running tasks it started.
 /// </summary>
 /// <param name="SessionId">The session ID.</param>
 /// <param name="From">The index of the first step to return. A negative value counts from the end, so -1 returns only the last step.</param>
-[Method("state.cancel", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
+[Method("state.cancel", Allow.Agent | Allow.Remote | Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record StateCancel([MaxLength(128)] string SessionId, int From = 0) : IRequest<Session>;
 
 /// <summary>Checks whether a session currently allows an operation with the given cost. No budget is reserved.</summary>

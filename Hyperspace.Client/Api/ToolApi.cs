@@ -262,6 +262,7 @@ public sealed record ToolDiscover(
 /// A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params.
 /// They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking.
 /// </param>
+/// <param name="HandlerSessionId">The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task stops the call.</param>
 [Method("tool.invoke", Allow.Agent | Allow.Remote, ResultText.FromTool)]
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
@@ -272,7 +273,8 @@ public sealed record ToolInvoke(
     [Range(1, 600_000)] int? TimeoutMs = null,
     [MaxLength(4096)] string? Folder = null,
     [MaxLength(256)] string? ProgressId = null,
-    [MaxLength(1024)] string? Fallback = null
+    [MaxLength(1024)] string? Fallback = null,
+    [MaxLength(128)] string? HandlerSessionId = null
 ) : IRequest<ToolResult>;
 
 /// <summary>

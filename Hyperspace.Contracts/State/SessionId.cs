@@ -13,6 +13,9 @@ public readonly record struct SessionId(string Value)
     /// <summary>Returns an account's ID without its session, or else this ID.</summary>
     public SessionId GetLeaf() => IsAccount() ? new(Value[..FindDot()]) : this;
 
+    /// <summary>Returns whether this is a session or one of its accounts.</summary>
+    public bool IsPartOf(SessionId session) => this == session || GetRoot() == session;
+
     private int FindDot() => Value?.StartsWith("ses_", StringComparison.Ordinal) == true ? Value.IndexOf('.', StringComparison.Ordinal) : -1;
 
     /// <summary>Converts a string to a session ID. Returns null if the string is null.</summary>

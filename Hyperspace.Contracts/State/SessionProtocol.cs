@@ -327,6 +327,9 @@ public sealed record SessionView(
     /// <summary>The number of other operations that have begun and not ended.</summary>
     public int RunningCalls { get; init; }
 
+    /// <summary>Whether the session was canceled, and therefore pays for no more work.</summary>
+    public bool IsCanceled { get; init; }
+
     /// <summary>The IDs of the running tasks. Only the reply to <see cref="SessionCommands.End.Cancels"/> has them.</summary>
     public IReadOnlyList<string> TasksToCancel { get; init; } = [];
 

@@ -103,7 +103,7 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>For a nested plan, the type of the task that the caller began. An untrusted plan shares only this type's lessons.</summary>
     public string? RootTaskType { get; init; }
 
-    /// <summary>The session of the handler that waits for the task, or null if no worker began it.</summary>
+    /// <summary>The session of the handler that began the task, or null. Canceling that handler cancels the task, whichever session pays.</summary>
     public SessionId? HandlerSessionId { get; init; }
 
     /// <summary>Whether the task is part of another peer's task, whose answer could repeat this peer's lessons. The peer sets it.</summary>
@@ -179,7 +179,7 @@ public static class TaskCommands
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
     /// <summary>
-    /// Ends a session, cancels its tasks, and aborts its calls that wait for a slot. Replies with <see cref="SessionView"/> when the tasks have ended.
+    /// Ends a session, and stops all work that it caused. Replies with <see cref="SessionView"/> when its tasks and calls have ended.
     /// </summary>
     /// <param name="SessionId">The session ID.</param>
     /// <param name="From">The index of the first step to return. A negative value counts from the end.</param>

@@ -343,6 +343,9 @@ public static class ToolCommands
         /// <summary>Whether a paid tool keeps running despite <see cref="CancelsEarlierCall"/> if its provider would not refund the call.</summary>
         public bool KeepsChargedRun { get; init; }
 
+        /// <summary>The session of the task's handler that makes the call, or null. Canceling that task stops the call, whichever session pays.</summary>
+        public SessionId? HandlerSessionId { get; init; }
+
         /// <summary>Whether the call runs a step of a task. The task stores the parameters and the result, so the trace copies no long text.</summary>
         public bool IsTaskStep { get; init; }
 
@@ -368,8 +371,11 @@ public static class ToolCommands
     /// <summary>Aborts the running calls with the given idempotency key or call ID, as if their deadline had passed. No reply is sent.</summary>
     public sealed record Abort(SessionId SessionId, string Key);
 
-    /// <summary>Aborts the calls of a canceled session that wait for a slot, and have therefore neither run nor paid. No reply is sent.</summary>
-    public sealed record AbortWaiting(SessionId SessionId);
+    /// <summary>
+    /// Stops the calls and model requests that a canceled session or account pays for, and the calls of its handlers. A task stops its own steps. No reply
+    /// is sent.
+    /// </summary>
+    public sealed record CancelAll(SessionId SessionId);
 
     /// <summary>
     /// Calls a local or remote streaming tool, paying per token from the session's budget. The actor that sent this command receives the tokens in

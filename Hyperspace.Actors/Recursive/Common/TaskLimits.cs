@@ -41,6 +41,9 @@ internal static class TaskLimits
     /// <summary>The maximum number of questions that a worker can ask in one attempt at a step.</summary>
     public const int MaxQuestions = 32;
 
+    /// <summary>The maximum number of handlers that can share one task through its idempotency key, and still cancel it with their own.</summary>
+    public const int MaxHandlers = 64;
+
     /// <summary>The number of characters of the newest tasks with a question that a worker's peer caches, for answers in direct tool calls.</summary>
     public const int MaxAskedLength = 8 * 1024 * 1024;
 

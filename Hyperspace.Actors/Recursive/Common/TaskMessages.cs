@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 
@@ -13,7 +16,20 @@ internal static class TaskMessages
     public sealed record GetAccount(TaskId TaskId) : ITaskMessage;
 
     /// <summary>A task's <see cref="TaskView.Account"/>, and its <see cref="TaskRequest.ServesOtherPeer"/>.</summary>
-    public sealed record Account(SessionId Id, bool ServesOtherPeer);
+    public sealed record Account(SessionId Id, bool ServesOtherPeer)
+    {
+        /// <summary>The status of the local handlers to which the task lends its account.</summary>
+        public HandlerStatus Handlers { get; init; }
+    }
+
+    /// <summary>Cancels a task if the handlers that await it were canceled. No reply is sent.</summary>
+    public sealed record CheckHandlers(TaskId TaskId) : ITaskMessage;
+
+    /// <summary>Reports the sessions of the handlers that a task follows. A task that has ended reports none. No reply is sent.</summary>
+    public sealed record ReportHandlers(TaskId Task, ImmutableHashSet<SessionId> Handlers) : INoSerializationVerificationNeeded, IDeadLetterSuppression;
+
+    /// <summary>Stops the calls of a canceled session or account, and the work that its handlers pay for otherwise. No reply is sent.</summary>
+    public sealed record SessionCanceled(SessionId SessionId);
 
     /// <summary>Waits until a subtask ends or its questions are newer than <paramref name="Version"/>. The reply is a <see cref="TaskView"/>.</summary>
     /// <param name="TaskId">The id of the subtask.</param>

@@ -10,6 +10,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Common;
 
@@ -62,6 +63,26 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirect
         var query = Truncation.ToBytes(text.Trim(), MatrixRecords.MaxQueryLength);
         var search = new MatrixCommands.Search(query, [], MatrixValidation.MaxLimit) { Among = [.. capabilityIds], Scope = scope };
         return query.Length == 0 ? new MatrixHits([]) : await AskUntilAnsweredAsync<ActorKeys.Matrix, MatrixHits>(search, SearchTimeout).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the status of the handler that works in a session. A handler whose status is unavailable counts as running.</summary>
+    public async Task<HandlerStatus> GetHandlerStatusAsync(SessionId session)
+    {
+        var get = new SessionCommands.Get(session.GetRoot(), SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
+        var root = await AskSessionAsync<SessionView>(get).ConfigureAwait(false);
+        if (root.Value is { IsCanceled: true })
+        {
+            return HandlerStatus.Canceled;
+        }
+
+        // A local task keeps running in a session that has ended.
+        if (TaskCommands.FindOwner(session) is { } owner)
+        {
+            var account = await AskAsync<ActorKeys.Tasks, TaskMessages.Account>(new TaskMessages.GetAccount(owner), SessionAskTimeout).ConfigureAwait(false);
+            return account.Value?.Handlers ?? HandlerStatus.Running;
+        }
+
+        return root is { Value.Status: SessionStatus.Ended } or { Refusal.Code: ErrorCodes.SessionNotFound } ? HandlerStatus.Ended : HandlerStatus.Running;
     }
 
     /// <summary>Sends a request to a session and returns its reply.</summary>

@@ -24,6 +24,9 @@ internal static class TaskEvents
         public SessionId SessionId => TaskCommands.GetAccount(Id, HasAccount ? Request.SessionId : null);
     }
 
+    /// <summary>Another caller repeated the request of a handler's task, and awaits that task too. The session is null if that caller is no handler.</summary>
+    public sealed record Joined(SessionId? HandlerSessionId) : ITaskEvent;
+
     /// <summary>An attempt at a step started. The worker is null if the step is a nested plan or an approval.</summary>
     public sealed record StepStarted(string StepId, int Attempt, ToolId? Worker, string Input, DateTimeOffset At) : ITaskEvent
     {

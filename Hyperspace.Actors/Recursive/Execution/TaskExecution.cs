@@ -111,7 +111,15 @@ internal sealed record TaskExecution(TaskId Id)
 
     /// <summary>Returns the account from which the task pays.</summary>
     public TaskMessages.Account GetAccount() =>
-        new(State?.SessionId ?? TaskCommands.GetAccount(Id, payer: null), State?.Begun.Request.ServesOtherPeer ?? false);
+        new(State?.SessionId ?? TaskCommands.GetAccount(Id, payer: null), State?.Begun.Request.ServesOtherPeer ?? false)
+        {
+            Handlers = State switch
+            {
+                { Ended: null } => HandlerStatus.Running,
+                { Ended.Status: WorkStatus.Canceled } => HandlerStatus.Canceled,
+                _ => HandlerStatus.Ended,
+            },
+        };
 
     /// <summary>Returns the task or one of its steps as a run, or null if the task has not begun.</summary>
     public TaskRun? GetRun(string? stepId) => State is null ? null : TaskRuns.Get(State, stepId, MayShareRun);
@@ -174,8 +182,9 @@ internal sealed record TaskExecution(TaskId Id)
             return Emit(new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.Conflict, $"Task {Id} already exists with a different request. Use a new id.")));
         }
 
+        var next = HandlerTasks.IsNewCaller(State, request.HandlerSessionId) ? Persist(new TaskEvents.Joined(request.HandlerSessionId)) : this;
         var canReply = Funding == FundingPhase.Funded || State.Ended is not null;
-        return Emit(canReply ? new TaskEffects.ReplyToSender(null) : new TaskEffects.AddRunCaller());
+        return next.Emit(canReply ? new TaskEffects.ReplyToSender(null) : new TaskEffects.AddRunCaller());
     }
 
     /// <summary>Validates a task request after its budget has been determined.</summary>
@@ -504,7 +513,7 @@ internal sealed record TaskExecution(TaskId Id)
         write.Events[^1] switch
         {
             _ when write.Events[0] is TaskEvents.Begun => this,
-            TaskEvents.SubtaskAsked => this,
+            TaskEvents.SubtaskAsked or TaskEvents.Joined => this,
             TaskEvents.BackupStarted backup => CallBackup(State!.GetStep(backup.StepId)),
             TaskEvents.StepStarted started when write.Events[0] is TaskEvents.StepEnded replaced => OnWorkerReplaced(replaced, started),
             TaskEvents.StepStarted started => OnStepStarted(started),

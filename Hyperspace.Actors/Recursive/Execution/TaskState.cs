@@ -156,6 +156,12 @@ internal sealed record TaskState
     /// <summary>Whether a part of <see cref="Spent"/> may still be refunded.</summary>
     public bool MayBeRefunded { get; init; }
 
+    /// <summary>
+    /// The sessions of the handlers that await the task, although they do not pay for it. Empty if any other caller awaits it. See
+    /// <see cref="HandlerTasks"/>.
+    /// </summary>
+    public ImmutableHashSet<SessionId> Handlers { get; private init; } = [];
+
     /// <summary>The caller's judgements of the answers.</summary>
     public TaskRatings Ratings { get; private init; } = TaskRatings.None;
 
@@ -243,6 +249,7 @@ internal sealed record TaskState
         {
             (null, TaskEvents.Begun begun) => Create(begun),
             (null, _) => throw new InvalidOperationException($"Invalid task journal: unexpected first event {evt.GetType().Name}."),
+            (_, TaskEvents.Joined joined) => state with { Handlers = HandlerTasks.Join(state.Handlers, joined.HandlerSessionId) },
             (_, TaskEvents.StepStarted started) => state.UpdateStep(started.StepId, step => ApplyStepStarted(step, StepText.Unpack(state, started))),
             (_, TaskEvents.StepEnded ended) => state
                 .UpdateStep(ended.StepId, step => ApplyStepEnded(ended.IsFromBackup ? StepBackups.Promote(step, ended.At) : step, ended))
@@ -369,6 +376,7 @@ internal sealed record TaskState
             Plan = plan,
             SubtaskLineage = TaskValidation.GetSubtaskLineage(begun, steps.Count),
             Steps = steps,
+            Handlers = HandlerTasks.GetFirst(begun.Request),
             StepCosts = zero,
             LiveSteps = steps.Sum(CountLive),
         };

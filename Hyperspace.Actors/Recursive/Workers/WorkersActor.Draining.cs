@@ -14,6 +14,7 @@ internal sealed partial class WorkersActor
     // A program can close its handle while the peer stops, as when a machine shuts down.
     private readonly List<Worker> _stopping = [];
     private IActorRef? _stopper;
+    private bool _isStopping;
 
     private void ReceiveDrains()
     {
@@ -21,6 +22,7 @@ internal sealed partial class WorkersActor
         Receive<DrainEnded>(EndDrain);
         Receive<WorkerCommands.DrainAll>(_ =>
         {
+            _isStopping = true;
             _stopper = Sender;
             _stopping.AddRange(_state.Workers);
             _state = _state with { Workers = [] };

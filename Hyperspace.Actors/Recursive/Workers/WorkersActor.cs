@@ -447,6 +447,14 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         // Failing the call would restore the allowance for strangers, although the agent may have spent the price. A stranger claims an abandoned call.
         var isFree = work.Session is null || (cancel.IsReplaced && _services.Directory.IsTrusted(cancel.Peer));
         var error = isFree ? ErrorText.Format(ErrorCodes.ToolFailed, "The task was canceled.") : null;
+
+        // A peer that stops also aborts its work, but the callers send that work again after the restart.
+        if (work.Session is { IsDedicated: true } session && !_isStopping)
+        {
+            var cancelAll = new TaskCommands.CancelSession(session.SessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
+            _services.AskUntilAnsweredAsync<ActorKeys.Tasks, SessionView>(cancelAll).PipeTo(Self, success: _ => new IgnoredReply());
+        }
+
         work.Agent?.Tell(new TaskCanceled(work.Id));
         End(work, new TaskDone(null, error));
     }

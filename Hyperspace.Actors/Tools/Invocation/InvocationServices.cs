@@ -65,6 +65,8 @@ internal sealed class InvocationServices(
     /// <summary>Returns whether this peer has shown a tool to its agents, or has paid for it.</summary>
     public bool WasQuoted(ToolId tool) => prices.Find(tool) is not null;
 
+    public SessionCancellations Cancellations { get; } = new(peer.Time, peer.Log);
+
     public Referrals Referrals { get; } = new(peer.Switch, peer.Time);
 
     /// <summary>

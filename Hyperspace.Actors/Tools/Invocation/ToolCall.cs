@@ -36,7 +36,7 @@ internal abstract class ToolCall : IDisposable
     private readonly string _fingerprint;
     private readonly long _started;
     private Refusal? _lastDeferral;
-    private volatile bool _isWaiting;
+    private volatile bool _isCanceled;
 
     protected ToolCall(InvocationServices services, ToolCommands.Invoke command, string name)
     {
@@ -91,7 +91,8 @@ internal abstract class ToolCall : IDisposable
     /// <summary>Whether the last try found the provider busy or absent, so that the call waits and is tried again.</summary>
     protected bool IsDeferred { get; private set; }
 
-    protected bool CallerHasKey => ToolCommands.IsCallersKey(Command.IdempotencyKey);
+    /// <summary>Whether the caller can repeat the call for its result, so that the tool outlasts the call's deadline.</summary>
+    protected bool CallerHasKey => !_isCanceled && ToolCommands.IsCallersKey(Command.IdempotencyKey);
 
     protected string RetryAdvice =>
         CallerHasKey
@@ -157,13 +158,11 @@ internal abstract class ToolCall : IDisposable
         }
     }
 
-    /// <summary>Ends the call if it waits for a slot.</summary>
-    public void AbortIfWaiting()
+    /// <summary>Ends the call, stops its tool and claims the refund, even if the caller has a key with which to repeat it.</summary>
+    public void Cancel()
     {
-        if (_isWaiting)
-        {
-            Abort();
-        }
+        _isCanceled = true;
+        Abort();
     }
 
     /// <summary>Runs the call, and responds once. A call that misses its deadline responds shortly afterward, and keeps running until it is recorded.</summary>
@@ -219,9 +218,7 @@ internal abstract class ToolCall : IDisposable
             Owner = (Command.Scope.Audience, Command.Scope.Tenant),
             OnWaiting = (current, _) => reason = current,
         };
-        _isWaiting = true;
         var entered = await Services.Queue.EnterAsync(work, Deadline).ConfigureAwait(false);
-        _isWaiting = false;
         Turn = entered.Value;
         return entered.IsRefused ? ExplainWait(entered.Refusal, reason) with { IsUnsent = true } : null;
     }

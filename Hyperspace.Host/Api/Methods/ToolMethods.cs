@@ -179,6 +179,7 @@ internal static class ToolMethods
         var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
         {
             KeepsChargedRun = request.IdempotencyKey is not null,
+            HandlerSessionId = SessionId.FromNullable(request.HandlerSessionId),
             Scope = actors.Scope,
             IdempotencyKey = request.IdempotencyKey,
             Traceparent = TraceContext.Current,

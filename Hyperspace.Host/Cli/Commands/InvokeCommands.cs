@@ -65,7 +65,7 @@ internal static class InvokeCommands
             new ApiCommand<StateList>("list", "List sessions, newest first.").With(r => r.Limit).Shows(PrintSessions),
             new ApiCommand<StateGet>("get", "Show a session and its trace.").Shows(PrintSession),
             new ApiCommand<StateEnd>("end", "End a session. Its tasks and running calls continue.").Shows(PrintSession),
-            new ApiCommand<StateCancel>("cancel", "End a session, and cancel its tasks and waiting calls.").Shows(PrintSession),
+            new ApiCommand<StateCancel>("cancel", "End a session, and stop its tasks and calls.").Shows(PrintSession),
         };
 
     private static async Task DiscoverAsync(CommandContext cli, ToolDiscover request)

@@ -92,7 +92,7 @@ public sealed class RemoteListenerTests(RemoteListenerTests.Listener listener) :
         // An addition gives existing tokens a right by an upgrade. ADR-0150 allows that only for tool.recover.
         Assert.Equal(
             "agent.step agent.tools learning.beginReflection learning.endReflection learning.feedback runs.erase "
-                + "state.begin state.end state.get tool.cancel tool.invoke tool.recover",
+                + "state.begin state.cancel state.end state.get tool.cancel tool.invoke tool.recover",
             string.Join(' ', reached.Order(StringComparer.Ordinal))
         );
         Assert.Contains(

@@ -117,9 +117,35 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
             seller.Relation == SellerRelation.Own || tools.Services.Peer.Directory.IsInAudience(seller.Id, options.Audience);
     }
 
+    /// <summary>Streams a request's events until it ends or its session is canceled.</summary>
     private async IAsyncEnumerable<ChatEvent> RunAsync(ModelJob job, InferenceOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var request = new Request(await runtime.WaitAsync(cancellationToken).ConfigureAwait(false), job, options);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var link = request.Tools.Services.Cancellations.Link(options.SessionId, stop);
+        await using var events = TrySellersAsync(request, stop.Token).GetAsyncEnumerator(stop.Token);
+        while (await ReadAsync().ConfigureAwait(false) is { } evt)
+        {
+            yield return evt;
+        }
+
+        async ValueTask<ChatEvent?> ReadAsync()
+        {
+            try
+            {
+                var hasNext = await events.MoveNextAsync().ConfigureAwait(false);
+                return hasNext ? events.Current : null;
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                return new ChatEvent.Failed(ProviderCharge.CanceledError);
+            }
+        }
+    }
+
+    private async IAsyncEnumerable<ChatEvent> TrySellersAsync(Request request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (_, job, options) = request;
         while (
             request.Failures.Count < ModelRequestLimits.MaxAttempts
             && await WaitForSellerAsync(request, cancellationToken).ConfigureAwait(false) is var (seller, turn)

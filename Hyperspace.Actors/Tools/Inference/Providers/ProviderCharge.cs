@@ -26,7 +26,9 @@ public sealed class ProviderCharge : IAsyncDisposable
     private readonly Reservation _reservation;
     private readonly SpendingLines.Line _line;
     private readonly CancellationTokenSource _exhausted = new();
+    private readonly CancellationTokenSource _canceled = new();
     private readonly CancellationTokenSource _ended = new();
+    private readonly IDisposable? _sessionLink;
     private Task _holding = Task.CompletedTask;
     private long? _startedAt;
     private bool _isOpen;
@@ -42,6 +44,7 @@ public sealed class ProviderCharge : IAsyncDisposable
         _estimate = estimate;
         _reservation = reservation;
         _line = services.Lines.Join(options);
+        _sessionLink = services.Tools.Services.Cancellations.Link(options.SessionId, _canceled);
     }
 
     /// <summary>The error of a request that <see cref="Exhausted"/> has ended.</summary>
@@ -51,6 +54,13 @@ public sealed class ProviderCharge : IAsyncDisposable
             "budget_exceeded",
             "The token's running requests have used up its limit, so this answer was stopped. Set an output limit in each request, or raise the token's limit."
         );
+
+    /// <summary>The error of a request whose session was canceled while it ran.</summary>
+    public static ModelError CanceledError { get; } =
+        ModelError.From(new(ErrorCodes.SessionEnded, "The session was canceled, so this answer was stopped. Begin a new session."));
+
+    /// <summary>Canceled with the request's session.</summary>
+    public CancellationToken Canceled => _canceled.Token;
 
     /// <summary>Canceled if the request has no output limit, and has run for longer than its token can pay for.</summary>
     public CancellationToken Exhausted => _exhausted.Token;
@@ -107,6 +117,8 @@ public sealed class ProviderCharge : IAsyncDisposable
         }
 
         _services.Lines.Leave(_options);
+        _sessionLink?.Dispose();
+        _canceled.Dispose();
         _exhausted.Dispose();
         _ended.Dispose();
     }

@@ -58,7 +58,8 @@ internal sealed class ProviderExchange(
     /// <summary>Returns null if the client has the provider's whole response, and otherwise the reason that it does not.</summary>
     public async Task<ModelError?> RunAsync(IHttpForwarder proxy, HttpMessageInvoker provider, CancellationToken stopping)
     {
-        using var stop = new TimedCancellation(ModelApiLimits.ProviderTimeout, time, stopping, charge.Exhausted);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(charge.Exhausted, charge.Canceled);
+        using var stop = new TimedCancellation(ModelApiLimits.ProviderTimeout, time, stopping, ended.Token);
 
         // Many clients disconnect at the finish reason, just before the usage arrives.
         await using var leaving = context.RequestAborted.Register(() => stop.Restart(answer.IsComplete ? ModelApiLimits.AbortDelay : TimeSpan.Zero));
@@ -82,6 +83,7 @@ internal sealed class ProviderExchange(
         return _isRelayed switch
         {
             true => null,
+            _ when charge.Canceled.IsCancellationRequested => ProviderCharge.CanceledError,
             _ when charge.Exhausted.IsCancellationRequested => ProviderCharge.ExhaustedError,
             _ => stopping.IsCancellationRequested ? ChatResponder.Stopping : Broken,
         };

@@ -1,0 +1,74 @@
+using Akka.Event;
+using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Contracts.State;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>The recently canceled sessions and accounts, and the model requests that stop with theirs. This type is thread-safe.</summary>
+internal sealed class SessionCancellations(TimeProvider time, ILoggingAdapter log)
+{
+    private const int MaxRemembered = 4096;
+
+    // A deleted session's idempotency key can begin another session with the same ID.
+    private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
+
+    private readonly Lock _gate = new();
+    private readonly OrderedDictionary<SessionId, long> _canceledAt = [];
+    private readonly Dictionary<CancellationTokenSource, SessionId> _requests = [];
+
+    /// <summary>Records a cancellation, and stops the requests of the session and of its accounts.</summary>
+    public void Add(SessionId session)
+    {
+        lock (_gate)
+        {
+            _canceledAt[session] = time.GetTimestamp();
+            if (_canceledAt.Count > MaxRemembered)
+            {
+                _canceledAt.RemoveAt(0);
+            }
+
+            foreach (var request in _requests.Where(request => request.Value.IsPartOf(session)))
+            {
+                request.Key.CancelAsync().LogFailure(log, "cancel a model request");
+            }
+        }
+    }
+
+    /// <summary>Returns whether a session, or the session that holds an account, was canceled recently.</summary>
+    public bool Contains(SessionId session)
+    {
+        lock (_gate)
+        {
+            return IsRecent(session) || IsRecent(session.GetRoot());
+        }
+
+        bool IsRecent(SessionId id) => _canceledAt.TryGetValue(id, out var at) && time.GetElapsedTime(at) < Retention;
+    }
+
+    /// <summary>Cancels a request's source when its session is canceled. Dispose of the result before the source.</summary>
+    public IDisposable? Link(string? sessionId, CancellationTokenSource request)
+    {
+        if (sessionId is null)
+        {
+            return null;
+        }
+
+        lock (_gate)
+        {
+            _requests[request] = new SessionId(sessionId);
+        }
+
+        return new Registration(this, request);
+    }
+
+    private sealed class Registration(SessionCancellations owner, CancellationTokenSource request) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (owner._gate)
+            {
+                owner._requests.Remove(request);
+            }
+        }
+    }
+}
