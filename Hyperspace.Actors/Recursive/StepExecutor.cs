@@ -564,7 +564,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
 
         // An answer is meant only for the worker that asked.
         var parameters =
-            step.LastAnswer is { } answer && answer.Worker == worker && WorkerInput.HasAskedTask(answer.Input)
+            step.LastAnswer is { } answer && answer.Worker == worker && TaskResumption.CanSendAnswer(step)
                 ? WorkerInput.WithWorkId(answer.Input, origin.Id!)
                 : messages.CreateParameters(state, step, tool?.Definition ?? named, input, origin);
         return new Assignment(new StepRouted(worker, parameters, tool?.Definition.Price), turn);

@@ -10,7 +10,7 @@ public static class TaskFiles
 {
     /// <summary>Checks that a client may read the files of a new task, and keeps them for that task. Returns a refusal, or null.</summary>
     public static ValueTask<Refusal?> AdmitAsync(this FileStore store, TaskCommands.Run run, ProjectScope scope) =>
-        store.AdmitAsync(run.TaskId, run.Request, scope, [run.Request.Input, run.Request.Plan, .. run.EarlierSteps.Select(step => step.Output)]);
+        store.AdmitAsync(run.TaskId, run.Request, scope, [run.Request.Input, run.Request.Plan, .. run.EarlierSteps.SelectMany(ListValues)]);
 
     /// <summary>Checks that a client may read the files in JSON values, and keeps them for a task. Returns a refusal, or null.</summary>
     public static async ValueTask<Refusal?> AdmitAsync(this FileStore store, TaskId id, TaskRequest task, ProjectScope scope, IEnumerable<string?> values)
@@ -24,6 +24,8 @@ public static class TaskFiles
         files.Count == 0 ? default : store.GrantAsync(files, [GetHolder(id), .. ListScopes(task).Select(FileHolder.For).Distinct()]);
 
     internal static FileHolder GetHolder(TaskId id) => FileHolder.Entity(TaskActor.GetPersistenceId(id.Value));
+
+    private static string?[] ListValues(TaskStepView step) => [step.Output, step.Checkpoint?.Input, step.Checkpoint?.Question];
 
     private static ProjectScope[] ListScopes(TaskRequest task) =>
         [new ProjectScope(task.Owner).ForTenant(task.Tenant), task.Scope, .. task.StepAudiences.Select(step => (task with { Audience = step.Audience }).Scope)];

@@ -112,8 +112,9 @@ public sealed record RecursiveAnswer(
 ) : IRequest<TaskResult>;
 
 /// <summary>
-/// Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling this method again returns
-/// the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed.
+/// Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other steps keep their open questions,
+/// and their answers go to the worker that asked. Calling this method again returns the same new task. If the new task has also failed or was canceled, it
+/// is resumed in turn. A task with a denied approval cannot be resumed.
 /// </summary>
 /// <param name="TaskId">The ID of the failed or canceled task.</param>
 /// <param name="SessionId">The ID of the session to charge. Defaults to the session of the earlier task.</param>

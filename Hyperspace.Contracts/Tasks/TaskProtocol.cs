@@ -159,7 +159,7 @@ public static class TaskCommands
     /// <summary>Starts a task. Replies once the task is persisted and its budget is reserved. This command is idempotent for the same ID and request.</summary>
     public sealed record Run(TaskId TaskId, TaskRequest Request) : ITaskMessage
     {
-        /// <summary>The steps of the task being resumed (<see cref="TaskRequest.ResumedFrom"/>). Completed and denied steps keep their outcome.</summary>
+        /// <summary>The steps of the task being resumed (<see cref="TaskRequest.ResumedFrom"/>). Each continues where it stopped.</summary>
         public IReadOnlyList<TaskStepView> EarlierSteps { get; init; } = [];
     }
 
@@ -285,7 +285,17 @@ public sealed record TaskStepView(
 
     /// <inheritdoc cref="Tools.InvocationResult.RelaysStranger"/>
     public bool RelaysStranger { get; init; }
+
+    /// <summary>The point from which a resumed task continues the step, or null if the task runs, or the step has completed or starts again.</summary>
+    public StepCheckpoint? Checkpoint { get; init; }
 }
+
+/// <summary>The last call of a step whose worker has asked a question.</summary>
+/// <param name="Worker">The worker that asked.</param>
+/// <param name="Input">The call's parameters as JSON text, with all answers so far.</param>
+/// <param name="Question">The worker's open question as JSON text, or null if the call carries the answer to its last one.</param>
+/// <param name="PriceMicro">The worker's price in micro-units, or null if it is unknown.</param>
+public sealed record StepCheckpoint(ToolId Worker, string Input, string? Question = null, ulong? PriceMicro = null);
 
 /// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>
 /// <param name="Worker">The tool that was called, or null for a nested plan or an approval.</param>

@@ -143,6 +143,22 @@ internal static class WorkerInput
             parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) ? UntrustedJson.Sanitize(value.GetRawText()) : null;
     }
 
+    /// <summary>Returns whether a call's parameters have the <c>task</c> parameter, in which an answer would carry the whole task.</summary>
+    public static bool HasOrigin(string parameters) => StrictJson.ParseNode(parameters) is JsonObject call && call[Task] is JsonObject;
+
+    /// <summary>Returns a call's parameters as those of another task, if they name one.</summary>
+    public static string WithTask(string parameters, TaskId task, TaskLineage lineage)
+    {
+        var node = StrictJson.ParseNode(parameters)!;
+        if (node[Task] is JsonObject origin)
+        {
+            origin[Task] = task.Value;
+            origin[Lineage] = JsonSerializer.SerializeToNode(lineage, JsonOptions);
+        }
+
+        return node.ToText();
+    }
+
     /// <summary>Returns whether a call's parameters hold its whole task, so that the worker needs no memory of the earlier calls.</summary>
     public static bool HasAskedTask(string parameters) =>
         StrictJson.ParseNode(parameters) is JsonObject call && call[Task] is JsonObject origin && origin.ContainsKey(Questions);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 
@@ -33,5 +34,23 @@ internal sealed record WorkerQuestion(string TaskId, string? ContextId, string T
         }
 
         return null;
+    }
+
+    /// <summary>Returns the structured result from which <see cref="Parse"/> reads this question.</summary>
+    public string ToJson()
+    {
+        var result = new JsonObject
+        {
+            ["state"] = State,
+            ["taskId"] = TaskId,
+            ["contextId"] = ContextId,
+            ["question"] = Text,
+        };
+        if (Data is not null)
+        {
+            result["data"] = StrictJson.ParseNode(Data);
+        }
+
+        return result.ToText();
     }
 }

@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Recursive.Execution;
 
-/// <summary>Decides how steps and tasks end: with a worker's result, an exceeded limit, a timeout or a reused result.</summary>
+/// <summary>Decides how steps and tasks end: with a worker's result, an exceeded limit or a timeout.</summary>
 internal static class TaskEndings
 {
     /// <summary>Returns the effects that end an attempt at a step, and that end the task if the step decides its outcome.</summary>
@@ -84,24 +84,4 @@ internal static class TaskEndings
         var message = $"{cause} Its output contains the results of the completed steps.";
         return new TaskEvents.Ended(WorkStatus.Failed, new Refusal(ErrorCodes.Timeout, message), now);
     }
-
-    /// <summary>Returns the events that carry an earlier task's completed and denied steps over, at no cost.</summary>
-    public static IEnumerable<TaskEvents.StepEnded> Reuse(IEnumerable<TaskStepView> earlier, Currency currency, DateTimeOffset now) =>
-        earlier
-            .Where(step => step.Status == WorkStatus.Completed || step.IsDenied)
-            .Select(step => new TaskEvents.StepEnded(
-                step.Id,
-                0,
-                step.IsDenied ? StepOutcome.Denied : StepOutcome.Done,
-                step.Output,
-                step.Error is { } error ? ErrorText.Parse(error) : null,
-                Amount.Zero(currency),
-                now
-            )
-            {
-                Text = step.Text,
-                Workers = step.Workers,
-                RelaysStranger = step.RelaysStranger,
-                Blocks = step.Blocks,
-            });
 }

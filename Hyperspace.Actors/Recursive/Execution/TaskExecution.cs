@@ -205,8 +205,8 @@ internal sealed record TaskExecution(TaskId Id)
     {
         // Persist and fund concurrently. If a crash interrupts this, the paying session resolves its open reservation by querying this task.
         var begun = new TaskEvents.Begun(Id, request, request.Budget!.Value, now);
-        var reused = TaskEndings.Reuse(EarlierSteps, begun.Budget.Currency, now);
-        return (this with { EarlierSteps = [] }).Fund(TaskState.Apply(null, begun)).Persist([begun, .. reused]);
+        var task = TaskState.Apply(null, begun);
+        return (this with { EarlierSteps = [] }).Fund(task).Persist([begun, .. TaskResumption.CarryOver(EarlierSteps, task)]);
     }
 
     /// <summary>Handles the result of reserving the task's budget.</summary>
@@ -643,7 +643,7 @@ internal sealed record TaskExecution(TaskId Id)
             return ScheduleRetry(id, active);
         }
 
-        var (judged, excludesWorker) = StepRetryPolicy.Judge(step, result, call);
+        var (judged, excludesWorker) = StepRetryPolicy.Judge(step, TaskResumption.ExplainUnpaidAnswer(State!, step, result), call);
         return (excludesWorker ? WithActive(id, active with { Declined = active.Declined.Add(step.Worker!.Value) }) : this).EndStep(step, judged, now);
     }
 

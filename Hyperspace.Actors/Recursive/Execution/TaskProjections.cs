@@ -87,6 +87,7 @@ internal static class TaskProjections
             RelaysStranger = step.RelaysStranger,
             Blocks = [.. step.Blocks],
             IsDenied = step.IsDenied,
+            Checkpoint = state.Ended is null ? null : TaskResumption.FindCheckpoint(step),
         };
     }
 

@@ -97,6 +97,9 @@ internal sealed record StepState(
     /// <summary>The latest call that carried an answer, or null. It outlasts a failed attempt, so that the same worker does not ask again.</summary>
     public (ToolId? Worker, string Input)? LastAnswer { get; init; }
 
+    /// <summary>Whether no worker is known to have received <see cref="LastAnswer"/>.</summary>
+    public bool IsAnswerPending { get; init; }
+
     /// <summary>The number of questions that the worker asked in the current attempt.</summary>
     public int QuestionCount { get; init; }
 
@@ -254,6 +257,13 @@ internal sealed record TaskState
             (_, TaskEvents.StepEnded ended) => state
                 .UpdateStep(ended.StepId, step => ApplyStepEnded(ended.IsFromBackup ? StepBackups.Promote(step, ended.At) : step, ended))
                 .ReleaseDependents(ended),
+            (_, TaskEvents.AnswerKept kept) => state.UpdateStep(kept.StepId, step =>
+                step with
+                {
+                    LastAnswer = (kept.Worker, kept.Input),
+                    IsAnswerPending = true,
+                }
+            ),
             (_, TaskEvents.BackupStarted backup) => state.UpdateStep(backup.StepId, step => StepBackups.Start(step, backup)),
             (_, TaskEvents.SubtaskAsked asked) => state.UpdateStep(asked.StepId, step => step with { SubtaskQuestions = asked }),
             (_, TaskEvents.Rated rated) => state with { Ratings = state.Ratings.Apply(rated) },
@@ -408,6 +418,7 @@ internal sealed record TaskState
             History = step.Question is null ? BeginAttempt(step, started) : step.History,
             AnswerCalls = step.AnswerCalls + (step.Question is null ? 0 : 1),
             LastAnswer = step.Question is null ? step.LastAnswer : (started.Worker, started.Input),
+            IsAnswerPending = step.IsAnswerPending || step.Question is not null,
             Blocks = [],
             Attempt = started.Attempt,
             Worker = started.Worker,
@@ -415,6 +426,9 @@ internal sealed record TaskState
             Input = started.Input,
             PriceMicro = started.PriceMicro,
         };
+
+    private static bool IsAnswerStillPending(StepState step, TaskEvents.StepEnded ended) =>
+        step.IsAnswerPending && (step.Status != WorkStatus.Working || TaskResumption.IsUnsent(ended));
 
     private static int CountDeclined(StepState step, TaskEvents.StepEnded ended) =>
         ended.End is StepOutcome.Declined or StepOutcome.Probed && step.Question is null ? 1 : 0;
@@ -458,6 +472,7 @@ internal sealed record TaskState
             RelaysStranger = step.RelaysStranger || ended.RelaysStranger,
             OutputBytes = GetOutputBytes(ended),
             IsDenied = ended.End == StepOutcome.Denied,
+            IsAnswerPending = IsAnswerStillPending(step, ended),
             Question = question,
             QuestionCount = question is null ? 0 : questionCount,
             SubtaskQuestions = null,

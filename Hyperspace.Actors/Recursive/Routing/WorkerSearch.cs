@@ -74,6 +74,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             query.Only,
             query.LostPeer,
             Interrupted,
+            AskingWorker,
             Scope.ToKey(),
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
             _approvedPriceMicro,
@@ -101,6 +102,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     /// <summary>Whether the last search found only workers that cost far more than usual.</summary>
     public bool HasOnlyOverpriced { get; private set; }
+
+    /// <inheritdoc cref="TaskResumption.FindAskingWorker"/>
+    public ToolId? AskingWorker => query.Step.LastAnswer is null ? null : TaskResumption.FindAskingWorker(query.Step);
 
     private PlanStep Step => query.Step.Step;
     private bool IsUntyped => Step.Work.Length == 0 && query.Only is null;
@@ -137,11 +141,17 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
         _hasFoundWorkers = true;
         usable.RemoveAll(tool => IsUntyped && (!IsTrusted(tool) || tool.Definition.Name != (_kind ?? tool.Definition.Name)));
-        var hasWaited = services.Time.GetElapsedTime(query.ReadyAt) >= QueueLimits.MinLateAge;
+        var waited = services.Time.GetElapsedTime(query.ReadyAt);
+        var hasWaited = waited >= QueueLimits.MinLateAge;
         var terms = new SelectionTerms(_approvedPriceMicro.Value, hasWaited, query.IsBackup, query.RefusedPrice?.MicroUnits) { Interrupted = Interrupted };
         var selected = WorkerSelection.Select(await GatherAsync(usable).ConfigureAwait(false), terms);
         HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
-        return HasOnlyOverpriced && query.Excluded.Count > 0 ? ExplainUnusable(allowed) : selected;
+        if (HasOnlyOverpriced && query.Excluded.Count > 0)
+        {
+            return ExplainUnusable(allowed);
+        }
+
+        return AskingWorker is { } asking ? WorkerSelection.ReturnToAskingWorker(selected, asking, waited) : selected;
     }
 
     /// <summary>Returns whether a worker is in the task's audience. A tool's name never selects a stranger.</summary>

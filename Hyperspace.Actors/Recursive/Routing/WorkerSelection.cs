@@ -71,6 +71,14 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
     public static List<WorkerCandidate> Select(List<WorkerRecord> workers, SelectionTerms terms) =>
         workers.Count == 0 ? [] : new WorkerSelection(terms, !workers.Exists(worker => worker.Ratings.HasPraise)).Rank(workers);
 
+    /// <summary>Reserves a step for the worker that has its answers. Any other would ask again, so it gets the step only if that worker stays away.</summary>
+    public static List<WorkerCandidate> ReturnToAskingWorker(List<WorkerCandidate> ranked, ToolId asking, TimeSpan waited)
+    {
+        var reserved = ranked.Where(worker => worker.Tool.Id == asking).Select(worker => worker with { Preference = Preference.Preferred });
+        var others = ranked.Where(worker => worker.Tool.Id != asking).Select(worker => worker with { Preference = Preference.LastResort, TrialShare = 0 });
+        return waited < QueueLimits.RestartTimeout ? [.. reserved] : [.. reserved, .. others];
+    }
+
     private static List<WorkerRecord> Prefer(List<WorkerRecord> workers, Predicate<WorkerRecord> condition) =>
         workers.FindAll(condition) is { Count: > 0 } preferred ? preferred : workers;
 

@@ -186,6 +186,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     private static string DescribeNoWorker(WorkerSearch search) =>
         search switch
         {
+            { AskingWorker: { } worker, HasOnlyOverpriced: false } => $"waiting for the worker that has the answers, {worker}",
             { NeedsFullId: true } => $"no trusted worker is known for {search.Subject}; strangers need a full ID",
             { HasOnlyStrangers: true } => $"no trusted worker is known for {search.Subject}; strangers need the audience 'public' or a full ID",
             { HasOnlyOverpriced: true } => "waiting for a worker at the usual price; a budget for the task allows a higher one",
