@@ -32,6 +32,20 @@ internal static partial class ClientLog
     [LoggerMessage(EventId = 8, Level = LogLevel.Warning, Message = "The handler of '{Name}' rejected the input of {WorkId}. {Reason}")]
     public static partial void InputRejected(this ILogger logger, string name, string workId, string reason);
 
+    [LoggerMessage(
+        EventId = 9,
+        Level = LogLevel.Warning,
+        Message = "Session {SessionId} has ended, but its work continues and is paid (tasks: {Tasks}, calls: {Calls}). "
+            + "To stop it, run: hyperspace session cancel {SessionId}"
+    )]
+    public static partial void SessionStillRuns(this ILogger logger, string sessionId, int tasks, int calls);
+
+    [LoggerMessage(EventId = 10, Level = LogLevel.Warning, Message = "Task {TaskId} is blocked: {Reason}")]
+    public static partial void TaskBlocked(this ILogger logger, string taskId, string reason);
+
+    [LoggerMessage(EventId = 11, Level = LogLevel.Debug, Message = "The progress of a task is unavailable. {Reason}")]
+    public static partial void ProgressUnavailable(this ILogger logger, string reason);
+
     private sealed class StandardErrorLogger : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)

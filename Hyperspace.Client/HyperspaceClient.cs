@@ -43,7 +43,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
         _options = options is null ? new() : options with { };
         Services = services;
         Log = services?.GetService<ILogger<HyperspaceClient>>() ?? ClientLog.StandardError;
-        Connection = new(_options.CreateTransport?.Invoke(Log) ?? new HttpTransport(_options), _options);
+        Connection = new(_options.CreateTransport?.Invoke(Log) ?? new HttpTransport(_options), _options, Log);
     }
 
     internal ClientConnection Connection { get; }
@@ -233,8 +233,6 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
             {
                 Folder = _options.Folder,
             },
-            RecursiveRun { Wait: true, HandlerSessionId: null } run when RunningTask is { } task => run with { HandlerSessionId = task.SessionId },
-
             // The other SDKs update a session's trace in place, and the announcement's loop relies on that.
             SelfImprovingRecordTrajectory { Steps: { } steps } run when _begunTraces.TryGetValue(steps, out var id) => run with
             {
@@ -242,13 +240,18 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
             },
             _ => request,
         };
-        var result = await Connection.CallAsync(sent, connectTimeout, cancellationToken).ConfigureAwait(false);
+        var result = await Connection.CallAsync(NameHandler(sent), connectTimeout, cancellationToken).ConfigureAwait(false);
         try
         {
             var value = result.Deserialize(request.ResultType, ApiJson.Options)!;
             if (request is StateBegin && value is Session session)
             {
                 _begunTraces.Add(session.Trace, session.Id);
+            }
+
+            if (request is StateEnd && value is Session ended && ended.RunningTasks + ended.RunningCalls > 0)
+            {
+                Log.SessionStillRuns(ended.Id, ended.RunningTasks, ended.RunningCalls);
             }
 
             return (TResult)value;
@@ -291,6 +294,21 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
 
         return offer;
     }
+
+    // A task that the handler does not await can outlive it, so the handler's session does not pay for that task.
+    private IRequest NameHandler(IRequest request) =>
+        (request, RunningTask?.SessionId) switch
+        {
+            (_, null) => request,
+            (RecursiveRun { HandlerSessionId: null, Wait: false, SessionId: null, Budget: null } run, var handler) => run with
+            {
+                HandlerSessionId = handler,
+                Budget = 0,
+            },
+            (RecursiveRun { HandlerSessionId: null } run, var handler) => run with { HandlerSessionId = handler },
+            (ToolInvoke { HandlerSessionId: null } call, var handler) => call with { HandlerSessionId = handler },
+            _ => request,
+        };
 
     private async Task<StoredFile> SendAsync(FileUpload upload, CancellationToken cancellationToken)
     {

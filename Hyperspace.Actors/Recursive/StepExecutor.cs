@@ -47,12 +47,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     /// <param name="route">The step, and the workers that have declined it.</param>
     /// <param name="onWaiting">Receives a description of what the step waits for.</param>
     /// <param name="cancellationToken">Ends the wait, or the step's turn.</param>
-    public async Task<Reply<Assignment>> RouteAsync(TaskState state, TaskEffects.Route route, Action<string> onWaiting, CancellationToken cancellationToken)
+    public async Task<Reply<Assignment>> RouteAsync(TaskState state, TaskEffects.Route route, Action<StepWait> onWaiting, CancellationToken cancellationToken)
     {
         var step = route.Step;
         if (route.Delay > TimeSpan.Zero)
         {
-            onWaiting($"waiting to retry after {step.Error?.ToErrorText()}");
+            onWaiting(new($"waiting to retry after {step.Error?.ToErrorText()}"));
             if (!await DelayAsync(route.Delay, cancellationToken).ConfigureAwait(false))
             {
                 return CallQueue.Canceled;
@@ -95,7 +95,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         if (turn.Value?.Provider is WorkerCandidate selected && messages.TryClaim(state, step, selected.Tool.Id, cancellationToken) is { } firstTurn)
         {
             turn.Value.Dispose();
-            onWaiting("waiting for the conversation's first answer");
+            onWaiting(new("waiting for the conversation's first answer"));
             await firstTurn.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return cancellationToken.IsCancellationRequested
                 ? CallQueue.Canceled
@@ -480,44 +480,60 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         return await waiting.ConfigureAwait(false);
     }
 
-    // An expensive stranger that steps in for a full or stalled worker must not take the money that the rest of the job needs.
-    private async Task<Reply<QueueTurn>> SelectAsync(TaskState state, WorkerQuery query, Action<string> onWaiting, CancellationToken cancellationToken)
+    // An expensive worker that steps in for a full or stalled worker must not take the money that the rest of the job needs.
+    private async Task<Reply<QueueTurn>> SelectAsync(TaskState state, WorkerQuery query, Action<StepWait> onWaiting, CancellationToken cancellationToken)
     {
+        var step = query.Step;
         while (true)
         {
             var turn = await workers.WaitAsync(state.Begun.Id, query, onWaiting, cancellationToken).ConfigureAwait(false);
             if (
                 turn.Value?.Provider is not WorkerCandidate { IsExpensive: true, Tool: var tool }
-                || await CanPayAsync(state, query.Step, tool, yieldsToWaiting: true).ConfigureAwait(false)
+                || await CanPayAsync(state, step, tool, yieldsToWaiting: true).ConfigureAwait(false)
             )
             {
                 return turn;
             }
 
             turn.Value.Dispose();
-            query = query with { RefusedPrice = tool.Definition.Price };
+            query = query with { RefusedPrice = tool.Definition.Price, CanPayAsync = other => CanPayLineAsync(state, step, other) };
         }
     }
 
     // Other tasks may have used the budget on which this task draws.
     private async Task<bool> CanPayAsync(TaskState state, StepState step, DiscoveredTool tool, bool yieldsToWaiting)
     {
-        var price = tool.Definition.Price;
-        var required = yieldsToWaiting
-            ? await services
-                .AskUntilAnsweredAsync<ActorKeys.Tasks, BudgetClaims.Required>(new BudgetClaims.Query(state.Begun, step, price))
-                .ConfigureAwait(false)
-            : new BudgetClaims.Required([(state.SessionId, price)]);
-        foreach (var (session, amount) in required.Value?.Budgets ?? [])
+        var required = yieldsToWaiting ? await GetClaimsAsync(state, step, tool).ConfigureAwait(false) : [(state.SessionId, tool.Definition.Price)];
+        return required is not null && await AreCoveredAsync(required, tool).ConfigureAwait(false);
+    }
+
+    // The line of a session's single tasks outlives its first task, whose account then has no budget.
+    private async Task<bool> CanPayLineAsync(TaskState first, StepState step, DiscoveredTool tool)
+    {
+        var required = await GetClaimsAsync(first, step, tool).ConfigureAwait(false);
+        required?.RemoveAll(claim => claim.Session == first.SessionId && first.Begun.Request.Plan is null);
+        return required is not null && await AreCoveredAsync(required, tool).ConfigureAwait(false);
+    }
+
+    private async Task<List<(SessionId Session, Amount Amount)>?> GetClaimsAsync(TaskState state, StepState step, DiscoveredTool tool)
+    {
+        var query = new BudgetClaims.Query(state.Begun, step, tool.Definition.Price);
+        return (await services.AskUntilAnsweredAsync<ActorKeys.Tasks, BudgetClaims.Required>(query).ConfigureAwait(false)).Value?.Budgets;
+    }
+
+    // A session that has ended allows no new operation, but still pays for its tasks.
+    private async Task<bool> AreCoveredAsync(List<(SessionId Session, Amount Amount)> claims, DiscoveredTool tool)
+    {
+        foreach (var (session, amount) in claims)
         {
             var verdict = await services.AskSessionAsync<GuardVerdict>(new SessionCommands.Check(session, tool.Id.Value, amount)).ConfigureAwait(false);
-            if (verdict.Value is not { Allowed: true })
+            if (!(verdict.Value?.Remaining.MicroUnits >= amount.MicroUnits))
             {
                 return false;
             }
         }
 
-        return !required.IsRefused;
+        return true;
     }
 
     private async Task<Reply<Assignment>> AssignIfPayableAsync(TaskState state, StepState step, QueueTurn turn, bool isBackup = false)

@@ -51,6 +51,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private bool _notifiesWorkers;
     private bool _isAwaited;
     private Activity? _trace;
+    private SessionCommands.ReportTask? _sentReport;
     private TaskExecution _execution;
     private (TaskExecution? Source, TaskView? View) _cachedView;
 
@@ -87,6 +88,9 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         {
             ReportQuestions();
             CheckHandlers();
+
+            // A session that has moved to another process has lost its reports.
+            _sentReport = null;
             Execute(_execution.CloseStaleListEntry(Now));
         });
         Command<TaskMessages.CheckHandlers>(_ => CheckHandlers());
@@ -185,6 +189,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     private void Execute(TaskExecution decided, IActorRef? waiter = null)
     {
         (_execution, var effects) = decided.TakeEffects();
+        ReportToSession();
         foreach (var effect in effects)
         {
             Execute(effect, waiter);
@@ -598,6 +603,19 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         }
     }
 
+    private void ReportToSession()
+    {
+        var report = _execution.GetReport();
+
+        // A session assumes that a task waits.
+        var isAssumed = _sentReport is null && report is { Activity: TaskActivity.Waiting, WaitReason: null };
+        if (report is not null && report != _sentReport && !isAssumed && _services.Registry.TryGet<ActorKeys.Sessions>(out var sessions))
+        {
+            _sentReport = report;
+            sessions.Tell(report, ActorRefs.NoSender);
+        }
+    }
+
     // The task list does not persist this status, so the periodic resume message reports it again.
     private void ReportQuestions()
     {
@@ -646,7 +664,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private sealed record RouteCompleted(StepState Step, Reply<Assignment> Route);
 
-    private sealed record StepWaiting(string StepId, string Reason);
+    private sealed record StepWaiting(string StepId, StepWait Reason);
 
     private sealed record ReplacementRouted(TaskEffects.RouteReplacement Search, Reply<Assignment> Route);
 

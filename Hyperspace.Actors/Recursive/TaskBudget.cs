@@ -4,6 +4,7 @@ using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Recursive.Workers;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -92,7 +93,13 @@ internal sealed class TaskBudget(TaskServices services)
     {
         var step = CreateStep(state);
         var end = new SessionCommands.End(state.SessionId, null, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted, Charge = step };
-        var settlement = ToSettlement(state, (await PollUntilAsync(end, IsSettled, onDelayed, stopping).ConfigureAwait(false)).Value);
+        var account = await PollUntilAsync(end, IsSettled, onDelayed, stopping).ConfigureAwait(false);
+        var settlement = ToSettlement(state, account.Value);
+        if (account.IsRefused && state.Begun is { HasAccount: true, Request.SessionId: { } refusing } && !refusing.IsAccount())
+        {
+            await PollUntilAsync(new SessionCommands.CountRefusedTask(refusing, step), IsAnswered, _ => { }, stopping).ConfigureAwait(false);
+        }
+
         if (state.Begun is { HasAccount: false, Request.SessionId: { } payer } begun)
         {
             var commit = new SessionCommands.Commit(payer, begun.Id.Value, settlement.Spent, step)
@@ -160,7 +167,7 @@ internal sealed class TaskBudget(TaskServices services)
         var ended = state.Ended!;
         var duration = services.Time.GetUtcNow() - begun.At;
         var succeeded = ended.Status == WorkStatus.Completed;
-        var error = ended.Status == WorkStatus.Canceled ? "The task was canceled." : ended.Error?.ToErrorText();
+        var error = ended.Status == WorkStatus.Canceled ? TraceStep.TaskCanceled : ended.Error?.ToErrorText();
         var input = TraceStep.ReferToTask(begun.Request.Input);
         return new TraceStep(
             0,

@@ -49,6 +49,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
     private readonly Dictionary<(SessionId, string), ISessionEvent> _deferredReservations = [];
     private readonly DeferredSessions _deferredSessions = DeferredSessions.For(Context.System);
     private readonly GroupCommit<ISessionEvent> _commits = new();
+    private readonly TaskReports _taskReports = new();
     private SessionState? _state;
     private TimeSpan _lastUsedAt;
     private bool _isStopping;
@@ -188,6 +189,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 Timers.Cancel(new RetryMissed(recall.SessionId, recall.IdempotencyKey));
                 Recall(recall);
                 break;
+            case SessionCommands.ReportTask report:
+                OnTaskReported(state, report);
+                break;
             case SessionCommands.CheckRefund checkRefund:
                 OnCheckRefund(state, checkRefund);
                 break;
@@ -202,6 +206,12 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 Execute(command);
                 break;
         }
+    }
+
+    private void OnTaskReported(SessionState? state, SessionCommands.ReportTask report)
+    {
+        if (state?.Open.ContainsKey(report.Task) == true)
+            _taskReports.Apply(report);
     }
 
     private void OnCheckRefund(SessionState? state, SessionCommands.CheckRefund check)
@@ -268,6 +278,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             }
 
             var ended = (evt as SessionEvents.Committed)?.ReservationId ?? (evt as SessionEvents.Released)?.ReservationId;
+            if (ended is not null)
+                _taskReports.Remove(ended);
+
             if (ended is not null && _deferredReservations.Remove((before!.Begun.Id, ended), out var reserved))
                 _commits.Add(reserved);
             _commits.Add(stored);
@@ -420,16 +433,18 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
                 ServesEndUsers = state.ServesEndUsers,
             },
             SessionCommands.ReportUsage usage => _state!.GetAllowance(state, usage.MeterId),
-            SessionCommands.Begin => state.View(withTrace: true),
+            SessionCommands.Begin => state.View(withTrace: true) with { Tasks = _taskReports.GetCounts(state) },
             SessionCommands.Get get => state.View(withTrace: false) with
             {
                 Trace = state.Trace.From(get.From),
+                Tasks = _taskReports.GetCounts(state),
                 Outlay = get.WithTotals ? _state!.GetOutlay(state) : null,
                 Totals = get.WithTotals ? state.Trace.ListTotals() : null,
             },
             SessionCommands.End end => state.View(withTrace: false) with
             {
                 Trace = state.Trace.From(end.From),
+                Tasks = _taskReports.GetCounts(state),
                 TasksToCancel = end.Cancels ? [.. state.ListRunningTasks()] : [],
             },
             _ => state.View(withTrace: false),

@@ -67,6 +67,9 @@ internal static class SessionEvents
         public long Tokens { get; init; }
     }
 
+    /// <summary>A task ended without an account. The step's name is the task's ID.</summary>
+    public sealed record TaskRefused(TraceStep Step) : ISessionEvent;
+
     /// <summary>An event that records how much of a completed operation's cost was refunded. An amount of zero means that nothing was refunded.</summary>
     public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent
     {

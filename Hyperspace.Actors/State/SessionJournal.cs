@@ -23,6 +23,7 @@ internal static class SessionJournal
             .Map<SessionEvents.AmountReserved, AmountReservedV1>("session-reserved:1")
             .Map<SessionEvents.Resized, ReservationResizedV1>("session-resized:1")
             .Map<SessionEvents.Committed, ReservationCommittedV1>("session-committed:1")
+            .Map<SessionEvents.TaskRefused, TaskRefusedV1>("session-task-refused:1")
             .Map<SessionEvents.Refunded, ReservationRefundedV1>("session-refunded:1")
             .Map<SessionEvents.RefundClaimed, RefundClaimedV1>("session-refund-claimed:1")
             .Map<SessionEvents.Released, ReservationReleasedV1>("session-released:1")
@@ -78,8 +79,29 @@ internal static class SessionJournal
             Accounts = { state.Accounts.OrderBy(account => account.Key, StringComparer.Ordinal).Select(account => ToMessage(account.Value)) },
             ClosedAccounts = { state.ClosedAccounts },
             Tokens = state.Tokens,
+            FinishedTasks = state.FinishedTasks == TaskTally.Empty ? null : ToMessage(state.FinishedTasks),
             Keyed = { state.IdempotentOperations.OrderBy(k => k.Key, StringComparer.Ordinal).Select(k => Mapper.Write(k.Value, new KeyedOperationV1())) },
         };
+
+    private static TaskTallyV1 ToMessage(TaskTally tasks) =>
+        new()
+        {
+            Completed = tasks.Completed,
+            Canceled = tasks.Canceled,
+            CostMicro = tasks.CostMicro,
+            Failures = { tasks.Failures.Values.Select(group => Mapper.Write(group, new FailureGroupV1())) },
+        };
+
+    private static TaskTally ReadTally(TaskTallyV1? tasks, SessionTrace trace)
+    {
+        if (tasks is null)
+        {
+            return trace.Steps.Where(step => step.Kind == StepKinds.Task).Aggregate(TaskTally.Empty, (tally, step) => tally.Add(step));
+        }
+
+        var failures = tasks.Failures.Select(Mapper.Read<FailureGroup>);
+        return TaskTally.FromGroups(failures) with { Completed = tasks.Completed, Canceled = tasks.Canceled, CostMicro = tasks.CostMicro };
+    }
 
     private static UsedIdsV1 ToMessage(UsedIds ids) =>
         new()
@@ -123,6 +145,7 @@ internal static class SessionJournal
             MetersByAge = [.. meters.Values.Select(meter => (meter.At, meter.MeterId))],
             ServesEndUsers = message.ServesEndUsers || meters.Values.Any(meter => meter.ServesEndUsers),
             Tokens = message.Tokens,
+            FinishedTasks = ReadTally(message.FinishedTasks, trace),
             Reserved = open.Values.Aggregate(zero, (sum, reservation) => sum + reservation.Amount),
             Accounts = message.Accounts.Select(ToRecord).ToImmutableDictionary(account => TaskAccounts.GetTask(account.Begun.Id)),
             ClosedAccounts = [.. message.ClosedAccounts],

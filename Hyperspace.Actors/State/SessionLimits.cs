@@ -35,6 +35,12 @@ internal static class SessionLimits
     /// <summary>The number of settled tasks whose accounts a session still finds. The tasks and the session's trace keep the costs of all.</summary>
     public const int MaxClosedAccounts = 256;
 
+    /// <summary>The number of reasons by which a session groups its failed tasks. Further reasons are grouped by their error code.</summary>
+    public const int MaxFailureGroups = 20;
+
+    /// <summary>The maximum length of the reason of a group of failed tasks, in characters.</summary>
+    public const int MaxFailureReasonLength = 400;
+
     /// <summary>The number of its newest tasks whose long inputs and outputs a trace shows. For older ones, it refers to the task.</summary>
     public const int MaxTasksWithText = 100;
 

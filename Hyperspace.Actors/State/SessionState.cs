@@ -56,6 +56,9 @@ internal sealed partial record SessionState
     /// <summary>The number of open reservations that belong to tasks. Most of those wait, so they have a limit of their own.</summary>
     public int OpenTasks { get; init; }
 
+    /// <summary>The totals of the tasks that are no longer open.</summary>
+    public TaskTally FinishedTasks { get; init; } = TaskTally.Empty;
+
     /// <summary>The <see cref="TaskAccounts">accounts</see> of the session's tasks and their subtasks, by task ID.</summary>
     public ImmutableDictionary<string, SessionState> Accounts { get; init; } = ImmutableDictionary<string, SessionState>.Empty;
 
@@ -111,6 +114,7 @@ internal sealed partial record SessionState
             (_, SessionCommands.Reserve reserve) => state.DecideReserve(reserve with { Amount = state.NormalizeCurrency(reserve.Amount) }, policy, now),
             (_, SessionCommands.Commit commit) => state.DecideCommit(commit with { Cost = state.NormalizeCurrency(commit.Cost) }),
             (_, SessionCommands.Release release) => state.DecideRelease(release),
+            (_, SessionCommands.CountRefusedTask refused) => state.DecideRefusedTask(refused.Step),
             (_, SessionCommands.RestoreResult restore) => state.DecideRestore(restore),
             (_, SessionCommands.ReportUsage usage) => state.DecideUsage(usage with { Cost = state.NormalizeCurrency(usage.Cost) }, now),
             (_, SessionCommands.End { Cancels: true } cancel) => state.DecideCancel(cancel, now),
@@ -141,6 +145,11 @@ internal sealed partial record SessionState
             },
             (_, SessionEvents.Resized resized) => state.Resize(resized.ReservationId, resized.Amount),
             (_, SessionEvents.Committed committed) => state.Commit(committed),
+            (_, SessionEvents.TaskRefused { Step: var task }) => state with
+            {
+                Completed = state.Completed.Add(task.Name, task.StartedAt),
+                FinishedTasks = state.FinishedTasks.Add(task),
+            },
             (_, SessionEvents.UsageReported usage) => state.AddUsage(usage),
             (_, SessionEvents.RefundClaimed claimed) => state.AwaitRefund(state.IdempotentOperations[claimed.IdempotencyKey]),
             (_, SessionEvents.Refunded refunded) => state.Refund(refunded),
@@ -406,6 +415,11 @@ internal sealed partial record SessionState
         return SessionDecision.FromEvent(new SessionEvents.Released(release.ReservationId, step) { MayHaveRun = mayHaveRun, IsDeferred = release.IsDeferred });
     }
 
+    private SessionDecision DecideRefusedTask(TraceStep task) =>
+        Completed.Contains(task.Name) || Open.ContainsKey(task.Name)
+            ? SessionDecision.NoChange
+            : SessionDecision.FromEvent(new SessionEvents.TaskRefused(ToTraceStep(task with { Input = null, Output = null }, Amount.Zero(Spent.Currency))));
+
     private SessionDecision DecideEnd(SessionCommands.End end, DateTimeOffset now)
     {
         if (Ended is not null)
@@ -479,7 +493,12 @@ internal sealed partial record SessionState
 
     private SessionState Commit(SessionEvents.Committed committed)
     {
-        var next = Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer) with { Tokens = Tokens + committed.Tokens };
+        var isTask = CountTask(Open[committed.ReservationId].ChannelKey) > 0;
+        var next = Complete(committed.ReservationId, committed.Step, keepKey: true, committed.Answer) with
+        {
+            Tokens = Tokens + committed.Tokens,
+            FinishedTasks = isTask ? FinishedTasks.Add(committed.Step) : FinishedTasks,
+        };
         if (!committed.MayBeRefunded || Open[committed.ReservationId].ChannelKey is not { } channel)
             return next;
         return next with { Refundable = Refundable.Add(committed.ReservationId, (channel, Trace.Count, Open[committed.ReservationId].TokenId)) };
@@ -521,8 +540,13 @@ internal sealed partial record SessionState
             { Amount.IsZero: true } => step,
             _ => step with { Cost = step.Cost - refunded.Amount, Error = step.Ok ? step.Error : $"{step.Error} The amount of {refunded.Amount} was refunded." },
         };
+
+        // A snapshot from before the totals existed can lack the task.
+        var isTask = CountTask(Refundable[refunded.ReservationId].ChannelKey) > 0;
+        var taskRefundMicro = isTask ? Math.Min((step.Cost - corrected.Cost).MicroUnits, FinishedTasks.CostMicro) : 0;
         var next = this with
         {
+            FinishedTasks = FinishedTasks with { CostMicro = FinishedTasks.CostMicro - taskRefundMicro },
             Refundable = Refundable.Remove(refunded.ReservationId),
             Spent = Spent - step.Cost + corrected.Cost,
             Trace = Trace.Replace(step.Index, corrected),
@@ -538,7 +562,7 @@ internal sealed partial record SessionState
             {
                 Input = null,
                 Output = null,
-                Error = ErrorText.Conceal(step.Error),
+                Error = step.Error == TraceStep.TaskCanceled ? step.Error : ErrorText.Conceal(step.Error),
             }
             : step with
             {

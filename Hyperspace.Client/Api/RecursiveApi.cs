@@ -141,8 +141,8 @@ public sealed record RecursiveResume(
 /// <param name="SessionId">Returns only tasks from this session.</param>
 /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
 /// <param name="Limit">The maximum number of tasks to return.</param>
-/// <param name="Status">Returns only tasks with this status.</param>
-[Method("recursive.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
+/// <param name="Status">Returns only tasks with this status. With "failed", each task has its error.</param>
+[Method("recursive.list", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record RecursiveList(
     [MaxLength(128)] string? SessionId = null,
     [MaxLength(64)] string? Before = null,
@@ -374,7 +374,10 @@ public sealed record TaskResult(
 /// <param name="Failed">The number of failed steps.</param>
 /// <param name="Running">The number of steps that workers are running.</param>
 /// <param name="Message">The reason why a step is waiting, or else a worker's progress message, if any.</param>
-public sealed record StepCounts(int Total, int Completed, int Failed, int Running, string? Message)
+/// <param name="WaitReason">
+/// The cause of a wait that you may have to remove, such as a missing worker, a price or a handler that keeps failing. Null if steps only wait for their turn.
+/// </param>
+public sealed record StepCounts(int Total, int Completed, int Failed, int Running, string? Message, string? WaitReason = null)
 {
     /// <summary>The <see cref="TaskStepResult.Workers"/> of the counted steps.</summary>
     internal IReadOnlyList<string?> Workers { get; init; } = [];
@@ -442,13 +445,15 @@ public sealed record TaskStepResult(
 /// <param name="SessionId">The ID of the session that pays for the task, if any.</param>
 /// <param name="StartedAt">The time at which the task started.</param>
 /// <param name="EndedAt">The time at which the task ended, or null if it is still running.</param>
+/// <param name="Error">The error code and message. Present only in a list of the tasks with the status "failed".</param>
 public sealed record ListedTask(
     string TaskId,
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
     string? TaskType,
     string? SessionId,
     DateTimeOffset StartedAt,
-    DateTimeOffset? EndedAt
+    DateTimeOffset? EndedAt,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Error = null
 );
 
 /// <summary>Confirms that the caller is registered as a worker.</summary>

@@ -41,7 +41,7 @@ public sealed record StateGet([MaxLength(128)] string SessionId, int From = 0, b
 
 /// <summary>Lists sessions, newest first.</summary>
 /// <param name="Limit">The maximum number of sessions to return.</param>
-[Method("state.list", Allow.Dashboard, ResultText.Trusted), Repeatable]
+[Method("state.list", Allow.Dashboard, ResultText.HasOrigin), Repeatable]
 public sealed record StateList([Range(1, 100)] int Limit = 20) : IRequest<IReadOnlyList<ListedSession>>;
 
 /// <summary>
@@ -84,6 +84,7 @@ public sealed record GuardCheck([MaxLength(128)] string SessionId, [MaxLength(25
 /// <param name="Steps">The number of operations, including those that the trace no longer lists.</param>
 /// <param name="RunningTasks">The number of tasks that have not ended, including those that wait for a worker or an answer.</param>
 /// <param name="RunningCalls">The number of tool calls and model requests that are running.</param>
+/// <param name="Tasks">The session's tasks by status, with their cost and their failures.</param>
 public sealed record Session(
     string Id,
     string? AgentId,
@@ -96,8 +97,45 @@ public sealed record Session(
     IReadOnlyList<TraceStep> Trace,
     int Steps,
     int RunningTasks,
-    int RunningCalls
+    int RunningCalls,
+    SessionTasks Tasks
 );
+
+/// <summary>
+/// All tasks that a session has received, by status. Their subtasks do not count, and a resumed task counts as another one. The SDKs hold back the calls of
+/// a burst that wait for their results beyond 512 at once.
+/// </summary>
+/// <param name="Total">The number of tasks.</param>
+/// <param name="Waiting">The number of tasks that wait for a worker.</param>
+/// <param name="Running">The number of tasks with a running step.</param>
+/// <param name="Asking">The number of tasks with an open question or approval.</param>
+/// <param name="Completed">The number of completed tasks.</param>
+/// <param name="Failed">The number of failed tasks.</param>
+/// <param name="Canceled">The number of canceled tasks.</param>
+/// <param name="Cost">The cost of the tasks that have ended, less refunds, in the session's currency.</param>
+/// <param name="Failures">The failed tasks grouped by reason, largest group first.</param>
+/// <param name="WaitReason">The cause of a wait that you may have to remove, such as a price. Null if tasks only wait for their turn.</param>
+public sealed record SessionTasks(
+    int Total,
+    int Waiting,
+    int Running,
+    int Asking,
+    int Completed,
+    int Failed,
+    int Canceled,
+    decimal Cost,
+    IReadOnlyList<FailureReason> Failures,
+    string? WaitReason
+);
+
+/// <summary>The tasks of a session that failed for one reason.</summary>
+/// <param name="Reason">Their error. An ellipsis replaces each number, ID or quoted text in which their errors differ.</param>
+/// <param name="Count">The number of tasks.</param>
+public sealed record FailureReason(string Reason, int Count)
+{
+    /// <inheritdoc cref="TraceStep.Workers"/>
+    internal string? Workers { get; init; }
+}
 
 /// <summary>A summary of a session, as returned by state.list.</summary>
 /// <param name="Id">The session ID.</param>
@@ -108,6 +146,7 @@ public sealed record Session(
 /// <param name="EndedAt">The time at which the session ended, or null if it is active.</param>
 /// <param name="Steps">The number of steps in the session's trace.</param>
 /// <param name="LastUsedAt">The time at which the last step started, or the session's start if it has no steps.</param>
+/// <param name="Tasks">The session's tasks by status, with their cost and their failures.</param>
 public sealed record ListedSession(
     string Id,
     string? AgentId,
@@ -116,7 +155,8 @@ public sealed record ListedSession(
     DateTimeOffset StartedAt,
     DateTimeOffset? EndedAt,
     int Steps,
-    DateTimeOffset LastUsedAt
+    DateTimeOffset LastUsedAt,
+    SessionTasks Tasks
 );
 
 /// <summary>The spending limit and usage of a session.</summary>

@@ -474,7 +474,9 @@ public sealed record Tool(
 /// <param name="Busy">The number of slots that calls hold.</param>
 /// <param name="Slots">The number of slots, which is 0 if no program is connected.</param>
 /// <param name="Waiting">The number of requests for a slot. Callers queue their further calls themselves.</param>
-public sealed record ToolLoad(int Busy, int Slots, int Waiting);
+/// <param name="Completed">The number of this tool's calls or tasks that have succeeded for other peers and HTTP buyers.</param>
+/// <param name="Failed">The number of those that have failed.</param>
+public sealed record ToolLoad(int Busy, int Slots, int Waiting, long Completed = 0, long Failed = 0);
 
 /// <summary>The annotations of an MCP tool. They are the provider's unverified claims. A null value means that the server declared none.</summary>
 /// <param name="Title">The tool's display name.</param>

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Client.Transport;
 
@@ -15,7 +16,7 @@ internal sealed record PeerMessage(string? Method, JsonNode? Json)
 }
 
 /// <summary>Adds retries, backpressure, timeouts, errors and traces to any transport. This type is thread-safe.</summary>
-internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClientOptions options) : IDisposable
+internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClientOptions options, ILogger log) : IDisposable
 {
     public static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromMinutes(1);
 
@@ -45,6 +46,8 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
             { } timeout => timeout,
         };
 
+    private WaitMonitor Waits => LazyInitializer.EnsureInitialized(ref field, () => new(request => SendAsync(request, TimeSpan.Zero, default), log));
+
     /// <summary>Returns a request's result. A null timeout selects the client's.</summary>
     /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable.</exception>
     public Task<JsonNode?> CallAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken) =>
@@ -52,6 +55,19 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
         {
             RecursiveAnswer { Wait: true } answer => ContinueTaskAsync(answer with { Wait = false }, connectTimeout, cancellationToken),
             RecursiveResume { Wait: true } resume => ContinueTaskAsync(resume with { Wait = false }, connectTimeout, cancellationToken),
+            RecursiveRun { Wait: true, IdempotencyKey: null } run => CallAsync(
+                run with
+                {
+                    IdempotencyKey = Guid.CreateVersion7().ToString("N"),
+                },
+                connectTimeout,
+                cancellationToken
+            ),
+            _ when CallLimiter.WaitsForTask(request) => _limiter.RunAsync(
+                request,
+                () => Waits.WatchAsync(request, () => SendAsync(request, connectTimeout, cancellationToken)),
+                cancellationToken
+            ),
             _ => _limiter.RunAsync(request, () => SendAsync(request, connectTimeout, cancellationToken), cancellationToken),
         };
 

@@ -12,3 +12,12 @@ public sealed record ListServedCalls(string? Tool, PayerId? Caller, int Limit, i
 /// <summary>The calls that this peer served.</summary>
 /// <param name="Calls">The calls, newest first.</param>
 public sealed record CallHistory(IReadOnlyList<CallServed> Calls);
+
+/// <summary>Counts the calls that this peer served. Replies with <see cref="ServedCounts"/> or a <see cref="Refusal"/>.</summary>
+public sealed record CountServedCalls;
+
+/// <summary>The numbers of calls that one tool or worker has served for other peers and HTTP buyers.</summary>
+public sealed record ServedCount(string Tool, long Completed, long Failed);
+
+/// <summary>The counts of the tools that served a call within the history's retention period.</summary>
+public sealed record ServedCounts(IReadOnlyList<ServedCount> Tools);

@@ -178,6 +178,18 @@ public static class SessionCommands
         public bool Cancels { get; init; }
     }
 
+    /// <summary>Reports the activity of a task whose cost is not yet charged. The report is not persisted. No reply is sent.</summary>
+    /// <param name="SessionId">The session that pays for the task.</param>
+    /// <param name="Task">The task's ID.</param>
+    /// <param name="Activity">The task's activity.</param>
+    /// <param name="WaitReason">The cause of a wait that the user may have to remove, or null.</param>
+    public sealed record ReportTask(SessionId SessionId, string Task, TaskActivity Activity, string? WaitReason = null) : ISessionMessage;
+
+    /// <summary>Counts a task that ended without an account, because the session refused it. This command is idempotent.</summary>
+    /// <param name="SessionId">The session ID.</param>
+    /// <param name="Step">The task's step, whose name is the task's ID. The trace does not receive it.</param>
+    public sealed record CountRefusedTask(SessionId SessionId, TraceStep Step) : ISessionMessage;
+
     /// <summary>Gets the session, including its trace. Replies with <see cref="SessionView"/>.</summary>
     /// <param name="SessionId">The session ID.</param>
     /// <param name="From">The index of the first step to return. A negative value counts from the end.</param>
@@ -251,6 +263,9 @@ public sealed record TraceStep(
 
     /// <summary>The input or output of a step whose text only its task stores.</summary>
     public const string TaskReference = "[stored with the task: call recursive.get]";
+
+    /// <summary>The error of a canceled task's step.</summary>
+    public const string TaskCanceled = "The task was canceled.";
 
     private const int MaxCopiedLength = 256;
 
@@ -326,6 +341,9 @@ public sealed record SessionView(
 
     /// <summary>The number of other operations that have begun and not ended.</summary>
     public int RunningCalls { get; init; }
+
+    /// <summary>The session's tasks by status, without their subtasks. Only the replies to <c>Begin</c>, <c>Get</c> and <c>End</c> have them.</summary>
+    public TaskCounts? Tasks { get; init; }
 
     /// <summary>Whether the session was canceled, and therefore pays for no more work.</summary>
     public bool IsCanceled { get; init; }

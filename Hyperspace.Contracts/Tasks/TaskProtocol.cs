@@ -286,6 +286,9 @@ public sealed record TaskStepView(
     /// <inheritdoc cref="Tools.InvocationResult.RelaysStranger"/>
     public bool RelaysStranger { get; init; }
 
+    /// <summary>Whether the step waits for more than its turn, so that <see cref="Progress"/> names a cause that the user may have to remove.</summary>
+    public bool IsBlocked { get; init; }
+
     /// <summary>The point from which a resumed task continues the step, or null if the task runs, or the step has completed or starts again.</summary>
     public StepCheckpoint? Checkpoint { get; init; }
 }

@@ -18,7 +18,10 @@ internal static class TaskLimits
     /// <summary>The maximum size of a task's input or of an answer, in UTF-8 bytes.</summary>
     public const int MaxInputBytes = 1024 * 1024;
 
-    /// <summary>The multiple of the usual price above which a worker gets a step only if the step's own budget covers it.</summary>
+    /// <summary>
+    /// The multiple of the usual price above which a worker gets a step only if the step's own budget covers it. A trusted worker also gets it if the session
+    /// could pay that price to every waiting step.
+    /// </summary>
     public const int MaxPriceRatio = 4;
 
     /// <summary>The multiple of the usual price above which an unrated stranger gets only <see cref="UnprovenShare"/>.</summary>

@@ -12,6 +12,9 @@ internal sealed record ActiveStep
 
     public string? Progress { get; init; }
 
+    /// <summary>Whether <see cref="Progress"/> is a reason to wait that may need the user.</summary>
+    public bool IsBlocked { get; init; }
+
     /// <summary>The number of the timed-out attempt whose call is being ended, or 0 if there is none.</summary>
     public int EndingAttempt { get; init; }
 

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Plans;
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Actors.Tools.Runners;

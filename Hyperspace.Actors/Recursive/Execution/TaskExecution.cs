@@ -6,6 +6,7 @@ using Hyperspace.Actors.Tools.Queueing;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -105,8 +106,20 @@ internal sealed record TaskExecution(TaskId Id)
             return null;
         }
 
-        var view = TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id)?.Progress);
+        var view = TaskProjections.ToView(State, id => ActiveSteps.GetValueOrDefault(id));
         return view with { Spent = State.Spent ?? SessionSpent ?? State.Cost };
+    }
+
+    /// <summary>Returns the report for the session that counts the task, or null if none has it open.</summary>
+    public SessionCommands.ReportTask? GetReport()
+    {
+        if (State is not { Spent: null, Begun.Request.SessionId: { } payer } || (Funding != FundingPhase.Funded && State.Ended is null))
+        {
+            return null;
+        }
+
+        var activity = TaskProjections.GetActivity(State);
+        return new(payer, Id.Value, activity, activity == TaskActivity.Waiting ? FindWaitReason() : null);
     }
 
     /// <summary>Returns the account from which the task pays.</summary>
@@ -325,9 +338,9 @@ internal sealed record TaskExecution(TaskId Id)
     }
 
     /// <summary>Records what a step is waiting for.</summary>
-    public TaskExecution OnWaiting(string stepId, string reason) =>
+    public TaskExecution OnWaiting(string stepId, StepWait wait) =>
         ActiveSteps.TryGetValue(stepId, out var active) && State!.GetStep(stepId).Status == WorkStatus.Waiting
-            ? WithActive(stepId, active with { Progress = reason }).Emit(new TaskEffects.NotifyWatchers())
+            ? WithActive(stepId, active with { Progress = wait.Text, IsBlocked = wait.IsBlocked }).Emit(new TaskEffects.NotifyWatchers())
             : this;
 
     /// <summary>Handles a worker's reply to an attempt at a step.</summary>
@@ -554,7 +567,13 @@ internal sealed record TaskExecution(TaskId Id)
     }
 
     private TaskEvents.Ended CreateTimeout(DateTimeOffset now) =>
-        TaskEndings.CreateTimeout(State!, now, ActiveSteps.Where(active => State!.GetStep(active.Key).IsReady).Max(active => active.Value.Progress));
+        TaskEndings.CreateTimeout(
+            State!,
+            now,
+            FindWaitReason() ?? ActiveSteps.Where(step => State!.GetStep(step.Key).IsReady).Max(step => step.Value.Progress)
+        );
+
+    private string? FindWaitReason() => ActiveSteps.Values.FirstOrDefault(step => step.IsBlocked)?.Progress;
 
     private TaskExecution End(TaskEvents.Ended ended) =>
         State is { Ended: null } ? Emit(new TaskEffects.Persist([ended]) { StepsToCancel = [.. State.GetRunningSteps()] }) : this;
@@ -601,7 +620,7 @@ internal sealed record TaskExecution(TaskId Id)
         }
 
         var previous = ActiveSteps.GetValueOrDefault(started.StepId) ?? new ActiveStep();
-        var active = previous with { Backoff = StepRetryPolicy.InitialBackoff, Progress = null, StartedAt = started.At };
+        var active = previous with { Backoff = StepRetryPolicy.InitialBackoff, Progress = null, IsBlocked = false, StartedAt = started.At };
         return Call(step, active).Watch(step, TimeSpan.Zero).StartTimeout(step).AwaitBackup(step);
     }
 

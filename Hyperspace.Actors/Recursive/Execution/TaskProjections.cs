@@ -15,8 +15,8 @@ internal static class TaskProjections
 {
     /// <summary>Returns the view of a task that is sent to callers.</summary>
     /// <param name="state">The state of the task.</param>
-    /// <param name="getProgress">Returns the latest progress report for a step id.</param>
-    public static TaskView ToView(TaskState state, Func<string, string?> getProgress)
+    /// <param name="findActive">Returns the progress of the step with an ID, or null.</param>
+    public static TaskView ToView(TaskState state, Func<string, ActiveStep?> findActive)
     {
         var results = state.Ended is null ? [] : state.GetOutputSteps();
         var texts = results.Select(step => step.Text).OfType<string>().ToList();
@@ -32,7 +32,7 @@ internal static class TaskProjections
             state.Ended?.At,
             state.Ended is null ? null : state.GetOutput(),
             state.Ended?.Error?.ToErrorText(),
-            [.. state.Steps.Select(step => ToView(state, step, getProgress(step.Step.Id)))]
+            [.. state.Steps.Select(step => ToView(state, step, findActive(step.Step.Id)))]
         )
         {
             Account = state.SessionId,
@@ -45,6 +45,17 @@ internal static class TaskProjections
             Blocks = results.Exists(step => step.Blocks.Count > 0) ? [.. results.SelectMany(ToBlocks)] : [],
         };
     }
+
+    /// <summary>Returns the status under which the paying session counts a task.</summary>
+    public static TaskActivity GetActivity(TaskState state) =>
+        state switch
+        {
+            { Ended.Status: WorkStatus.Completed } => TaskActivity.Completed,
+            { Ended.Status: WorkStatus.Canceled } => TaskActivity.Canceled,
+            { Ended: not null } => TaskActivity.Failed,
+            { Questions.IsEmpty: false } => TaskActivity.Asking,
+            _ => state.GetRunningSteps().Any() ? TaskActivity.Running : TaskActivity.Waiting,
+        };
 
     // The run is recorded after the caller has its result, so the report cannot come from the recording.
     private static string? GetRedactionReport(TrajectoryCommands.Record run)
@@ -59,7 +70,7 @@ internal static class TaskProjections
         return redactor.Report;
     }
 
-    private static TaskStepView ToView(TaskState state, StepState step, string? progress)
+    private static TaskStepView ToView(TaskState state, StepState step, ActiveStep? active)
     {
         var work = step.Step.Kind switch
         {
@@ -77,7 +88,7 @@ internal static class TaskProjections
             step.Cost,
             step.Output,
             step.Error?.ToErrorText(),
-            progress
+            active?.Progress
         )
         {
             Subtask = hasSubtask ? TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt) : null,
@@ -87,6 +98,7 @@ internal static class TaskProjections
             RelaysStranger = step.RelaysStranger,
             Blocks = [.. step.Blocks],
             IsDenied = step.IsDenied,
+            IsBlocked = active is { IsBlocked: true },
             Checkpoint = state.Ended is null ? null : TaskResumption.FindCheckpoint(step),
         };
     }

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Plans;
+using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
@@ -427,6 +428,10 @@ internal sealed record TaskState
             PriceMicro = started.PriceMicro,
         };
 
+    // A nested plan and a reused step got their text from another task's workers.
+    private static string? GetWorkers(StepState step, TaskEvents.StepEnded ended) =>
+        step.Step.Kind == StepKind.Plan || ended is { Attempt: 0, End: StepOutcome.Done } ? WorkerLists.Union([step.Workers, ended.Workers]) : step.Workers;
+
     private static bool IsAnswerStillPending(StepState step, TaskEvents.StepEnded ended) =>
         step.IsAnswerPending && (step.Status != WorkStatus.Working || TaskResumption.IsUnsent(ended));
 
@@ -464,7 +469,7 @@ internal sealed record TaskState
             DeclinedCalls = step.DeclinedCalls + CountDeclined(step, ended),
             Output = isAsked ? null : ended.Output,
             Text = ended.Text,
-            Workers = WorkerLists.Apply(step, ended),
+            Workers = GetWorkers(step, ended),
             Blocks = ended.Blocks,
             NestedFailures = ended.NestedFailures,
             Exposure = ended.Exposure,

@@ -39,11 +39,19 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
     /// <inheritdoc cref="SelectionTerms.RefusedPrice"/>
     public Amount? RefusedPrice { get; init; }
 
+    /// <summary>Checks again whether the budget covers a worker at or above <see cref="RefusedPrice"/>, or is null if no price was refused.</summary>
+    public Func<DiscoveredTool, Task<bool>>? CanPayAsync { get; init; }
+
     /// <inheritdoc cref="QueuedWork.IsBackup"/>
     public bool IsBackup { get; init; }
 
     public bool CanAfford(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(MaxPrice));
 }
+
+/// <summary>A worker that gets no step because of its price.</summary>
+/// <param name="Price">The worker's price.</param>
+/// <param name="IsOverBudget">Whether the budget is the cause. Otherwise the worker is a stranger that asks too much.</param>
+internal sealed record PricedOutWorker(Amount Price, bool IsOverBudget);
 
 /// <summary>Gathers the records for <see cref="WorkerSelection"/>. A waiting line repeats its first step's search. This type is not thread-safe.</summary>
 internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, Random random, CallQueue queue, WorkerQuery query, string job)
@@ -78,7 +86,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
             Scope.ToKey(),
             _isPriceBinding == true ? query.MaxPrice : Amount.Zero(query.MaxPrice.Currency),
             _approvedPriceMicro,
-            query.RefusedPrice,
+            query.RefusedPrice is { } refused ? $"{refused} {job}" : null,
             Request.IsForStrangersOnly,
             Join(query.Excluded),
             Join(query.Step.FailedWorkers)
@@ -102,6 +110,9 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     /// <summary>Whether the last search found only workers that cost far more than usual.</summary>
     public bool HasOnlyOverpriced { get; private set; }
+
+    /// <summary>The best of the workers that only their price kept from the step in the last search, or null.</summary>
+    public PricedOutWorker? PricedOut { get; private set; }
 
     /// <inheritdoc cref="TaskResumption.FindAskingWorker"/>
     public ToolId? AskingWorker => query.Step.LastAnswer is null ? null : TaskResumption.FindAskingWorker(query.Step);
@@ -128,6 +139,8 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         _approvedPriceMicro ??= allowed.Count == 0 ? query.OwnBudgetMicro : allowed.Max(tool => GetPrice(tool) <= query.OwnBudgetMicro ? GetPrice(tool) : 0);
         _isPriceBinding ??= allowed.Count == 0 || !allowed.TrueForAll(query.CanAfford);
         var usable = allowed.FindAll(IsUsable);
+        var isRepeat = _hasFoundWorkers;
+        PricedOut = FindPricedOut(allowed, usable);
         if (usable.Count == 0)
         {
             // A worker that has left may be restarting.
@@ -143,9 +156,11 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         usable.RemoveAll(tool => IsUntyped && (!IsTrusted(tool) || tool.Definition.Name != (_kind ?? tool.Definition.Name)));
         var waited = services.Time.GetElapsedTime(query.ReadyAt);
         var hasWaited = waited >= QueueLimits.MinLateAge;
-        var terms = new SelectionTerms(_approvedPriceMicro.Value, hasWaited, query.IsBackup, query.RefusedPrice?.MicroUnits) { Interrupted = Interrupted };
+        var refusedPrice = isRepeat && await IsRefusalOutdatedAsync(usable).ConfigureAwait(false) ? null : query.RefusedPrice;
+        var terms = new SelectionTerms(_approvedPriceMicro.Value, hasWaited, query.IsBackup, refusedPrice?.MicroUnits) { Interrupted = Interrupted };
         var selected = WorkerSelection.Select(await GatherAsync(usable).ConfigureAwait(false), terms);
         HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
+        PricedOut = FindPricedOut(IsUntyped ? usable : allowed, selected.Select(worker => worker.Tool));
         if (HasOnlyOverpriced && query.Excluded.Count > 0)
         {
             return ExplainUnusable(allowed);
@@ -196,6 +211,20 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     private bool IsUsable(DiscoveredTool tool) =>
         (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id) && tool.PeerId != query.LostPeer;
+
+    private PricedOutWorker? FindPricedOut(List<DiscoveredTool> allowed, IEnumerable<DiscoveredTool> selected) =>
+        allowed
+            .ExceptBy(selected.Select(tool => tool.Id).Concat(query.Excluded), tool => tool.Id)
+            .Where(tool => tool.PeerId != query.LostPeer)
+            .Select(tool => new PricedOutWorker(tool.Definition.Price, IsOverBudget: IsTrusted(tool) || GetPrice(tool) == query.RefusedPrice?.MicroUnits))
+            .MinBy(worker => (!worker.IsOverBudget, worker.Price.MicroUnits));
+
+    // As a batch advances, fewer steps wait, so its budget may come to cover a teammate's price.
+    private async Task<bool> IsRefusalOutdatedAsync(List<DiscoveredTool> usable)
+    {
+        var cheapest = usable.Where(tool => IsTrusted(tool) && GetPrice(tool) >= query.RefusedPrice?.MicroUnits).MinBy(GetPrice);
+        return cheapest is not null && await query.CanPayAsync!(cheapest).ConfigureAwait(false);
+    }
 
     private async Task<Refusal?> DiscoverAsync()
     {

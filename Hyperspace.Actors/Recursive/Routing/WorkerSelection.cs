@@ -88,7 +88,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         var prices = ListCrediblePrices(all);
         var usualPrice = prices.ElementAtOrDefault(terms.HasWaited && prices.Count > 2 ? 1 : 0);
         var lowestPrice = all.Where(worker => worker.Price > 0).Min(worker => (decimal?)worker.Price);
-        var workers = all.FindAll(worker => !worker.HasLeft && !Exceeds(worker, TaskLimits.MaxPriceRatio * usualPrice));
+        var workers = all.FindAll(worker => !worker.HasLeft && (worker.IsTrusted || !IsOverpriced(worker)));
         workers.RemoveAll(worker => IsExpensive(worker) && worker.Price >= terms.RefusedPrice);
         if (workers.Count == 0)
         {
@@ -138,9 +138,12 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
                 IsExpensive = IsExpensive(worker),
             };
 
+        bool IsOverpriced(WorkerRecord worker) => Exceeds(worker, TaskLimits.MaxPriceRatio * usualPrice);
+
         bool IsExpensive(WorkerRecord worker) =>
-            !worker.IsTrusted
-            && (Exceeds(worker, prices.FirstOrDefault()) || (!worker.Ratings.IsGood && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice)));
+            worker.IsTrusted
+                ? IsOverpriced(worker)
+                : Exceeds(worker, prices.FirstOrDefault()) || (!worker.Ratings.IsGood && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice));
     }
 
     private List<WorkerCandidate> ReturnToInterrupted(List<WorkerCandidate> ranked)

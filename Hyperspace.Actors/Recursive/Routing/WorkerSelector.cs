@@ -37,7 +37,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <param name="query">The step and its requirements.</param>
     /// <param name="onWaiting">Receives a description of what the step waits for.</param>
     /// <param name="cancellationToken">Ends the wait or the turn.</param>
-    public async Task<Reply<QueueTurn>> WaitAsync(TaskId task, WorkerQuery query, Action<string> onWaiting, CancellationToken cancellationToken)
+    public async Task<Reply<QueueTurn>> WaitAsync(TaskId task, WorkerQuery query, Action<StepWait> onWaiting, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -52,7 +52,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             var work = CreateWork(task, query, search.Line, found.Value, search, (reason, error) =>
             {
                 hasWorkers = reason != WaitReason.NoProvider;
-                onWaiting(hasWorkers ? Describe(reason, error) : DescribeNoWorker(search));
+                onWaiting(AddPrice(hasWorkers ? Describe(reason, error) : new(DescribeNoWorker(search), IsBlocked: true), search));
             });
             var entered = await getQueue().EnterAsync(work, cancellationToken).ConfigureAwait(false);
             if (entered.Value is not { Provider: WorkerCandidate { Tool: var worker } } turn)
@@ -78,7 +78,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     }
 
     /// <summary>Waits for a step's turn at the only tool that can run it.</summary>
-    public async Task<Reply<QueueTurn>> WaitAsync(TaskId task, WorkerQuery query, ToolId tool, Action<string> onWaiting, CancellationToken cancellationToken)
+    public async Task<Reply<QueueTurn>> WaitAsync(TaskId task, WorkerQuery query, ToolId tool, Action<StepWait> onWaiting, CancellationToken cancellationToken)
     {
         if (ToolDefinitionValidation.ParseId(tool) is not var (provider, name))
         {
@@ -175,12 +175,24 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             OnWaiting = onWaiting,
         };
 
-    private static string Describe(WaitReason reason, string? error) =>
+    private static StepWait Describe(WaitReason reason, string? error) =>
         reason switch
         {
-            WaitReason.Busy => "waiting for a free worker",
-            WaitReason.Failing => $"waiting for a worker that keeps failing: {error}",
-            _ => "waiting for a worker that is offline",
+            WaitReason.Busy => new("waiting for a free worker"),
+            WaitReason.Failing => new($"waiting for a worker that keeps failing: {error}", IsBlocked: true),
+            _ => new("waiting for a worker that is offline", IsBlocked: true),
+        };
+
+    // Any stranger can ask a high price, so that alone is no reason to alarm the user.
+    private static StepWait AddPrice(StepWait wait, WorkerSearch search) =>
+        search.PricedOut switch
+        {
+            { IsOverBudget: true, Price: var price } => new(
+                $"{wait.Text}; a worker at {price} gets no steps, because the budget cannot pay that price for every waiting step",
+                IsBlocked: true
+            ),
+            { Price: var price } when !search.HasOnlyOverpriced => wait with { Text = $"{wait.Text}; a stranger at {price} asks too much" },
+            _ => wait,
         };
 
     private static string DescribeNoWorker(WorkerSearch search) =>
@@ -190,6 +202,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             { NeedsFullId: true } => $"no trusted worker is known for {search.Subject}; strangers need a full ID",
             { HasOnlyStrangers: true } => $"no trusted worker is known for {search.Subject}; strangers need the audience 'public' or a full ID",
             { HasOnlyOverpriced: true } => "waiting for a worker at the usual price; a budget for the task allows a higher one",
+            { PricedOut: not null } => "waiting for a cheaper worker",
             _ => $"no worker is known for {search.Subject}",
         };
 }

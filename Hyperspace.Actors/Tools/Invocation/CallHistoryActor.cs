@@ -42,6 +42,11 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
             Task.WhenAll(results.EraseAsync(erase.Tags), files.EraseAsync(erase.Tags.Select(FileHolder.Call)))
                 .PipeTo(Sender, Self, () => Akka.Done.Instance, e => new Refusal(ErrorCodes.JournalFailed, e.Message))
         );
+        Receive<CountServedCalls>(_ =>
+        {
+            Flush();
+            UseStore(() => Sender.Tell(_store.Count()), Sender);
+        });
         Receive<ListServedCalls>(query =>
         {
             Flush();

@@ -22,6 +22,7 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
           id INTEGER PRIMARY KEY, trusted INTEGER, at_ms INTEGER, tool TEXT, caller TEXT, earned INTEGER, currency TEXT, ticks INTEGER, error TEXT,
           input_tokens INTEGER, output_tokens INTEGER, arguments TEXT);
         CREATE INDEX IF NOT EXISTS calls_by_trust ON calls (trusted);
+        CREATE TABLE IF NOT EXISTS totals (tool TEXT PRIMARY KEY, completed INTEGER, failed INTEGER, at_ms INTEGER);
         """;
 
     private readonly SqliteDatabase _database = new(path, Schema);
@@ -48,6 +49,17 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
                 );
             }
 
+            foreach (var tool in calls.Select(added => added.Call).GroupBy(call => call.Tool))
+            {
+                file.Execute(
+                    "INSERT INTO totals VALUES ($0, $1, $2, $3) ON CONFLICT DO UPDATE SET completed = completed + $1, failed = failed + $2, at_ms = $3",
+                    tool.Key,
+                    tool.Count(call => call.Ok),
+                    tool.Count(call => !call.Ok),
+                    tool.Last().At.ToUnixTimeMilliseconds()
+                );
+            }
+
             foreach (var isTrusted in calls.Select(call => call.IsTrusted).Distinct())
             {
                 file.Execute(
@@ -66,6 +78,7 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
         {
             _database.Write(file =>
             {
+                file.Execute("DELETE FROM totals WHERE at_ms < $0", cutoff);
                 if (file.Execute("DELETE FROM calls WHERE at_ms < $0", cutoff) > 0)
                 {
                     _database.Erase();
@@ -79,6 +92,15 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
     {
         const string Select = "SELECT * FROM calls WHERE $0 IN ('', tool) AND $1 IN ('', caller) ORDER BY id DESC LIMIT $2 OFFSET $3";
         return new(_database.Read(file => file.Query(Select, ToCall, query.Tool ?? "", query.Caller?.Value ?? "", query.Limit, query.Offset)));
+    }
+
+    /// <summary>Returns each tool's counts, which include the calls that the history has dropped.</summary>
+    public ServedCounts Count()
+    {
+        const string Select = "SELECT tool, completed, failed FROM totals";
+        return new(File.Exists(path) ? _database.Read(file => file.Query(Select, ToCount)) : []);
+
+        static ServedCount ToCount(SqliteDataReader row) => new(row.GetString(0), row.GetInt64(1), row.GetInt64(2));
     }
 
     public void Dispose() => _database.Dispose();

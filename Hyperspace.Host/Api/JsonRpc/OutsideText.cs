@@ -117,7 +117,10 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             Run run => run.Steps.Where(step => step.Output is not null || step.Error is not null).Max(step => OfTool(step.Name)),
 
             // MCP tools read their run's session without showing its results.
-            Session session => OfAll(session.Trace.Where(step => session.AgentId != "mcp" || step.Kind != Contracts.State.StepKinds.Task)),
+            Session { AgentId: "mcp" } session => OfAll(session.Trace.Where(step => step.Kind != Contracts.State.StepKinds.Task)),
+            Session session => OfAll(session.Trace, session.Tasks.Failures),
+            ListedSession session => OfAll(session.Tasks.Failures),
+            FailureReason failure => OfWorkers(failure.Workers),
             TraceStep { Kind: Contracts.State.StepKinds.Task } step => step is { Output: null, Error: null } ? null : OfWorkers(step.Workers),
             TraceStep step => OfTool(step.Name),
 
@@ -132,7 +135,7 @@ internal sealed class OutsideText(ExposureLog log, IPeerDirectory directory)
             PendingPage page => OfAll(page.Records),
             ExportedMemories(var notes, _) => OfAll(notes),
             IEnumerable<object> items => OfAll(items),
-            null or Lesson or Bullet or RecalledItem or PendingRecord or SkillInstallResult => null,
+            null or ListedTask or Lesson or Bullet or RecalledItem or PendingRecord or SkillInstallResult => null,
             Subscription or ServedTaskType or CancelledTask or ToolOffer or CancelledCall or Contracts.Inference.ChatEvent => null,
             _ => TextOrigin.Stranger,
         };

@@ -78,7 +78,22 @@ internal static class ApiResults
             MapAll(session.Trace, From),
             session.StepCount,
             session.RunningTasks,
-            session.RunningCalls
+            session.RunningCalls,
+            From(session.Tasks!)
+        );
+
+    public static Dto.SessionTasks From(TaskCounts tasks) =>
+        new(
+            tasks.Waiting + tasks.Running + tasks.Asking + tasks.Completed + tasks.Failed + tasks.Canceled,
+            tasks.Waiting,
+            tasks.Running,
+            tasks.Asking,
+            tasks.Completed,
+            tasks.Failed,
+            tasks.Canceled,
+            tasks.Cost.ToDecimal(),
+            MapAll(tasks.Failures, group => new Dto.FailureReason(group.Reason, group.Count) { Workers = group.Workers }),
+            tasks.WaitReason
         );
 
     public static Dto.Tool From(DiscoveredTool tool, IPeerDirectory directory) =>

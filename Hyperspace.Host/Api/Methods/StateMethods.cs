@@ -94,7 +94,8 @@ internal static class StateMethods
             session.StartedAt,
             session.EndedAt,
             session.StepCount,
-            session.Trace is [.., var last] ? last.StartedAt : session.StartedAt
+            session.Trace is [.., var last] ? last.StartedAt : session.StartedAt,
+            ApiResults.From(session.Tasks!)
         );
 
     /// <summary>Returns a session's current state, without its trace.</summary>

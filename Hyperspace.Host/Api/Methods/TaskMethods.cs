@@ -35,6 +35,7 @@ internal sealed class TaskMethods(
 )
 {
     private const int TaskIdBytes = 16;
+    private const int MaxConcurrentReads = 32;
 
     // The reply arrives only after an initial search for workers and the budget reservation.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(60);
@@ -183,14 +184,26 @@ internal sealed class TaskMethods(
         WorkStatus? status = request.Status is null ? null : Enum.GetValues<WorkStatus>().First(known => FormatStatus(known) == request.Status);
         var list = new TaskCommands.List(ToSessionId(request.SessionId), before, request.Limit, status);
         var listed = await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: cancellationToken);
-        return ApiResults.MapAll(listed.Tasks, t => new Dto.ListedTask(
-            t.Id.Value,
-            FormatStatus(t.Status),
-            t.TaskType,
-            t.SessionId?.Value,
-            t.StartedAt,
-            t.EndedAt
-        ));
+        var tasks = listed.Tasks.Select(t => new Dto.ListedTask(t.Id.Value, FormatStatus(t.Status), t.TaskType, t.SessionId?.Value, t.StartedAt, t.EndedAt));
+        if (status != WorkStatus.Failed)
+        {
+            return [.. tasks];
+        }
+
+        // The list holds no text, so that deleting a task erases its error. Reading a task also records the origin of that text.
+        List<Dto.ListedTask> failed = [];
+        foreach (var chunk in tasks.Chunk(MaxConcurrentReads))
+        {
+            failed.AddRange(await Task.WhenAll(chunk.Select(AddErrorAsync)));
+        }
+
+        return failed;
+
+        async Task<Dto.ListedTask> AddErrorAsync(Dto.ListedTask task) =>
+            task with
+            {
+                Error = (await TaskStepCounter.FindAsync(actors, new(task.TaskId), cancellationToken))?.Error,
+            };
     }
 
     private async Task<Dto.TaskResult> RateAsync(Dto.RecursiveRate request, CancellationToken cancellationToken)

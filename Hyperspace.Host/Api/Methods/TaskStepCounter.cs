@@ -21,7 +21,8 @@ internal static class TaskStepCounter
             steps.Count(step => step.Status == WorkStatus.Working),
             // A rare reason, such as one mistyped task type, must not hide behind a long line for a busy worker.
             steps.Where(step => step is { Status: WorkStatus.Waiting, Progress: not null }).GroupBy(step => step.Progress).MinBy(same => same.Count())?.Key
-                ?? steps.Find(step => step.Progress is not null)?.Progress
+                ?? steps.Find(step => step.Progress is not null)?.Progress,
+            steps.Where(step => step.IsBlocked).GroupBy(step => step.Progress).MinBy(same => same.Count())?.Key
         )
         {
             Workers = [.. steps.Select(step => step.Workers).Distinct()],
@@ -43,7 +44,8 @@ internal static class TaskStepCounter
         }
     }
 
-    private static async Task<TaskView?> FindAsync(PeerActors actors, TaskId id, CancellationToken cancellationToken)
+    /// <summary>Returns a task, or null if it does not exist.</summary>
+    public static async Task<TaskView?> FindAsync(PeerActors actors, TaskId id, CancellationToken cancellationToken)
     {
         try
         {
@@ -51,7 +53,7 @@ internal static class TaskStepCounter
         }
         catch (JsonRpcException e) when (e.StableCode == ErrorCodes.NotFound)
         {
-            // The subtask is still starting, had an invalid plan, or has expired.
+            // The task is still starting, had an invalid plan, or has expired.
             return null;
         }
     }

@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
+using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
 using Hyperspace.Actors.Runtime.Search;
@@ -67,10 +68,11 @@ internal static class ToolMethods
                     var tools = request.IncludeCircles
                         ? cached.ListTrusted(actors.Scope).Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member)
                         : (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(Offers.OfCaller), cancellationToken: ct)).Tools;
+                    var served = await CountServedAsync(actors, ct);
                     return ApiResults.MapAll(tools.Where(tool => actors.Scope.CanCall(tool.Definition.Audience)), tool =>
                         ApiResults.From(tool, directory) with
                         {
-                            Load = cached.GetLoad(tool) is var (busy, slots, waiting) ? new(busy, slots, waiting) : null,
+                            Load = ToLoad(cached.GetLoad(tool), served.GetValueOrDefault(tool.Definition.Name)),
                         }
                     );
                 }
@@ -163,6 +165,17 @@ internal static class ToolMethods
         var tiers = ApiResults.MapAll(found.Tiers, t => new Dto.DiscoveryTier(t.Name, t.Found, ApiResults.ToMilliseconds(t.Duration)));
         return new(new Dto.Discovery(tools, found.Reason, tiers));
     }
+
+    // A tool's list must not depend on the call history, whose failure the peer's health already reports.
+    private static async Task<Dictionary<string, ServedCount>> CountServedAsync(PeerActors actors, CancellationToken ct)
+    {
+        var history = await actors.GetAsync<ActorKeys.CallHistory>(ct);
+        var counts = await history.AskEntityAsync<ServedCounts>(new CountServedCalls(), PeerActors.TaskTimeout, cancellationToken: ct);
+        return (counts.Value?.Tools ?? []).ToDictionary(count => count.Tool);
+    }
+
+    private static Dto.ToolLoad? ToLoad((int Busy, int Slots, int Waiting)? load, ServedCount? served) =>
+        load is var (busy, slots, waiting) ? new(busy, slots, waiting, served?.Completed ?? 0, served?.Failed ?? 0) : null;
 
     private static async Task<Dto.ToolResult> InvokeAsync(
         Dto.ToolInvoke request,

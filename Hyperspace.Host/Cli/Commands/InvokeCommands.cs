@@ -17,6 +17,8 @@ internal static class InvokeCommands
     private const string DefaultBudget = "0.1";
     private const string NothingPaid = "Nothing was paid.";
     private const int RefundTimeoutMs = 5000;
+    private const string LastSteps = "-20";
+    private const string FromHelp = "The index of the first call to show. A negative value counts from the end.";
 
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(10);
 
@@ -63,9 +65,15 @@ internal static class InvokeCommands
                 .With(r => r.Budget.Currency, r => r.AgentId)
                 .Shows(PrintSession),
             new ApiCommand<StateList>("list", "List sessions, newest first.").With(r => r.Limit).Shows(PrintSessions),
-            new ApiCommand<StateGet>("get", "Show a session and its trace.").Shows(PrintSession),
-            new ApiCommand<StateEnd>("end", "End a session. Its tasks and running calls continue.").Shows(PrintSession),
-            new ApiCommand<StateCancel>("cancel", "End a session, and stop its tasks and calls.").Shows(PrintSession),
+            new ApiCommand<StateGet>("get", "Show a session, its tasks by status and its latest calls.")
+                .Option(r => r.From, help: FromHelp, initial: LastSteps)
+                .Shows(PrintSession),
+            new ApiCommand<StateEnd>("end", "End a session. Its tasks and running calls continue.")
+                .Option(r => r.From, help: FromHelp, initial: LastSteps)
+                .Shows(PrintSession),
+            new ApiCommand<StateCancel>("cancel", "End a session, and stop its tasks and calls.")
+                .Option(r => r.From, help: FromHelp, initial: LastSteps)
+                .Shows(PrintSession),
         };
 
     private static async Task DiscoverAsync(CommandContext cli, ToolDiscover request)
@@ -247,17 +255,35 @@ internal static class InvokeCommands
             .Optional("RESERVED", session => session.Budget.Reserved > 0 ? Quantities.Money(session.Budget.Reserved, session.Budget.Currency) : null)
             .Print(sessions);
 
+    private static string FormatCounts(SessionTasks tasks)
+    {
+        (int Count, string Status)[] counts =
+        [
+            (tasks.Waiting, "waiting"),
+            (tasks.Running, "running"),
+            (tasks.Asking, "asking"),
+            (tasks.Completed, "completed"),
+            (tasks.Failed, "failed"),
+            (tasks.Canceled, "canceled"),
+        ];
+        return string.Join(", ", counts.Where(group => group.Count > 0).Select(group => $"{group.Count} {group.Status}"));
+    }
+
     private static void PrintSession(Session session)
     {
         var budget = session.Budget;
+        var tasks = session.Tasks;
         Print.Rows([
             new("ID", session.Id),
             new("agent", session.AgentId),
             new("status", session.Status),
             new("spent", $"{budget.Spent} of {Quantities.Money(budget.Max, budget.Currency)}"),
             new("reserved", budget.Reserved > 0 ? Quantities.Money(budget.Reserved, budget.Currency) : null),
-            new("running tasks", session.RunningTasks > 0 ? $"{session.RunningTasks}. To stop them, run: hyperspace session cancel {session.Id}" : null),
+            new("tasks", tasks.Total > 0 ? $"{tasks.Total}: {FormatCounts(tasks)}" : null),
+            new("cost of tasks", tasks.Cost > 0 ? Quantities.Money(tasks.Cost, budget.Currency) : null),
+            new("wait reason", tasks.WaitReason),
             new("running calls", session.RunningCalls > 0 ? session.RunningCalls : null),
+            new("to stop", session.RunningTasks + session.RunningCalls > 0 ? $"hyperspace session cancel {session.Id}" : null),
             new("started", session.StartedAt),
             new("ended", session.EndedAt),
             new("not shown", session.Steps > session.Trace.Count ? $"{session.Steps - session.Trace.Count} earlier calls" : null),
@@ -265,6 +291,12 @@ internal static class InvokeCommands
             new("result", session.Result),
         ]);
         Terminal.Out.WriteLine();
+        if (tasks.Failures.Count > 0)
+        {
+            Print.Rows([.. tasks.Failures.Select(failure => new Field($"{failure.Count} failed", failure.Reason))]);
+            Terminal.Out.WriteLine();
+        }
+
         new Table<TraceStep>("The session has no calls.")
             .Label("CALL", step => PeerNames.Replace(step.Name))
             .Number("COST", step => step.Cost)

@@ -279,23 +279,28 @@ internal static class TaskCommand
         var tasks = await cli.CallAsync(request);
 
         // The list's journal holds no text, so that deleting a task erases its input.
-        Dictionary<string, JsonElement?> inputs = [];
+        Dictionary<string, TaskResult?> details = [];
         if (!cli.IsJson)
         {
             foreach (var task in tasks)
             {
-                inputs[task.TaskId] = (await TaskStepTable.FindAsync(cli, new RecursiveGet(task.TaskId, WithInput: true)))?.Input;
+                details[task.TaskId] = await TaskStepTable.FindAsync(cli, new RecursiveGet(task.TaskId, WithInput: true));
             }
         }
 
         var isFiltered = (request.Status ?? request.SessionId ?? request.Before) is not null;
         var table = new Table<ListedTask>(isFiltered ? "No tasks match." : "This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
             .Label("ID", task => ShortIds.ForTask(task.TaskId))
-            .Text("TASK", task => inputs[task.TaskId] is { } input ? Print.Shorten(Describe(input)) : null)
+            .Text("TASK", task => details[task.TaskId]?.Input is { } input ? Print.Shorten(Describe(input)) : null)
             .Label("STATUS", task => task.Status)
             .Label("STARTED", task => task.StartedAt)
             .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)
             .Optional("TYPE", task => task.TaskType);
+        if (tasks.Any(task => task.Status == "failed"))
+        {
+            table = table.Text("REASON", task => details[task.TaskId]?.Error);
+        }
+
         await cli.PrintAsync(tasks, table.Print);
         if (!cli.IsJson && tasks.Count == request.Limit && await cli.CallAsync(request with { Before = tasks[^1].TaskId, Limit = 1 }) is [_])
         {

@@ -1045,6 +1045,15 @@ class FailedStep(Record):
     """The error code and message."""
 
 
+class FailureReason(Record):
+    """The tasks of a session that failed for one reason."""
+
+    reason: str
+    """Their error. An ellipsis replaces each number, ID or quoted text in which their errors differ."""
+    count: int
+    """The number of tasks."""
+
+
 class Feedback(Record):
     """The result of a vote."""
 
@@ -1514,6 +1523,8 @@ class ListedSession(Record):
     """The number of steps in the session's trace."""
     last_used_at: str
     """The time at which the last step started, or the session's start if it has no steps."""
+    tasks: SessionTasks
+    """The session's tasks by status, with their cost and their failures."""
 
 
 class ListedTask(Record):
@@ -1531,6 +1542,8 @@ class ListedTask(Record):
     """The time at which the task started."""
     ended_at: Optional[str]
     """The time at which the task ended, or null if it is still running."""
+    error: Optional[str]
+    """The error code and message. Present only in a list of the tasks with the status "failed"."""
 
 
 class LongWork(Record):
@@ -2408,6 +2421,8 @@ class Session(Record):
     """The number of tasks that have not ended, including those that wait for a worker or an answer."""
     running_calls: int
     """The number of tool calls and model requests that are running."""
+    tasks: SessionTasks
+    """The session's tasks by status, with their cost and their failures."""
 
 
 class SessionSettlement(Record):
@@ -2423,6 +2438,32 @@ class SessionSettlement(Record):
     """The server's response, if an HTTP request was sent."""
     problems: List[str]
     """The debts that remain unpaid, each with its reason."""
+
+
+class SessionTasks(Record):
+    """All tasks that a session has received, by status. Their subtasks do not count, and a resumed task counts as another one. The SDKs
+    hold back the calls of a burst that wait for their results beyond 512 at once."""
+
+    total: int
+    """The number of tasks."""
+    waiting: int
+    """The number of tasks that wait for a worker."""
+    running: int
+    """The number of tasks with a running step."""
+    asking: int
+    """The number of tasks with an open question or approval."""
+    completed: int
+    """The number of completed tasks."""
+    failed: int
+    """The number of failed tasks."""
+    canceled: int
+    """The number of canceled tasks."""
+    cost: float
+    """The cost of the tasks that have ended, less refunds, in the session's currency."""
+    failures: List[FailureReason]
+    """The failed tasks grouped by reason, largest group first."""
+    wait_reason: Optional[str]
+    """The cause of a wait that you may have to remove, such as a price. Null if tasks only wait for their turn."""
 
 
 class Settlement(Record):
@@ -2635,6 +2676,9 @@ class StepCounts(Record):
     """The number of steps that workers are running."""
     message: Optional[str]
     """The reason why a step is waiting, or else a worker's progress message, if any."""
+    wait_reason: Optional[str]
+    """The cause of a wait that you may have to remove, such as a missing worker, a price or a handler that keeps failing. Null if steps
+    only wait for their turn."""
 
 
 class StoppingPeer(Record):
@@ -2908,6 +2952,10 @@ class ToolLoad(Record):
     """The number of slots, which is 0 if no program is connected."""
     waiting: int
     """The number of requests for a slot. Callers queue their further calls themselves."""
+    completed: Optional[int]
+    """The number of this tool's calls or tasks that have succeeded for other peers and HTTP buyers."""
+    failed: Optional[int]
+    """The number of those that have failed."""
 
 
 class ToolName(Record):
@@ -3236,7 +3284,7 @@ LedgerLinePage._records = {"lines": StatementLine}
 Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts, "before": LessonTrigger, "check": LessonCheck}
 LessonPage._records = {"lessons": Lesson, "publicLessons": PublicBullet}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "failures": RecurringFailure}
-ListedSession._records = {"budget": Budget}
+ListedSession._records = {"budget": Budget, "tasks": SessionTasks}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}
 PeerEvents._records = {"events": PeerEvent}
@@ -3254,8 +3302,9 @@ ReviewedCorrection._records = {"lessons": ReviewedLesson}
 Run._records = {"steps": KnownStep, "exposure": LessonExposure, "feedback": RunFeedback, "turns": AgentTurn}
 RunContext._records = {"bullets": Bullet, "exemplars": Run, "notes": RecalledMemory, "publicBullets": PublicBullet}
 RunPreview._records = {"run": Run, "replacements": Replacement, "outline": Run}
-Session._records = {"budget": Budget, "trace": TraceStep}
+Session._records = {"budget": Budget, "trace": TraceStep, "tasks": SessionTasks}
 SessionSettlement._records = {"transfers": WalletTransfer, "response": Fetched}
+SessionTasks._records = {"failures": FailureReason}
 Settlement._records = {"lines": SettlementLine}
 Settlements._records = {"own": Settlement, "heard": Settlement, "pairs": SettlementPair}
 SkillContent._records = {"skill": SkillInfo}

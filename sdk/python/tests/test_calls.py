@@ -115,14 +115,14 @@ class Calls(WithAsyncClient):
         self.assertEqual(1, len({params["idempotencyKey"] for params in self.peer.params("recursive.run")}))
 
     def test_task_without_a_worker_logs_one_warning(self) -> None:
-        waiting = result({"taskId": "task_1", "steps": [{"progress": "no worker is known for task type 'typo'"}]})
+        waiting = result({"taskId": "task_1", "progress": {"waitReason": "no worker is known for task type 'typo'"}})
         checked = Event()
         self.peer.responses["recursive.run"] = lambda call, handler: (call["params"].get("wait") is False or checked.wait(10), waiting(call, handler))
         self.peer.responses["recursive.get"] = in_sequence(waiting, lambda call, handler: (waiting(call, handler), checked.set()))
-        with mock.patch("hap_sdk._async.calls._PROGRESS_DELAYS", [0.01]), mock.patch("hap_sdk._sync.calls._PROGRESS_DELAYS", [0.01]):
+        with mock.patch("hap_sdk._async.waits._INTERVAL", 0.01), mock.patch("hap_sdk._sync.waits._INTERVAL", 0.01):
             with self.assertLogs("hap_sdk", "WARNING") as logs:
                 self.wait_for(self.client.recursive.run("x", plan={"steps": [{"id": "a", "taskType": "typo"}]}))
-        self.assertEqual(["WARNING:hap_sdk:Task task_1 is waiting: no worker is known for task type 'typo'."], logs.output)
+        self.assertEqual(["WARNING:hap_sdk:Task task_1 is blocked: no worker is known for task type 'typo'"], logs.output)
         self.assertEqual(1, len({params["idempotencyKey"] for params in self.peer.params("recursive.run")}))
 
     def test_client_waits_for_a_starting_peer(self) -> None:

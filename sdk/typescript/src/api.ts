@@ -456,7 +456,7 @@ export interface Api {
   recursive: {
     /** Answers an open question of a task whose status is "input-required". The answer goes to the worker that asked, which charges its price again. A denied approval is final. */
     answer(params: RecursiveAnswerParams, options?: CallOptions): Promise<TaskResult>
-    /** Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended. */
+    /** Cancels a task, and the subtasks and calls of its handlers. A worker that has started keeps its price. Has no effect on an ended task. */
     cancel(params: RecursiveCancelParams, options?: CallOptions): Promise<TaskResult>
     /** Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded. */
     complete(params: RecursiveCompleteParams, options?: CallOptions): Promise<NotedTask>
@@ -472,7 +472,7 @@ export interface Api {
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
     /** Rates the result of an ended task, as learning.feedback rates a run. Later tasks, also those of the circle, go to the workers with the best ratings. A correction becomes a lesson, which later tasks carry to their workers. */
     rate(params: RecursiveRateParams, options?: CallOptions): Promise<TaskResult>
-    /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed. */
+    /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other steps keep their open questions, and their answers go to the worker that asked. Calling this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed. */
     resume(params: RecursiveResumeParams, options?: CallOptions): Promise<TaskResult>
     /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
     run(params: RecursiveRunParams, options?: CallOptions): Promise<TaskResult>
@@ -530,7 +530,7 @@ export interface Api {
   state: {
     /** Starts a session with a budget. */
     begin(params: StateBeginParams, options?: CallOptions): Promise<Session>
-    /** Ends a session, and cancels its tasks and the tool calls that wait for a slot. No new payment starts afterwards. Steps that have started stay paid, and a running tool call continues unless you send tool.cancel. Also works after state.end. A token can cancel only a session whose running tasks it started. */
+    /** Ends a session, and stops all work that it caused: its tasks, tool calls and model requests, and those of its tasks' handlers, whichever session pays. Work that another caller also awaits continues. A stopped tool call is refunded, but a worker that has started keeps its price. Also works after state.end. A token can cancel only a session whose running tasks it started. */
     cancel(params: StateCancelParams, options?: CallOptions): Promise<Session>
     /** Ends a session, so that it accepts no new work. Its tasks and running calls continue and are paid, and the result counts them. To stop them, call state.cancel. Ending a session that has already ended has no effect. */
     end(params: StateEndParams, options?: CallOptions): Promise<Session>
@@ -1579,7 +1579,7 @@ export interface RecursiveListParams {
   before?: string | null | undefined
   /** The maximum number of tasks to return. Default: 100. */
   limit?: number | null | undefined
-  /** Returns only tasks with this status. */
+  /** Returns only tasks with this status. With "failed", each task has its error. */
   status?: "working" | "input-required" | "completed" | "failed" | "canceled" | null | undefined
 }
 
@@ -1657,7 +1657,7 @@ export interface RecursiveRunParams {
   reward?: number | null | undefined
   /** The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run. */
   folder?: string | null | undefined
-  /** The sessionId of the task whose handler waits for this call. The SDKs set it. The handler's slot is free meanwhile, and that session pays if the call names neither a session nor a budget. */
+  /** The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task cancels this one, and that session pays if the call names neither a session nor a budget. The handler's slot is free while it waits. */
   handlerSessionId?: string | null | undefined
   /** Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session. Default: true. */
   reserve?: boolean | null | undefined
@@ -2035,6 +2035,8 @@ export interface ToolInvokeParams {
   progressId?: string | null | undefined
   /** A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params. They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking. */
   fallback?: string | null | undefined
+  /** The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task stops the call. */
+  handlerSessionId?: string | null | undefined
 }
 
 /** The parameters of tool.list. */
@@ -3121,6 +3123,14 @@ export interface FailedStep {
   error: string
 }
 
+/** The tasks of a session that failed for one reason. */
+export interface FailureReason {
+  /** Their error. An ellipsis replaces each number, ID or quoted text in which their errors differ. */
+  reason: string
+  /** The number of tasks. */
+  count: number
+}
+
 /** The result of a vote. */
 export interface Feedback {
   /** The number of outcomes (votes and runs) that this peer has recorded for the capability, including this vote. */
@@ -3555,6 +3565,8 @@ export interface ListedSession {
   steps: number
   /** The time at which the last step started, or the session's start if it has no steps. */
   lastUsedAt: string
+  /** The session's tasks by status, with their cost and their failures. */
+  tasks: SessionTasks
 }
 
 /** A summary of a task, as returned by recursive.list. */
@@ -3571,6 +3583,8 @@ export interface ListedTask {
   startedAt: string
   /** The time at which the task ended, or null if it is still running. */
   endedAt: string | null
+  /** The error code and message. Present only in a list of the tasks with the status "failed". */
+  error?: string
 }
 
 /** The progress of a long-running operation. */
@@ -4385,6 +4399,8 @@ export interface Session {
   runningTasks: number
   /** The number of tool calls and model requests that are running. */
   runningCalls: number
+  /** The session's tasks by status, with their cost and their failures. */
+  tasks: SessionTasks
 }
 
 /** The result of settling a session. */
@@ -4399,6 +4415,30 @@ export interface SessionSettlement {
   response: Fetched | null
   /** The debts that remain unpaid, each with its reason. */
   problems: string[]
+}
+
+/** All tasks that a session has received, by status. Their subtasks do not count, and a resumed task counts as another one. The SDKs hold back the calls of a burst that wait for their results beyond 512 at once. */
+export interface SessionTasks {
+  /** The number of tasks. */
+  total: number
+  /** The number of tasks that wait for a worker. */
+  waiting: number
+  /** The number of tasks with a running step. */
+  running: number
+  /** The number of tasks with an open question or approval. */
+  asking: number
+  /** The number of completed tasks. */
+  completed: number
+  /** The number of failed tasks. */
+  failed: number
+  /** The number of canceled tasks. */
+  canceled: number
+  /** The cost of the tasks that have ended, less refunds, in the session's currency. */
+  cost: number
+  /** The failed tasks grouped by reason, largest group first. */
+  failures: FailureReason[]
+  /** The cause of a wait that you may have to remove, such as a price. Null if tasks only wait for their turn. */
+  waitReason: string | null
 }
 
 /** A peer's statement of its net debts with other peers for one settlement period (round). */
@@ -4597,6 +4637,8 @@ export interface StepCounts {
   running: number
   /** The reason why a step is waiting, or else a worker's progress message, if any. */
   message: string | null
+  /** The cause of a wait that you may have to remove, such as a missing worker, a price or a handler that keeps failing. Null if steps only wait for their turn. */
+  waitReason?: string | null
 }
 
 /** Confirms that the peer is shutting down. */
@@ -4849,6 +4891,10 @@ export interface ToolLoad {
   slots: number
   /** The number of requests for a slot. Callers queue their further calls themselves. */
   waiting: number
+  /** The number of this tool's calls or tasks that have succeeded for other peers and HTTP buyers. */
+  completed?: number
+  /** The number of those that have failed. */
+  failed?: number
 }
 
 /** Identifies a tool that was unregistered. */

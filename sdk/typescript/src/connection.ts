@@ -1,10 +1,11 @@
 import { LocalTransport } from '#node'
-import { type CallOptions, type Method, type RecursiveRunParams, type TaskResult, errorCodes, methods } from './api.js'
+import { type CallOptions, type Method, type RecursiveRunParams, type Session, type TaskResult, errorCodes, methods } from './api.js'
 import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
 import { parseWithFiles, uploadAll, withEncodedBody } from './stored-files.js'
 import { HttpsTransport, NoAddressError, NoResponseError, type PeerOptions, type PeerRequest, ProofError, type Reply, type Transport, rpcRequestOf } from './transport.js'
+import { WaitMonitor } from './waits.js'
 
 const defaultConnectTimeoutMs = 60_000
 const staleAddressTimeoutMs = 5000
@@ -13,8 +14,6 @@ const initialBackoffMs = 100
 const maxBackoffMs = 1000
 // A restarted peer needs time to reach a seller and to resolve an interrupted payment.
 const recoveryCodes = ['PEER_UNREACHABLE', 'PAYMENT_PENDING', 'RATE_LIMITED', 'JOURNAL_FAILED']
-const firstProgressCheckMs = 2000
-const maxProgressCheckMs = 60_000
 const cancelTimeoutMs = 5000
 // These stay below the peer's limits of concurrent requests.
 const maxShortRequests = 32
@@ -50,8 +49,7 @@ export class Connection {
   /** Limits the uploads, of which the peer keeps only a few open. */
   readonly uploads = new Limiter(maxUploads)
   #hasReachedPeer = false
-  readonly #watchedWork = new Set<string>()
-  readonly #warnings = new Set<string>()
+  readonly #waits = new WaitMonitor((method, params, signal) => this.#send(new Call(method, params), params, { signal }))
 
   constructor(options: PeerOptions) {
     this.#transport = options.url && /^https:/i.test(options.url) ? new HttpsTransport(options.url, options.token) : new LocalTransport(options)
@@ -68,10 +66,12 @@ export class Connection {
     if (wait !== false && (method === 'recursive.answer' || method === 'recursive.resume')) return this.#continueTask(method, params, options)
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
+    if (method === 'state.end') return this.#short.run(method, options.signal, send).then(warnOfRunningWork)
     // Each method, tool and task type has its own line, so none delays another. A subtask must not wait behind the task whose handler awaits it.
     if (!(wait ?? /^(recursive\.run|tool\.(invoke|drain)|lessons\.poll)$/.test(method))) return this.#short.run(method, options.signal, send)
-    if (method !== 'recursive.run') return this.#long.run(`${method} ${toolId}`, options.signal, send)
-    return this.#long.run(`task ${taskType} ${handlerSessionId ?? sessionId}`, options.signal, () => this.#watchTask(call, params, send))
+    if (!method.startsWith('recursive.')) return this.#long.run(`${method} ${toolId}`, options.signal, send)
+    const watched = { ...params, idempotencyKey: call.key }
+    return this.#long.run(`${method} ${taskType} ${handlerSessionId ?? sessionId}`, options.signal, () => this.#waits.watch(watched, send))
   }
 
   /** An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer. */
@@ -81,37 +81,6 @@ export class Connection {
       if (!(cause instanceof HyperspaceError) || cause.code !== 'NO_PEER') throw cause
       throw new HyperspaceError('CONNECTION_LOST', `The peer is unreachable. Task ${taskId} continues. Wait for it with recursive.get.`, { method, cause })
     })
-  }
-
-  /** Sends a task, and warns if it has no worker. One task is watched on behalf of all that need the same workers. */
-  async #watchTask(call: Call, params: Partial<RecursiveRunParams>, send: () => Promise<unknown>): Promise<unknown> {
-    const work = [params.taskType, ...new Set(JSON.stringify(params.plan)?.match(/"(taskType|tool)":"[^"]*"/g))].join()
-    if (this.#watchedWork.has(work)) return send()
-    const ended = new AbortController()
-    this.#watchedWork.add(work)
-    // The task's own request reports any failure.
-    this.#warnOfMissingWorkers(call, ended.signal).catch(() => {})
-    try {
-      return await send()
-    } finally {
-      ended.abort()
-      this.#watchedWork.delete(work)
-    }
-  }
-
-  async #warnOfMissingWorkers(run: Call, signal: AbortSignal): Promise<void> {
-    let task: TaskResult | undefined
-    for (let ms = firstProgressCheckMs; ; ms = Math.min(2 * ms, maxProgressCheckMs)) {
-      await delay(ms, signal)
-      // The task's ID is unknown at first, but its idempotency key returns the same task.
-      const params = task ? { taskId: task.taskId } : { ...(JSON.parse(run.body) as { params: object }).params, wait: false }
-      task = (await this.#send(new Call(task ? 'recursive.get' : 'recursive.run', params), params, { signal })) as TaskResult
-      for (const { progress } of task.steps) {
-        if (!progress || !/^no (trusted )?worker is known/.test(progress) || this.#warnings.has(progress)) continue
-        this.#warnings.add(progress)
-        console.warn(`Hyperspace: task ${task.taskId} is waiting: ${progress}.`)
-      }
-    }
   }
 
   async #send(call: Call, params: object, options: CallOptions): Promise<unknown> {
@@ -221,6 +190,15 @@ export class Connection {
     if (isUnauthorized) throw call.createError('UNAUTHORIZED', advice)
     throw status === 429 ? new BusyError(advice) : call.createError(refusal.code ?? 'REFUSED', advice)
   }
+}
+
+function warnOfRunningWork(ended: unknown): unknown {
+  const { id, runningTasks, runningCalls } = ended as Session
+  if (runningTasks + runningCalls > 0) {
+    const work = `its work continues and is paid (tasks: ${runningTasks}, calls: ${runningCalls})`
+    console.warn(`Hyperspace: session ${id} has ended, but ${work}. To stop it, run: hyperspace session cancel ${id}`)
+  }
+  return ended
 }
 
 /** The request was not started, because its token has too many in flight. */

@@ -14,6 +14,7 @@ import {
   type MicropaymentsChannelOpenParams,
   type Session,
   type StateBeginParams,
+  type RecursiveRunParams,
   type StateCancelParams,
   type StateEndParams,
   type StateGetParams,
@@ -187,7 +188,6 @@ export class Hyperspace implements AsyncDisposable {
     this.matrix = { ...api.matrix, ...this.#matrix() }
     this.recursive = {
       ...api.recursive,
-      run: (params, options) => api.recursive.run(params?.wait === false ? params : { ...this.#describeHandler(), ...params }, options),
       serve: (taskType, work, options) => this.#serve(taskService(this.#connection, taskType, work, options), options),
     }
     this.state = { ...api.state, ...this.#state() }
@@ -212,7 +212,8 @@ export class Hyperspace implements AsyncDisposable {
 
   /** Calls an API method by name. */
   call<M extends Method>(method: M, params?: ParamsOf<M>, options?: CallOptions): Promise<ResultOf<M>> {
-    const args = method === 'tool.invoke' ? { folder: folderOf(this.#options), ...(params as object | undefined) } : params
+    const named = method === 'tool.invoke' || method === 'recursive.run' ? this.#nameHandler(params as object | undefined) : params
+    const args = method === 'tool.invoke' ? { folder: folderOf(this.#options), ...(named as object | undefined) } : named
     const call = () => this.#connection.call(method, args as object | undefined, options) as Promise<ResultOf<M>>
     return traced.has(method) ? this.#sessions.during((params as { sessionId: string }).sessionId, call) : call()
   }
@@ -336,10 +337,13 @@ export class Hyperspace implements AsyncDisposable {
     yield* this.#connection.stream('gossip.subscribe', { topic }, options) as AsyncGenerator<GossipMessage, void>
   }
 
-  /** Lets the tasks that a handler delegates name its running task. */
-  #describeHandler(): { handlerSessionId?: string } {
+  /** Ties a handler's task or tool call to the handler's own task, so that both are canceled together. */
+  #nameHandler(params: Partial<RecursiveRunParams> = {}): object {
     const task = findRunningTask()
-    return task?.connection === this.#connection ? { handlerSessionId: task.assigned.sessionId } : {}
+    if (task?.connection !== this.#connection || params.handlerSessionId) return params
+    // A task that the handler does not await can outlive it, so the handler's session does not pay for that task.
+    const isFree = params.wait === false && params.sessionId == null && params.budget == null
+    return { ...params, handlerSessionId: task.assigned.sessionId, ...(isFree && { budget: 0 }) }
   }
 
   async #serve(service: Service, { signal }: CallOptions = {}): Promise<Offer> {

@@ -59,17 +59,17 @@ test('a listener that does not know the token receives no call', async () => {
   assert.deepEqual(peer.calls, [])
 })
 
-test('a burst of tasks without a worker costs one more request and logs one warning', { timeout: 30_000 }, async t => {
+test('a burst of tasks without a worker costs two more requests and logs one warning', { timeout: 30_000 }, async t => {
   const warning = new Promise(resolve => t.mock.method(console, 'warn', resolve))
-  const step = { progress: "no worker is known for task type 'typo'" }
+  const progress = { waitReason: "no worker is known for task type 'typo'" }
   const peer = await startFakePeer(async (response, { id, params }) => {
-    if (params.wait !== false) await warning
-    reply(response, id, { taskId: 'task_1', steps: [step, step] })
+    if (params.task && params.wait !== false) await warning
+    reply(response, id, { taskId: 'task_1', progress })
   })
   const { recursive } = new Hyperspace({ url: peer.url, token: 't' })
   await Promise.all(['a', 'b', 'c'].map(task => recursive.run({ task, taskType: 'typo' })))
   assert.match(await warning, /task_1 .* 'typo'/)
-  assert.deepEqual([console.warn.mock.callCount(), peer.calls.length, new Set(peer.calls.map(call => call.params.idempotencyKey)).size], [1, 4, 3])
+  assert.deepEqual([console.warn.mock.callCount(), peer.calls.length, new Set(peer.calls.flatMap(call => call.params.idempotencyKey ?? [])).size], [1, 5, 3])
 })
 
 test('an unpaired surrogate is sent as a replacement character', async () => {

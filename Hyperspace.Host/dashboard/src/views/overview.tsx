@@ -2,20 +2,23 @@ import { Card, Status } from '../components'
 import { useQuery } from '../data'
 import { count } from '../format'
 import { peer } from '../peer'
+import { isSubtask } from './batches'
 import { Evidence } from './evidence'
 import { Findings } from './health'
 import { MoneyPanel } from './money'
 import { PeersPanel } from './peers'
 import { LearningPanel } from './rewards'
-import { WorkPanel, useTasks } from './work'
+import { WorkPanel } from './work'
+
+const maxQuestions = 1000
 
 /** The problems that need attention, and one panel each for peers, work, money and learning. */
 export function Overview() {
   const stats = useQuery(() => peer.playbook.status({ days: 30 }).then(({ playbooks, statistics }) => ({ playbooks, ...statistics! })), 0, 30_000)
   const { held = 0, conflicting = 0 } = stats.data ?? {}
   const diagnosis = useQuery(() => peer.node.diagnose(), 0, 60_000)
-  const tasks = useTasks()
-  const waiting = tasks.data?.filter(task => task.status === 'input-required') ?? []
+  const asking = useQuery(() => peer.recursive.list({ status: 'input-required', limit: maxQuestions }), 0, 3000).data ?? []
+  const waiting = asking.filter(task => !isSubtask(task))
   const playbooks = stats.data?.playbooks ?? []
   const paused = playbooks.filter(playbook => playbook.verdict === 'harm' || playbook.frozenAt)
   // Playbooks have their own items below, with links.
@@ -33,7 +36,7 @@ export function Overview() {
             ))}
             {waiting[0] && (
               <li>
-                <Status of="input-required" /> <a href={`#/tasks/${waiting[0].taskId}`}>{count(waiting.length, 'task')} waiting for your answer</a>
+                <Status of="input-required" /> <a href={`#/tasks/${waiting[0].taskId}`}>{asking.length === maxQuestions && 'At least '}{count(waiting.length, 'task')} waiting for your answer</a>
               </li>
             )}
             {held + conflicting > 0 && (
@@ -48,7 +51,7 @@ export function Overview() {
       )}
       <div class="panels">
         <PeersPanel />
-        <WorkPanel tasks={tasks} />
+        <WorkPanel />
         <MoneyPanel />
         <LearningPanel playbooks={playbooks} />
       </div>

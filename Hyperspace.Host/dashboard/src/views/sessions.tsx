@@ -4,12 +4,16 @@ import { useQuery } from '../data'
 import { count, duration, number, pretty, time, toolName } from '../format'
 import { QueryResult, Bar, Card, Confirm, Empty, Money, Status, When } from '../components'
 import { peer } from '../peer'
+import { BatchProgress, Failures, countOpen } from './batches'
+import { FilteredTasks } from './tasks'
 
 const idleAfterMs = 15 * 60_000
+const shownSteps = 200
+const filters = { All: undefined, Asking: 'input-required', Failed: 'failed' } as const
 
 /** An agent that crashes or is killed never ends its session. */
-function statusOf({ status, budget }: Session | ListedSession, lastUsedAt: string): string {
-  const isIdle = status === 'active' && budget.reserved === 0 && Date.now() - Date.parse(lastUsedAt) > idleAfterMs
+function statusOf({ status, budget, tasks }: Session | ListedSession, lastUsedAt: string): string {
+  const isIdle = status === 'active' && budget.reserved + countOpen(tasks) === 0 && Date.now() - Date.parse(lastUsedAt) > idleAfterMs
   return isIdle ? 'idle' : status
 }
 
@@ -74,13 +78,15 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
 }
 
 function Trace({ id }: { id: string }) {
-  const session = useQuery(() => peer.state.get({ sessionId: id }), id, 3000, s => s.status !== 'active' && s.runningTasks + s.runningCalls === 0)
+  const session = useQuery(() => peer.state.get({ sessionId: id, from: -shownSteps, taskText: false }), id, 3000, s => s.status !== 'active' && s.runningTasks + s.runningCalls === 0)
   return (
     <Card title={session.data?.agentId ?? 'Session'} note={session.data && <Status of={statusOf(session.data, (session.data.trace.at(-1) ?? session.data).startedAt)} />}>
       <QueryResult of={session}>
         {s => (
           <>
             <Running session={s} onCanceled={session.refresh} />
+            <Budget session={s} />
+            {s.tasks.total > 0 && <SessionTasks key={id} session={s} />}
             <Steps session={s} />
           </>
         )}
@@ -95,45 +101,70 @@ function Running({ session: { id, runningTasks, runningCalls }, onCanceled }: { 
   if (runningTasks + runningCalls === 0 || id.startsWith('ses_task_')) return null
   return (
     <div class="actions">
-      <span>Running: {count(runningTasks, 'task')} and {count(runningCalls, 'call')}</span>
+      <span>Unfinished: {count(runningTasks, 'task')} and {count(runningCalls, 'call')}</span>
       <button onClick={() => setOpen(true)}>Cancel session</button>
       {isOpen && (
         <Confirm title="Cancel this session?" action="Cancel session" danger submit={() => peer.state.cancel({ sessionId: id, from: -1 })} onClose={close} onDone={() => (close(), onCanceled())}>
-          The session ends, and its tasks and waiting calls are canceled. Work that has started stays paid.
+          The session ends, and its tasks and calls stop. A worker that has started keeps its price.
         </Confirm>
       )}
     </div>
   )
 }
 
-function Steps({ session: { id, budget, trace } }: { session: Session }) {
+function Budget({ session: { budget } }: { session: Session }) {
+  return (
+    <dl class="figures spending" data-used={budget.spent + budget.reserved > 0}>
+      <div>
+        <dt>Spent</dt>
+        <dd>
+          <Money of={budget.spent} currency={budget.currency} />
+        </dd>
+      </div>
+      <div>
+        <dt>Reserved</dt>
+        <dd>
+          <Money of={budget.reserved} currency={budget.currency} />
+        </dd>
+      </div>
+      <div>
+        <dt>Remaining</dt>
+        <dd>
+          <Money of={budget.remaining} currency={budget.currency} />
+        </dd>
+      </div>
+    </dl>
+  )
+}
+
+function SessionTasks({ session: { id, tasks } }: { session: Session }) {
+  const [filter, setFilter] = useState<keyof typeof filters>('All')
   return (
     <>
-      <dl class="figures spending" data-used={budget.spent + budget.reserved > 0}>
-        <div>
-          <dt>Spent</dt>
-          <dd>
-            <Money of={budget.spent} currency={budget.currency} />
-          </dd>
-        </div>
-        <div>
-          <dt>Reserved</dt>
-          <dd>
-            <Money of={budget.reserved} currency={budget.currency} />
-          </dd>
-        </div>
-        <div>
-          <dt>Remaining</dt>
-          <dd>
-            <Money of={budget.remaining} currency={budget.currency} />
-          </dd>
-        </div>
-      </dl>
-      {trace.length === 0 ? (
-        <Empty title="No steps yet" />
+      <h3>Tasks</h3>
+      <BatchProgress of={tasks} />
+      {tasks.waitReason && <p><span class="status warn">blocked</span> {tasks.waitReason}</p>}
+      <Failures of={tasks} />
+      <div class="actions">
+        {(Object.keys(filters) as (keyof typeof filters)[]).map(name => (
+          <button key={name} class={name === filter ? 'primary' : ''} aria-pressed={name === filter} onClick={() => setFilter(name)}>{name}</button>
+        ))}
+      </div>
+      <FilteredTasks sessionId={id} status={filters[filter]} />
+    </>
+  )
+}
+
+function Steps({ session: { id, budget, trace, steps, tasks } }: { session: Session }) {
+  const calls = trace.filter(step => step.kind !== 'task')
+  const earlier = steps - trace.length
+  return (
+    <>
+      {calls.length === 0 ? (
+        tasks.total === 0 && <Empty title="No steps yet" />
       ) : (
         <ol class="trace">
-          {[...trace].reverse().map(step => (
+          {[...calls].reverse().map(step => (
             <li key={step.index} class={step.ok ? '' : 'failed'}>
               <details>
                 <summary>
@@ -150,6 +181,7 @@ function Steps({ session: { id, budget, trace } }: { session: Session }) {
           ))}
         </ol>
       )}
+      {earlier > 0 && steps > tasks.total && <p class="muted">For {count(earlier, 'earlier step')}, run <code>hyperspace session get {id} --from 0</code></p>}
       <p class="muted">
         <code>{id}</code> {id.startsWith('ses_task_') && <a href={`#/tasks/${id.slice('ses_'.length)}`}>Show the task</a>}
       </p>

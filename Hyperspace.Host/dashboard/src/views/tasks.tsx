@@ -1,13 +1,15 @@
 import { useState } from 'preact/hooks'
 import type { ListedTask, OpenQuestion, TaskAttempt, TaskResult, TaskStepResult } from '../../../../sdk/typescript/src/api'
-import { useQuery } from '../data'
+import { type Query, useQuery } from '../data'
 import { amount, count, duration, number, pretty, toolName } from '../format'
 import { QueryResult, Card, Confirm, Dialog, Empty, Field, Form, Peer, Status, When } from '../components'
 import { peer } from '../peer'
+import { type Batch, BatchProgress, type Job, isBatch, isSubtask, nameOfBatch, sessionOf, statusOfBatch, useJobs } from './batches'
 import { Files } from './files'
-import { Progress, Slots, describe, sessionOf, useLoads, useProgress, useTasks } from './work'
+import { Progress, Slots, describe, useLoads, useProgress } from './work'
 
 const pageSize = 20
+const maxListed = 1000
 const firstSteps = 8
 const urgency = ['failed', 'input-required', 'working', 'completed', 'waiting', 'canceled']
 
@@ -24,9 +26,7 @@ const lengthOf = (span: Span): string => duration(span.end - span.start)
 
 export function Tasks({ rest: [selected] }: { rest: string[] }) {
   const [onlyFailed, setOnlyFailed] = useState(false)
-  const tasks = useTasks(onlyFailed ? 'failed' : undefined)
   const loads = useLoads()
-  const [shown, setShown] = useState(pageSize)
   return (
     <>
       {selected && <Task key={selected} id={selected} />}
@@ -39,40 +39,77 @@ export function Tasks({ rest: [selected] }: { rest: string[] }) {
         title={onlyFailed ? 'Failed tasks' : selected ? 'All tasks' : 'Tasks'}
         note={<button onClick={() => setOnlyFailed(!onlyFailed)}>{onlyFailed ? 'Show all' : 'Show failed'}</button>}
       >
-        <QueryResult of={tasks}>
-          {list =>
-            list.length === 0 ? (
-              <Empty title={onlyFailed ? 'No failed tasks' : 'No tasks yet'}>
-                Delegate a task to agents on other peers: <code>hyperspace task run "…"</code>
-              </Empty>
-            ) : (
-              <>
-                <div class="scroll" tabIndex={0} role="region" aria-label="Tasks">
-                  <table class="tasks stack">
-                    <thead>
-                      <tr>
-                        <th>Request</th>
-                        <th>Worker</th>
-                        <th>Status</th>
-                        <th>Started</th>
-                        <th class="number">Duration</th>
-                        <th class="number spending">Spent</th>
-                      </tr>
-                    </thead>
-                    <tbody>
-                      {list.slice(0, shown).map(t => (
-                        <Row key={t.taskId} listed={t} isSelected={t.taskId === selected} />
-                      ))}
-                    </tbody>
-                  </table>
-                </div>
-                {list.length > shown && <button class="more" onClick={() => setShown(shown + pageSize)}>Show older tasks</button>}
-              </>
-            )
-          }
-        </QueryResult>
+        {onlyFailed ? <FilteredTasks status="failed" selected={selected} /> : <AllJobs selected={selected} />}
       </Card>
     </>
+  )
+}
+
+function AllJobs({ selected }: { selected: string | undefined }) {
+  const [shown, setShown] = useState(pageSize)
+  return <JobTable jobs={useJobs()} empty="No tasks yet" selected={selected} shown={shown} onMore={setShown} />
+}
+
+/** The latest tasks of one session, or with one status. */
+export function FilteredTasks({ sessionId, status, selected }: { sessionId?: string; status?: ListedTask['status'] | undefined; selected?: string | undefined }) {
+  const [shown, setShown] = useState(pageSize)
+  const load = () => peer.recursive.list({ sessionId: sessionId ?? null, status: status ?? null, limit: Math.min(shown + 1, maxListed) })
+  const tasks = useQuery(load, `${sessionId} ${status}`, 3000)
+  const more = (count: number) => (setShown(count), tasks.refresh())
+  return <JobTable jobs={tasks} empty={status ? `No ${status} tasks` : 'No tasks yet'} selected={selected} shown={shown} onMore={more} />
+}
+
+function JobTable({ jobs, empty, selected, shown, onMore }: { jobs: Query<Job[]>; empty: string; selected: string | undefined; shown: number; onMore(shown: number): void }) {
+  return (
+    <QueryResult of={jobs}>
+      {list =>
+        list.length === 0 ? (
+          <Empty title={empty}>
+            Delegate a task to agents on other peers: <code>hyperspace task run "…"</code>
+          </Empty>
+        ) : (
+          <>
+            <div class="scroll" tabIndex={0} role="region" aria-label="Tasks">
+              <table class="tasks stack">
+                <thead>
+                  <tr>
+                    <th>Request</th>
+                    <th>Worker</th>
+                    <th>Status</th>
+                    <th>Started</th>
+                    <th class="number">Duration</th>
+                    <th class="number spending">Spent</th>
+                  </tr>
+                </thead>
+                <tbody>
+                  {list.slice(0, shown).map(job => (isBatch(job) ? <BatchRow key={job.id} of={job} /> : <Row key={job.taskId} listed={job} isSelected={job.taskId === selected} />))}
+                </tbody>
+              </table>
+            </div>
+            {list.length > shown && <button class="more" onClick={() => onMore(shown + pageSize)}>Show older tasks</button>}
+          </>
+        )
+      }
+    </QueryResult>
+  )
+}
+
+function BatchRow({ of: batch }: { of: Batch }) {
+  return (
+    <tr>
+      <td class="request" colSpan={2}>
+        <a href={`#/sessions/${batch.id}`}>{nameOfBatch(batch)}</a>
+        <BatchProgress of={batch.tasks} />
+      </td>
+      <td data-name="Status">
+        <Status of={statusOfBatch(batch.tasks)} />
+      </td>
+      <td data-name="Started">
+        <When at={batch.startedAt} />
+      </td>
+      <td class="number" data-name="Duration">–</td>
+      <td class="number spending" data-name="Spent" data-used={batch.tasks.cost > 0}>{amount(batch.tasks.cost)}</td>
+    </tr>
   )
 }
 
@@ -84,7 +121,8 @@ function Row({ listed, isSelected }: { listed: ListedTask; isSelected: boolean }
     <tr class={isSelected ? 'selected' : ''}>
       <td class="request">
         <a href={`#/tasks/${listed.taskId}`} onClick={() => scrollTo(0, 0)}>{task ? describe(task.input) : error ? listed.taskId : '…'}</a>
-        {listed.taskType && <small class="muted">{listed.taskType}</small>}
+        {listed.taskType && <small class="muted">{isSubtask(listed) ? `subtask: ${listed.taskType}` : listed.taskType}</small>}
+        {task?.error && <p class="error reason">{task.error}</p>}
         {!listed.endedAt && <TaskProgress id={listed.taskId} />}
       </td>
       <td class="worker" data-name="Worker">
@@ -184,7 +222,7 @@ function Resume({ taskId }: { taskId: string }) {
       <button class="primary" onClick={() => setOpen(true)}>Resume</button>
       {isOpen && (
         <Confirm title="Resume this task?" action="Resume" submit={resume} onClose={close} onDone={close}>
-          The failed steps run again, within the unspent budget. Completed steps are not paid again.
+          The failed steps run again with their answers, within the unspent budget. Completed steps are not paid again.
         </Confirm>
       )}
     </div>

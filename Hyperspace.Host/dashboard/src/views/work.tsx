@@ -1,25 +1,14 @@
 import type { ListedTask, StepCounts, Tool, ToolLoad } from '../../../../sdk/typescript/src/api'
-import { Card, Empty, QueryResult, Stats, Status } from '../components'
-import { type Query, useQuery } from '../data'
+import { Card, Empty, Money, QueryResult, Status } from '../components'
+import { useQuery } from '../data'
 import { count, duration, number, toolName } from '../format'
 import { peer } from '../peer'
+import { type Batch, BatchProgress, ProgressBar, isBatch, nameOfBatch, statusOfBatch, useJobs } from './batches'
 import { fileName, isFile } from './files'
 
-const maxRows = 4
+const maxRows = 6
 const maxDrawnSlots = 16
 const pollInterval = 2000
-
-// Each task pays for its subtasks from a dedicated session, whose ID is derived from the task ID.
-export const sessionOf = (taskId: string): string => `ses_${taskId}`
-
-/** The latest tasks that are no subtasks, with the running ones first. */
-export function useTasks(status?: 'failed'): Query<ListedTask[]> {
-  async function load() {
-    const tasks = (await peer.recursive.list({ limit: 1000, status: status ?? null })).filter(task => !task.sessionId?.startsWith(sessionOf('task_')))
-    return [...tasks.filter(task => !task.endedAt), ...tasks.filter(task => task.endedAt)]
-  }
-  return useQuery(load, status ?? '', 3000)
-}
 
 export const useProgress = (taskId: string) =>
   useQuery(() => peer.recursive.get({ taskId, progressOnly: true }), taskId, pollInterval, task => Boolean(task.endedAt)).data
@@ -27,7 +16,7 @@ export const useProgress = (taskId: string) =>
 /** This peer's tools that have slots, busiest first. */
 export function useLoads(): (Tool & { load: ToolLoad })[] {
   const tools = useQuery(() => peer.tool.list(), 0, pollInterval).data ?? []
-  return tools.flatMap(tool => (tool.load ? { ...tool, load: tool.load } : [])).sort((a, b) => b.load.busy - a.load.busy)
+  return tools.flatMap(tool => (tool.load ? { ...tool, load: tool.load } : [])).sort((a, b) => b.load.busy - a.load.busy || (b.load.completed ?? 0) - (a.load.completed ?? 0))
 }
 
 /** Returns a request as one line. Structured input is shown by its text fields, which usually hold the question. */
@@ -39,25 +28,22 @@ export function describe(input: unknown): string {
   return (texts(input).join(' · ') || JSON.stringify(input ?? null)).slice(0, 300)
 }
 
-export function WorkPanel({ tasks }: { tasks: Query<ListedTask[]> }) {
+export function WorkPanel() {
+  const jobs = useJobs()
   const loads = useLoads()
   return (
     <Card title="Work" note={<a href="#/tasks">All tasks</a>}>
-      <QueryResult of={tasks}>
+      <QueryResult of={jobs}>
         {all => {
           if (all.length + loads.length === 0) {
             return <Empty title="No work yet">Delegate a job with <code>hyperspace task run</code>, or take work with <code>hyperspace task serve</code>.</Empty>
           }
-          const countOf = (status: ListedTask['status']) => all.filter(task => task.status === status).length
           const shownLoads = loads.slice(0, Math.max(maxRows / 2, maxRows - all.length))
           return (
-            <>
-              <Stats of={{ Running: countOf('working'), Completed: countOf('completed'), Failed: countOf('failed'), 'Tools served': loads.length }} />
-              <ul class="rows">
-                {all.slice(0, maxRows - shownLoads.length).map(task => <Job key={task.taskId} of={task} />)}
-                {shownLoads.map(tool => <Slots key={tool.id} name={tool.name} load={tool.load} />)}
-              </ul>
-            </>
+            <ul class="rows">
+              {all.slice(0, maxRows - shownLoads.length).map(job => (isBatch(job) ? <BatchRow key={job.id} of={job} /> : <TaskRow key={job.taskId} of={job} />))}
+              {shownLoads.map(tool => <Slots key={tool.id} name={tool.name} load={tool.load} />)}
+            </ul>
           )
         }}
       </QueryResult>
@@ -65,7 +51,18 @@ export function WorkPanel({ tasks }: { tasks: Query<ListedTask[]> }) {
   )
 }
 
-function Job({ of: { taskId, taskType, startedAt, endedAt, status } }: { of: ListedTask }) {
+function BatchRow({ of: batch }: { of: Batch }) {
+  return (
+    <li>
+      <a class="title" href={`#/sessions/${batch.id}`}>{nameOfBatch(batch)}</a>
+      <small class="muted">{batch.tasks.cost > 0 && <Money of={batch.tasks.cost} currency={batch.budget.currency} />}</small>
+      <Status of={statusOfBatch(batch.tasks)} />
+      <BatchProgress of={batch.tasks} />
+    </li>
+  )
+}
+
+function TaskRow({ of: { taskId, taskType, startedAt, endedAt, status } }: { of: ListedTask }) {
   // The input can be large, so it is not polled.
   const title = useQuery(async () => describe((await peer.recursive.get({ taskId, progressOnly: true, withInput: true })).input), taskId).data
   const steps = useProgress(taskId)?.progress
@@ -83,21 +80,10 @@ function Job({ of: { taskId, taskType, startedAt, endedAt, status } }: { of: Lis
 /** The steps of a task and its nested plans, by their status. */
 export function Progress({ of: { total, completed, failed, running, message }, isRunning }: { of: StepCounts; isRunning: boolean }) {
   const others = { running, [isRunning ? 'waiting' : 'not run']: total - completed - failed - running, failed }
-  const details = Object.entries(others).flatMap(([label, steps]) => (steps > 0 ? `${number(steps)} ${label}` : []))
-  const width = (steps: number) => ({ width: `${(100 * steps) / Math.max(1, total)}%` })
-  return (
-    <div class="progress" title={message ?? undefined}>
-      <div role="progressbar" aria-label="Completed steps" aria-valuemax={total} aria-valuenow={completed}>
-        <i style={width(completed)} />
-        <i class="bad" style={width(failed)} />
-        <i class="busy" style={width(running)} />
-      </div>
-      <small class="muted">{[`${number(completed)} of ${count(total, 'step')}`, ...details].join(' · ')}</small>
-    </div>
-  )
+  return <ProgressBar noun="step" total={total} completed={completed} others={others} title={message} />
 }
 
-export function Slots({ name, load: { busy, slots, waiting } }: { name: string; load: ToolLoad }) {
+export function Slots({ name, load: { busy, slots, waiting, completed = 0, failed = 0 } }: { name: string; load: ToolLoad }) {
   const drawn = Math.min(slots, maxDrawnSlots)
   return (
     <li>
@@ -105,6 +91,8 @@ export function Slots({ name, load: { busy, slots, waiting } }: { name: string; 
       <small class="muted">
         {slots === 0 ? 'no program connected' : `${number(busy)} of ${count(slots, 'slot')} busy`}
         {waiting > 0 && ` · ${number(waiting)} queued`}
+        {completed > 0 && ` · ${number(completed)} served`}
+        {failed > 0 && ` · ${number(failed)} failed`}
       </small>
       <span class="slots" aria-hidden="true">
         {Array.from({ length: drawn }, (_, i) => <i key={i} class={i < (drawn * busy) / slots ? 'busy' : ''} />)}

@@ -124,7 +124,7 @@ public class CallToolTests
                     throw new HyperspaceException("No.", ErrorCodes.NotFound);
                 case StateBegin:
                     return Task.FromResult(
-                        (TResult)(object)new Session("ses_1", null, "active", new Budget(1, 0, 0, 1, "USDC"), default, null, null, null, [], 0, 0, 0)
+                        (TResult)(object)new Session("ses_1", null, "active", new Budget(1, 0, 0, 1, "USDC"), default, null, null, null, [], 0, 0, 0, null!)
                     );
                 case ToolInvoke invoke:
                     Keys.Add(invoke.IdempotencyKey);

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 import logging
-import re
 import threading
 import time
 from typing import Any, Awaitable, Callable, Dict, List, Mapping, Optional, Type, TypeVar, Union, cast
@@ -18,9 +17,10 @@ from .._peer import PeerProcess
 from .._running_task import find_running_task
 from ..records import Record, read
 from .exchange import send_request
-from .io import BackgroundTask, CancelledError, Semaphore, repeat, sleep
+from .io import BackgroundTask, CancelledError, Semaphore, sleep
 from .live import Live, LiveSession
 from .transfers import Transfers
+from .waits import WaitMonitor
 
 T = TypeVar("T")
 Budget = Union[Amount, BudgetTermsInput, Record]
@@ -41,7 +41,6 @@ _MAX_LONG_HTTPS_REQUESTS = 96
 _TASK_TIMEOUT = 9 * 24 * 3600.0
 # A connection that lasted this long had reached the peer, so its loss begins a new outage.
 _MIN_STABLE_CONNECTION = 5.0
-_PROGRESS_DELAYS = (2.0, 4.0, 8.0, 16.0, 32.0, 60.0)
 _WAITS_BY_DEFAULT = {"recursive.run": True, "recursive.answer": True, "recursive.resume": True, "recursive.get": False}
 _lines_lock = threading.Lock()
 
@@ -68,8 +67,7 @@ class Caller:
         self._sessions: WeakValueDictionary[str, LiveSession] = WeakValueDictionary()
         self._versions = itertools.count()
         self._lines: WeakValueDictionary[str, Semaphore] = WeakValueDictionary()
-        self._watched_work: Dict[object, object] = {}
-        self._warnings: Dict[str, object] = {}
+        self._waits = WaitMonitor(self._send_once)
         self.is_remote = False
         self.transfers = Transfers(self)
         self._budget, self._session_key = budget, rpc.new_id()
@@ -87,14 +85,30 @@ class Caller:
         sent = await self.transfers.send(method, {name: value for name, value in params.items() if value is not None})
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
-        task = find_running_task()
-        if method == "recursive.run" and sent.get("wait") is not False and task and task.caller is self and not task.assigned.is_cancelled:
-            sent.setdefault("handlerSessionId", task.assigned.session_id)
+        self._name_handler(method, sent)
         # Retryable methods do not modify a session.
         session = None if method in REPEATABLE else self.session(sent)
         version = next(self._versions)
         result = read(await (self._send_in_turn(method, sent, timeout) if session is None else self._send_in(session, method, sent, timeout)), kind)
-        return self._bind(result, version, is_partial=bool(sent.get("from")))
+        result = self._bind(result, version, is_partial=bool(sent.get("from")))
+        if method == "state.begin" and isinstance(result, LiveSession):
+            result.mark_begun(has_key="idempotencyKey" in sent)
+        if method == "state.end" and (result.get("runningTasks") or result.get("runningCalls")):
+            _log.warning(
+                "Session %s has ended, but its work continues and is paid (tasks: %s, calls: %s). To stop it, run: hyperspace session cancel %s",
+                *(result[name] for name in ("id", "runningTasks", "runningCalls", "id")),
+            )
+        return result
+
+    def _name_handler(self, method: str, params: Dict[str, Any]) -> None:
+        """Tie a handler's task or tool call to the handler's own task, so that both are cancelled together."""
+        task = find_running_task()
+        if method not in ("recursive.run", "tool.invoke") or not task or task.caller is not self or "handlerSessionId" in params:
+            return
+        params["handlerSessionId"] = task.assigned.session_id
+        # A task that the handler does not await can outlive it, so the handler's session does not pay for that task.
+        if params.get("wait") is False and "sessionId" not in params:
+            params.setdefault("budget", 0)
 
     async def _send_in(self, session: LiveSession, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
         """Send a call, then update its session, even if the call failed."""
@@ -122,12 +136,15 @@ class Caller:
             async with self._line(method, _MAX_SHORT_REQUESTS):
                 return await self._send(method, params, timeout)
         limit = _MAX_LONG_HTTPS_REQUESTS if self.is_remote else _MAX_LONG_REQUESTS
-        if method != "recursive.run":
+        if not waits:
             async with self._line(f"{method} {params.get('toolId')}", limit):
-                return await self._send(method, params, timeout or (_TASK_TIMEOUT if waits else None))
+                return await self._send(method, params, timeout)
         # A subtask must not wait behind the task whose handler awaits it.
-        async with self._line(f"task {params.get('taskType')} {params.get('handlerSessionId') or params.get('sessionId')}", limit):
-            return await self._run_task(params, timeout or _TASK_TIMEOUT)
+        async with self._line(f"{method} {params.get('taskType')} {params.get('handlerSessionId') or params.get('sessionId')}", limit):
+            if method == "recursive.run":
+                params = {"idempotencyKey": rpc.new_key(method), **params}
+            with self._waits.watch(params):
+                return await self._send(method, params, timeout or _TASK_TIMEOUT)
 
     async def _continue_task(self, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:
         """An answer or a resumption cannot be repeated. The wait is therefore a request of its own, which outlasts a restart of the peer."""
@@ -139,35 +156,8 @@ class Caller:
                 raise
             raise HAPError("CONNECTION_LOST", f"{error.advice} Task {task_id} continues. Wait for it with recursive.get.", method=method) from error
 
-    async def _run_task(self, params: Dict[str, Any], timeout: Optional[float]) -> Any:
-        """Send a task, and warn if it has no worker. One task is watched on behalf of all that need the same workers."""
-        params = {"idempotencyKey": rpc.new_key("recursive.run"), **params}
-        needs = rpc.request("recursive.run", {name: params[name] for name in ("taskType", "plan") if name in params})[1]
-        work = frozenset(re.findall(rb'"(?:taskType|task_type|tool)": ?"[^"]*"', needs))
-        if self._watched_work.setdefault(work, params) is not params:
-            return await self._send("recursive.run", params, timeout)
-        task: Any = None
-
-        async def check() -> None:
-            nonlocal task
-            # The task's ID is unknown at first, but its idempotency key returns the same task.
-            _, body = rpc.request("recursive.get", {"taskId": task["taskId"]}) if task else rpc.request("recursive.run", {**params, "wait": False})
-            try:
-                task = rpc.result(await send_request(self._find(), body, self._timeout))
-            except (NoResponse, HAPError) as error:
-                _log.debug("Failed to read the progress of a task: %s", error)
-                return
-            for step in task["steps"]:
-                progress = step.get("progress") or ""
-                if re.match("no (trusted )?worker is known", progress) and self._warnings.setdefault(progress, step) is step:
-                    _log.warning("Task %s is waiting: %s.", task["taskId"], progress)
-
-        stop = repeat(check, itertools.chain(_PROGRESS_DELAYS, itertools.repeat(_PROGRESS_DELAYS[-1])))
-        try:
-            return await self._send("recursive.run", params, timeout)
-        finally:
-            stop()
-            del self._watched_work[work]
+    async def _send_once(self, method: str, params: Dict[str, Any]) -> Any:
+        return rpc.result(await send_request(self._find(), rpc.request(method, params)[1], self._timeout))
 
     def _line(self, name: str, limit: int) -> Semaphore:
         """Return a semaphore that lasts while it is in use, so that it belongs to the current event loop."""

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Dict, Optional, cast
+import logging
+from typing import TYPE_CHECKING, Any, Dict, List, Optional, cast
 
 from .. import api
 from .._trace import Trace
+from ..errors import HAPError
 from ..records import Record, read
+from .io import CancelledError
 
 if TYPE_CHECKING:
     from .calls import Caller
+
+_log = logging.getLogger("hap_sdk")
 
 
 class Live(Record):
@@ -23,7 +28,11 @@ class Live(Record):
 
 
 class LiveSession(api.Session, Live):
-    """A session whose trace and budget are updated after each call. ``async with`` ends the session."""
+    """A session whose trace and budget are updated after each call. ``async with`` ends the session.
+
+    If KeyboardInterrupt or CancelledError leaves the block that began the session, the session is cancelled instead. A session with an
+    idempotency key stays active, so that the program can continue it.
+    """
 
     _records = api.Session._records
     _version = -1
@@ -31,6 +40,13 @@ class LiveSession(api.Session, Live):
     def __init__(self, *args: Any, **fields: Any) -> None:
         super().__init__(*args, **fields)
         self._local = Trace()
+        self._has_key = self._awaits_block = False
+        # For each open block, whether it began the session.
+        self._blocks: List[bool] = []
+
+    def mark_begun(self, has_key: bool) -> None:
+        """Record that state.begin returned the session, so that the next block owns it."""
+        self._has_key, self._awaits_block = has_key, True
 
     def take(self, snapshot: api.Session, version: int) -> None:
         """Apply a snapshot of the session. ``version`` orders the requests, because responses can arrive out of order."""
@@ -50,15 +66,31 @@ class LiveSession(api.Session, Live):
         return await self._caller.call("state.end", {"sessionId": self.id, "result": result}, LiveSession)
 
     async def cancel(self) -> LiveSession:
-        """End the session, and cancel its tasks and waiting calls. This method is idempotent."""
+        """End the session, and stop its tasks and calls. This method is idempotent."""
         return await self._caller.call("state.cancel", {"sessionId": self.id}, LiveSession)
 
     async def __aenter__(self) -> LiveSession:
+        self._blocks.append(self._awaits_block)
+        self._awaits_block = False
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        if self.status != "ended":
+    async def __aexit__(self, _kind: object, error: object, _traceback: object) -> None:
+        is_owner = self._blocks.pop()
+        if is_owner and isinstance(error, (KeyboardInterrupt, CancelledError)):
+            await self._interrupt()
+        elif self.status != "ended":
             await self.end()
+
+    async def _interrupt(self) -> None:
+        advice = f"To stop its work, run: hyperspace session cancel {self.id}"
+        if self._has_key:
+            _log.warning("Session %s continues and pays for its work, because it has an idempotency key. %s", self.id, advice)
+            return
+        try:
+            await self.cancel()
+        except HAPError as failure:
+            # The error must not replace the interruption.
+            _log.warning("Failed to cancel session %s: %s %s", self.id, failure, advice)
 
 
 class PayChannel(api.Channel, Live):

@@ -1633,7 +1633,8 @@ class RecursiveMethods(ServeMixin, Methods):
         return self._caller.call("recursive.answer", params, api.TaskResult)
 
     def cancel(self, task_id: str) -> api.TaskResult:
-        """Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.
+        """Cancels a task, and the subtasks and calls of its handlers. A worker that has started keeps its price. Has no effect on an
+        ended task.
 
         task_id: The task ID.
         """
@@ -1710,7 +1711,7 @@ class RecursiveMethods(ServeMixin, Methods):
         session_id: Returns only tasks from this session.
         before: The pagination cursor: the ID of the last task on the previous page.
         limit: The maximum number of tasks to return. Default: 100.
-        status: Returns only tasks with this status.
+        status: Returns only tasks with this status. With "failed", each task has its error.
         """
         params = {"sessionId": session_id, "before": before, "limit": limit, "status": status}
         return self._caller.call("recursive.list", params, api.ListedTask)
@@ -1770,9 +1771,9 @@ class RecursiveMethods(ServeMixin, Methods):
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
     ) -> api.TaskResult:
-        """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling
-        this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task
-        with a denied approval cannot be resumed.
+        """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other
+        steps keep their open questions, and their answers go to the worker that asked. Calling this method again returns the same new
+        task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed.
 
         task_id: The ID of the failed or canceled task.
         session_id: The ID of the session to charge. Defaults to the session of the earlier task.
@@ -1831,8 +1832,8 @@ class RecursiveMethods(ServeMixin, Methods):
         reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is shared as a run.
         folder: The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded
             run.
-        handler_session_id: The session_id of the task whose handler waits for this call. The SDKs set it. The handler's slot is free
-            meanwhile, and that session pays if the call names neither a session nor a budget.
+        handler_session_id: The session_id of the task whose handler makes this call. The SDKs set it. Canceling that task cancels this
+            one, and that session pays if the call names neither a session nor a budget. The handler's slot is free while it waits.
         reserve: Whether to reserve the budget in the session. If false, it is only a limit, and each step draws on the session.
             Default: True.
         files: References from PUT /files to send with the task. A reference can also stand anywhere in the task's data.
@@ -2210,9 +2211,9 @@ class StateMethods(Methods):
         return self._caller.call("state.begin", params, LiveSession)
 
     def cancel(self, session_id: str, *, from_: Optional[int] = None) -> LiveSession:
-        """Ends a session, and cancels its tasks and the tool calls that wait for a slot. No new payment starts afterwards. Steps that
-        have started stay paid, and a running tool call continues unless you send tool.cancel. Also works after state.end. A token can
-        cancel only a session whose running tasks it started.
+        """Ends a session, and stops all work that it caused: its tasks, tool calls and model requests, and those of its tasks' handlers,
+        whichever session pays. Work that another caller also awaits continues. A stopped tool call is refunded, but a worker that has
+        started keeps its price. Also works after state.end. A token can cancel only a session whose running tasks it started.
 
         session_id: The session ID.
         from_: The index of the first step to return. A negative value counts from the end, so -1 returns only the last step. Default:
@@ -2445,6 +2446,7 @@ class ToolMethods(ToolMixin, Methods):
         folder: Optional[str] = None,
         progress_id: Optional[str] = None,
         fallback: Optional[str] = None,
+        handler_session_id: Optional[str] = None,
     ) -> api.ToolResult:
         """Calls a local or remote tool and charges the session's budget. The max_price parameter limits the price. If max_price is
         omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the
@@ -2467,6 +2469,8 @@ class ToolMethods(ToolMixin, Methods):
         fallback: A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this
             query receive the same params. They are never less trusted, and cost at most max_price or else the first tool's price.
             Requires idempotency_key. Each failure trains the ranking.
+        handler_session_id: The session_id of the task whose handler makes this call. The SDKs set it. Canceling that task stops the
+            call.
         """
         params = {
             "toolId": tool_id,
@@ -2478,6 +2482,7 @@ class ToolMethods(ToolMixin, Methods):
             "folder": folder,
             "progressId": progress_id,
             "fallback": fallback,
+            "handlerSessionId": handler_session_id,
         }
         return self._caller.call("tool.invoke", params, api.ToolResult)
 
