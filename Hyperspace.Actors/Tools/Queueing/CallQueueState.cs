@@ -139,7 +139,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
         var areRequestsUseful = turn.State.End(outcome, turn.IsGranted, now);
         while (!areRequestsUseful && turn.State.Requests.Count > 0)
         {
-            _effects.Add(new QueueEffect.Withdraw(turn.State.Withdraw()));
+            _effects.Add(new QueueEffect.Withdraw(turn.State.Withdraw(now)));
         }
     }
 
@@ -302,7 +302,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
         {
             foreach (var (candidate, state) in GetAcceptable(line, now))
             {
-                if (state.HasSlot && GetRoom(line, candidate, state, now) > 0)
+                if (state.HasSlot(now) && GetRoom(line, candidate, state, now) > 0)
                 {
                     return (line, candidate, state);
                 }
@@ -344,7 +344,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
             var rank = GetRank(candidate, state);
 
             // Work waits for a trusted provider's report of its slots, but not for a stranger's.
-            var isFull = (candidate.Track is null ? state.IsFull : !state.HasSlot) || GetRoom(line, candidate, state, now) <= 0;
+            var isFull = (candidate.Track is null ? state.IsFull : !state.HasSlot(now)) || GetRoom(line, candidate, state, now) <= 0;
             rank = rank == Preference.Preferred && isFull ? Preference.Overflow : rank;
             rank = rank < Preference.Standby && line.IsFailing(state) ? Preference.Standby : rank;
             lowest = rank < lowest ? rank : lowest;
@@ -441,7 +441,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
     {
         while (state.UnclaimedRequests > count)
         {
-            _effects.Add(new QueueEffect.Withdraw(state.Withdraw()));
+            _effects.Add(new QueueEffect.Withdraw(state.Withdraw(now)));
         }
 
         while (state.UnclaimedRequests < count && IsDue(state.PausedUntil, now))

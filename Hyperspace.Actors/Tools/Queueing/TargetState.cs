@@ -26,6 +26,9 @@ internal sealed class TargetState(SlotTarget target)
     // The number of times that the provider has refused calls after offering slots, since it last ran one.
     private int _brokenOffers;
 
+    // The time until which a claimed grant may be unused, because its call took the grant of a request that was being withdrawn.
+    private TimeSpan _claimsUncertainUntil;
+
     public SlotTarget Target => target;
 
     public int Running { get; private set; }
@@ -79,13 +82,20 @@ internal sealed class TargetState(SlotTarget target)
     /// <summary>The time of the first refusal since the provider last ran some work, or null.</summary>
     public TimeSpan? RefusingSince { get; private set; }
 
-    // Each refused call has signed a voucher, so a provider that keeps breaking its offers gets one call at a time.
-    public bool HasSlot => (HasGrant || Running < _reportedSlots) && (Running == 0 || _brokenOffers < MaxBrokenOffers);
-
     private int Grants => Requests.Values.Count(allowed => allowed > 0);
 
     // A request can overtake a call without a grant. That call takes the grant, which must therefore not start another.
-    private bool HasGrant => Requests.Count > 0 && Grants > _claims && Running - _interrupted < Requests.Values.Max();
+    private bool HasGrant => Grants > _claims && IsBelowAllowance;
+
+    private bool IsBelowAllowance => Grants > 0 && Running - _interrupted < Requests.Values.Max();
+
+    /// <summary>Returns whether the provider probably has a slot for another call.</summary>
+    public bool HasSlot(TimeSpan now)
+    {
+        // Each refused call has signed a voucher, so a provider that keeps breaking its offers gets one call at a time.
+        var mayTakeMore = Running == 0 || _brokenOffers < MaxBrokenOffers;
+        return mayTakeMore && (HasGrant || MayHaveUnusedGrant(now) || Running < _reportedSlots);
+    }
 
     /// <summary>Takes a slot. Returns whether the provider has granted it.</summary>
     public bool Start(bool needsSlot)
@@ -200,8 +210,9 @@ internal sealed class TargetState(SlotTarget target)
     }
 
     /// <summary>Removes and returns the newest request, preferably one without a grant.</summary>
-    public long Withdraw()
+    public long Withdraw(TimeSpan now)
     {
+        _claimsUncertainUntil = now + QueueLimits.GrantLifetime;
         var request = Requests.MaxBy(open => (open.Value == 0, open.Key)).Key;
         Remove(request);
         return request;
@@ -209,10 +220,13 @@ internal sealed class TargetState(SlotTarget target)
 
     private static TimeSpan Clamp(TimeSpan pause) => TimeSpan.FromTicks(Math.Clamp(pause.Ticks, MinPause.Ticks, QueueLimits.RestartTimeout.Ticks));
 
+    private bool MayHaveUnusedGrant(TimeSpan now) => now < _claimsUncertainUntil && IsBelowAllowance;
+
     private bool OnRefused(bool isAbsent, bool wasGranted, TimeSpan now)
     {
         // Calls that were sent together count as one broken offer.
-        _brokenOffers += _reportedSlots > 0 || (wasGranted && PausedUntil <= now) ? 1 : 0;
+        var hasBrokenOffer = _reportedSlots > 0 || (wasGranted ? PausedUntil <= now : MayHaveUnusedGrant(now));
+        _brokenOffers += hasBrokenOffer ? 1 : 0;
         RefusingSince ??= now;
         if (!isAbsent && !wasGranted && _brokenOffers < MaxBrokenOffers)
         {

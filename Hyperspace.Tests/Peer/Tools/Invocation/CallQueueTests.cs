@@ -130,6 +130,30 @@ public class CallQueueTests
     }
 
     [Fact]
+    public void Provider_that_keeps_a_claimed_grant_open_and_refuses_further_calls_gets_few_vouchers()
+    {
+        var queue = new CallQueueState("self");
+        var canceled = CreateWork(First);
+        Array.ForEach([CreateWork(First), CreateWork(First), canceled], work => queue.Enter(work, default));
+        var request = queue.Advance(default).OfType<QueueEffect.Request>().First();
+        queue.Leave(canceled, TurnOutcome.Unused, default);
+        Assert.IsType<QueueEffect.Withdraw>(Assert.Single(queue.Advance(default)));
+        queue.OnStatus(request, new() { State = SlotState.Granted, Held = 100 }, default);
+        Assert.True(Assert.Single(queue.Advance(default).OfType<QueueEffect.Start>()).IsGranted);
+
+        var sent = 0;
+        queue.Enter(CreateWork(First), default);
+        while (sent < 100 && queue.Advance(default).OfType<QueueEffect.Start>().SingleOrDefault() is { } start)
+        {
+            sent++;
+            queue.Leave(start.Work, TurnOutcome.Busy, default);
+            queue.Enter(CreateWork(First), default);
+        }
+
+        Assert.InRange(sent, 1, 3);
+    }
+
+    [Fact]
     public void Provider_that_offers_slots_and_refuses_every_call_gets_few_vouchers_until_the_standstill_timeout()
     {
         var queue = new CallQueueState("self");
@@ -204,8 +228,6 @@ public class CallQueueTests
         private readonly List<QueueEffect.Request> _grants = [];
         private readonly Dictionary<long, Queue<Action>> _streams = [];
         private readonly HashSet<long> _withdrawn = [];
-        private readonly HashSet<long> _withdrawing = [];
-        private int _displacedGrants;
         private TimeSpan _now;
 
         public List<QueuedWork> Waiting { get; } = [];
@@ -258,16 +280,6 @@ public class CallQueueTests
                 _now = _messages.Count == 0 ? _queue.WakeAt!.Value : _now;
                 Act(4, 0);
             }
-
-            // A call that overtakes a withdrawal takes that request's grant, so the caller's own stays unused until the provider ends it. No other may.
-            if (_displacedGrants > 0 && _grants is [var unused, ..])
-            {
-                _displacedGrants--;
-                _grants.Remove(unused);
-                _now += QueueLimits.GrantLifetime;
-                Send(unused, () => _queue.OnEnded(unused, isUnreachable: false, _now));
-                Settle();
-            }
         }
 
         private static T Take<T>(List<T> items, int pick)
@@ -303,11 +315,6 @@ public class CallQueueTests
                 Assert.NotEqual(Third, start.Candidate);
             }
 
-            if (effect is QueueEffect.Withdraw(var id))
-            {
-                _withdrawing.Add(id);
-            }
-
             _messages.AddRange(effect is QueueEffect.Report ? [] : [() => Receive(effect)]);
         }
 
@@ -330,7 +337,6 @@ public class CallQueueTests
                     break;
                 case QueueEffect.Start call when _grants.Find(grant => grant.Target == call.Candidate.Target) is { } grant:
                     _grants.Remove(grant);
-                    _displacedGrants += _withdrawing.Contains(grant.Id) ? 1 : 0;
                     Running.Add(call);
                     Send(grant, () => _queue.OnEnded(grant, isUnreachable: false, _now));
                     break;
