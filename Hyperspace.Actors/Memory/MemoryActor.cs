@@ -49,6 +49,7 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
     private readonly ReplicaRepair _repair;
     private readonly RingPublisher _publisher;
     private readonly NoteReader _reader;
+    private readonly ViewBarrier _barrier = new(Context.Self);
     private RecordFeed _feed = null!;
     private IDisposable? _observation;
     private ReplicaPlacement? _placement;
@@ -122,11 +123,13 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void Ready()
     {
-        Receive<MemoryCommands.Store>(store => OnStore(store, Sender));
+        Receive<ScopedCommand>(command => _barrier.Enter(command, _feed, Sender));
+        Receive<ViewBarrier.Passed>(_barrier.Handle);
+        _barrier.Receive<MemoryCommands.Store>(store => OnStore(store, Sender));
         Receive<StoreEnded>(OnStoreEnded);
         Receive<MemoryCommands.Preview>(OnPreview);
         Receive<RecordChanges>(OnChanges);
-        Receive<MemoryCommands.Forget>(forget =>
+        _barrier.Receive<MemoryCommands.Forget>(forget =>
         {
             var decision = Decide(forget);
             PersistAndReply(decision, _ => new MemoriesForgotten(decision.DeletedCount) { KeptCount = decision.KeptCount }, Sender);
@@ -339,14 +342,14 @@ internal sealed class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedSta
 
     private void RegisterQueryHandlers()
     {
-        Receive<MemoryCommands.Recall>(OnRecall);
+        _barrier.Receive<MemoryCommands.Recall>(OnRecall);
         Receive<QueryEmbedded>(OnQueryEmbedded);
         Receive<RecallFailed>(OnRecallFailed);
-        Receive<MemoryCommands.List>(OnList);
-        Receive<MemoryCommands.Get>(OnGet);
+        _barrier.Receive<MemoryCommands.List>(OnList);
+        _barrier.Receive<MemoryCommands.Get>(OnGet);
         Receive<Recalled>(recalled => ReplyToRecall(recalled.RecallQuery, recalled.Result));
         Receive<FetchCompleted>(OnFetchCompleted);
-        Receive<MemoryCommands.GetStatus>(OnGetStatus);
+        _barrier.Receive<MemoryCommands.GetStatus>(OnGetStatus);
     }
 
     private void OnList(MemoryCommands.List list)

@@ -107,12 +107,29 @@ public sealed class SharedVectorTests : VirtualTimeTest
     public async Task Search_does_not_wait_for_the_author_of_a_new_note()
     {
         await StartAsync(hasModel: false);
-        var id = await StoreAsync(Fact);
-
-        // A member confirms a note once it is on disk, which is just before its search has it.
-        await Network.UntilAsync(() => _member.Get<VectorStore>().Count(VectorKind.Note, [id]).Pending == 1, EmbeddingQueue.SupplyTimeout / 2);
+        await StoreAsync(Fact);
 
         Assert.Equal(Fact, await SearchAsync(_member));
+    }
+
+    [Fact]
+    public async Task Notes_are_searchable_as_soon_as_a_member_has_stored_them()
+    {
+        await StartAsync(hasModel: false);
+        await _member.StopAsync();
+        await ImportAsync();
+        var notes = _author.Get<RecordStore>().List([EnvelopeTypes.Memory]).ConvertAll(row => _author.Get<RecordStore>().Find(row.Id)!);
+        await _author.StopAsync();
+        await _member.StartAsync();
+        Assert.Empty(await _member.CallAsync(new MemoryRecall("kitten")));
+
+        // A member confirms a record at this point, before the feed has delivered it. An API call would give the feed a head start.
+        _member.Get<RecordStore>().Import(notes);
+        var status = await _member.AskAsync<Actors.Runtime.Engine.ActorKeys.Memory, Contracts.Memory.MemoryStatus>(
+            new Contracts.Memory.MemoryCommands.GetStatus()
+        );
+
+        Assert.Equal(NoteCount, status.Searchable);
     }
 
     [Theory]
