@@ -78,6 +78,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             ReadyAt = services.Time.GetTimestamp(),
             Only = messages.FindWorker(state, step),
+            InputHash = StepInput.Resolve(step.Step.Input, state.GetStepOutput).Json?.GetHashCode(StringComparison.Ordinal),
             HasSiblings = state.Plan is { Steps.Length: > 1 },
             OwnBudgetMicro = GetOwnBudget(state, step),
         };

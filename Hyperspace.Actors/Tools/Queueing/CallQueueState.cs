@@ -52,12 +52,13 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
 
     private readonly Dictionary<object, WaitingLine> _lines = [];
     private readonly Dictionary<QueuedWork, WaitingLine> _waiting = [];
-    private readonly Dictionary<QueuedWork, (TargetState State, bool IsGranted, TimeSpan StartedAt)> _running = [];
+    private readonly Dictionary<QueuedWork, (TargetState State, bool IsGranted, bool IsProbe, TimeSpan StartedAt)> _running = [];
     private readonly Dictionary<QueuedWork, TimeSpan> _failedAt = [];
     private readonly Dictionary<SlotTarget, TargetState> _targets = [];
     private readonly Dictionary<string, int> _runningByPeer = [];
     private readonly HashSet<TargetState> _requested = [];
     private readonly List<QueuedWork> _arrived = [];
+    private readonly FailedItems _failedItems = new();
     private List<QueueEffect> _effects = [];
     private long _sequence;
     private bool _isStopping;
@@ -94,6 +95,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
             _failedAt[work] = now - ago;
         }
 
+        _failedItems.OnEntered(work, now);
         var line = _lines.GetValueOrDefault(GetKey(work)) ?? new WaitingLine(work, now);
         _lines[GetKey(work)] = line;
         line.Providers = providers.Count > 0 ? providers : line.Providers;
@@ -119,6 +121,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
         if (outcome == TurnOutcome.Served)
         {
             turn.State.Breaker.OnSucceeded(turn.StartedAt, now);
+            _failedItems.Remove(work);
         }
         else if (isBadItem)
         {
@@ -128,6 +131,11 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
         {
             var pauses = outcome is TurnOutcome.Failed or TurnOutcome.Broken && error is not null;
             turn.State.OnFailed(pauses ? new(error!, work.Owner) : null, turn.StartedAt, now);
+        }
+
+        if (outcome == TurnOutcome.Failed && work.IsLastAttempt && !turn.IsProbe)
+        {
+            _failedItems.Add(work);
         }
 
         if (work.Step is { } step)
@@ -292,7 +300,7 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
 
         state.TrialCredit = 0;
         AddRunning(state, 1);
-        _running[work] = (state, isGranted, now);
+        _running[work] = (state, isGranted, isProbe, now);
         _effects.Add(new QueueEffect.Start(work, candidate, isGranted, isProbe));
     }
 
@@ -355,7 +363,8 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
 
     private bool IsLastAttemptDue(WaitingLine line, TimeSpan doubtedSince, TimeSpan now)
     {
-        var delay = line.Terms.IsWholeTask ? QueueLimits.LoneTaskTimeout : QueueLimits.LastAttemptDelay;
+        var mayBeBad = line.Terms.IsWholeTask || AreAllRetried(line.Items);
+        var delay = mayBeBad ? QueueLimits.BadItemTimeout : QueueLimits.LastAttemptDelay;
         return IsDue(_failedAt.GetValueOrDefault(line.Oldest.Work, doubtedSince) + delay, now);
     }
 
@@ -460,14 +469,10 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
         if (HasTimedOut(since: default))
         {
             var expired = line.ByAge.Where(item => item.Work.FailedAgo is not null || HasTimedOut(item.At)).ToList();
-            expired.ForEach(item => Refuse(item.Work, CallQueue.Unrecovered(line.Error!.ShowTo(item.Work), QueueLimits.OutageTimeout)));
+            expired.ForEach(item => RefuseUnrecovered(line, item.Work, QueueLimits.OutageTimeout));
         }
 
-        // A lone task has used probes instead of its last attempt, because earlier tasks have already paused its worker.
-        if (IsLoneTaskPaused(line) && _failedAt.TryGetValue(line.Oldest.Work, out var failedAt) && IsDue(failedAt + QueueLimits.LoneTaskTimeout, now))
-        {
-            RefuseAll(line, CallQueue.Unrecovered(line.Error!.ShowTo(line.Oldest.Work), QueueLimits.LoneTaskTimeout));
-        }
+        ExpireBadItems(line, now);
 
         bool HasTimedOut(TimeSpan since) =>
             line.Providers.TrueForAll(provider =>
@@ -475,10 +480,46 @@ internal sealed class CallQueueState(string self, Func<SlotTarget, int>? findWin
             );
     }
 
-    private bool IsLoneTaskPaused(WaitingLine line) =>
-        line is { Count: 1, Oldest.Work.IsWholeTask: true }
-        && line.Providers.TrueForAll(provider => provider.State is { IsPaused: true, Running: 0 } or { IsAbsent: true })
-        && !_lines.Values.Any(other => other != line && other.Providers.IntersectBy(line.Providers.Select(own => own.State), its => its.State).Any());
+    // Such work uses probes instead of its last attempt, because its workers are paused.
+    private void ExpireBadItems(WaitingLine line, TimeSpan now)
+    {
+        if (!line.Providers.TrueForAll(provider => provider.State is { IsPaused: true, Running: 0 } or { IsAbsent: true }))
+        {
+            return;
+        }
+
+        var workers = line.Providers.ConvertAll(provider => provider.State);
+        var waiting = _lines.Values.Where(other => other.Providers.Exists(its => workers.Contains(its.State))).SelectMany(other => other.Items);
+        if (AreAllRetried(waiting) || waiting.Take(2).ToList() is [{ IsWholeTask: true }])
+        {
+            var pausedAt = workers.Max(worker => worker.Breaker.OpenedAt);
+            var expired = line.Items.Where(work => GetFailingSince(work, pausedAt) is { } since && IsDue(since + QueueLimits.BadItemTimeout, now));
+            expired.ToList().ForEach(work => RefuseUnrecovered(line, work, QueueLimits.BadItemTimeout));
+        }
+    }
+
+    private bool AreAllRetried(IEnumerable<QueuedWork> waiting) => waiting.All(work => _failedItems.GetRetriedAt(work) is not null);
+
+    // Probes are too rare to reach each of many retried items, so those count from the pause.
+    private TimeSpan? GetFailingSince(QueuedWork work, TimeSpan pausedAt)
+    {
+        if (_failedItems.GetRetriedAt(work) is { } retriedAt)
+        {
+            return Max(retriedAt, pausedAt);
+        }
+
+        return _failedAt.TryGetValue(work, out var failedAt) ? failedAt : null;
+    }
+
+    private void RefuseUnrecovered(WaitingLine line, QueuedWork work, TimeSpan timeout)
+    {
+        if (work.FailedAgo is not null)
+        {
+            _failedItems.Add(work);
+        }
+
+        Refuse(work, CallQueue.Unrecovered(line.Error!.ShowTo(work), timeout));
+    }
 
     private void Expire(WaitingLine line, TimeSpan now)
     {

@@ -15,7 +15,6 @@ internal sealed class CircuitBreaker(int threshold)
     private long _failures;
     private long _probes;
     private TimeSpan _firstStartedAt;
-    private TimeSpan _openedAt;
     private TimeSpan _failedAt;
     private TimeSpan? _succeededAt;
     private TimeSpan? _closedAt;
@@ -28,6 +27,9 @@ internal sealed class CircuitBreaker(int threshold)
     /// <summary>The start of failures that are too few to tell an outage from a bad item, or null.</summary>
     public TimeSpan? DoubtedSince => _failures > 0 && !IsOpen ? _firstStartedAt : null;
 
+    /// <summary>The start of an open breaker's outage.</summary>
+    public TimeSpan OpenedAt { get; private set; }
+
     /// <summary>The time from which an open breaker allows its next probe.</summary>
     public TimeSpan ProbeAt { get; private set; }
 
@@ -35,7 +37,7 @@ internal sealed class CircuitBreaker(int threshold)
 
     /// <summary>Returns whether probes have kept failing for <see cref="QueueLimits.OutageTimeout"/> after a time.</summary>
     public bool HasTimedOut(TimeSpan since = default) =>
-        IsOpen && _probes >= MinProbes && _failedAt - (since > _openedAt ? since : _openedAt) >= QueueLimits.OutageTimeout;
+        IsOpen && _probes >= MinProbes && _failedAt - (since > OpenedAt ? since : OpenedAt) >= QueueLimits.OutageTimeout;
 
     /// <summary>Returns whether a call has succeeded after a time, and the breaker has stayed closed.</summary>
     public bool WasHealthySince(TimeSpan time) => !IsOpen && _succeededAt >= time && !(_closedAt >= time);
@@ -60,7 +62,7 @@ internal sealed class CircuitBreaker(int threshold)
         // Time without calls is no evidence of an outage.
         var isNew = startedAt - _failedAt > MaxGap;
         _failures = isNew && !IsOpen ? 0 : _failures;
-        _openedAt = isNew || !IsOpen ? now : _openedAt;
+        OpenedAt = isNew || !IsOpen ? now : OpenedAt;
         _firstStartedAt = _failures == 0 ? startedAt : _firstStartedAt;
         _failures++;
         _failedAt = now;

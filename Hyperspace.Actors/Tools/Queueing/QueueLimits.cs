@@ -24,6 +24,9 @@ internal static class QueueLimits
     /// <summary>The maximum number of idle tools, workers and models whose number of slots this peer remembers.</summary>
     public const int MaxRememberedTargets = 4096;
 
+    /// <summary>The maximum number of failed steps whose inputs this peer recognizes when they are retried.</summary>
+    public const int MaxRememberedItems = 4096;
+
     /// <summary>The number of consecutive failures after which a caller pauses a tool or worker. It exceeds the attempts of one bad step.</summary>
     public const int FailuresBeforePause = 4;
 
@@ -54,8 +57,8 @@ internal static class QueueLimits
     /// <summary>The time for which a plan's step saves its last attempt while its worker does nothing but fail. It outlasts a per-minute rate limit.</summary>
     public static readonly TimeSpan LastAttemptDelay = TimeSpan.FromSeconds(65);
 
-    /// <summary>The time for which a task of one step waits for a worker that does nothing but fail, unless other work waits for that worker too.</summary>
-    public static readonly TimeSpan LoneTaskTimeout = TimeSpan.FromSeconds(32);
+    /// <summary>The time for which a lone task, or steps that have all failed in earlier tasks, wait for a worker that does nothing but fail.</summary>
+    public static readonly TimeSpan BadItemTimeout = TimeSpan.FromSeconds(32);
 
     /// <summary>The minimum time after which a stranger's step is late or gets a backup, and after which a busy stranger's price stops counting.</summary>
     public static readonly TimeSpan MinLateAge = TimeSpan.FromSeconds(5);

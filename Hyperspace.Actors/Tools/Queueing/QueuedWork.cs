@@ -88,7 +88,10 @@ internal sealed class QueuedWork(object line, string job, IReadOnlyList<QueueCan
     /// <summary>The step for which a worker is being selected, or null.</summary>
     public HeldStep? Step { get; init; }
 
-    /// <summary>Whether the work is the only step of its task. See <see cref="QueueLimits.LoneTaskTimeout"/>.</summary>
+    /// <summary>A key that is equal for steps with the same owner, task type and input, or null if the work is no step.</summary>
+    public object? Item { get; init; }
+
+    /// <summary>Whether the work is the only step of its task. See <see cref="QueueLimits.BadItemTimeout"/>.</summary>
     public bool IsWholeTask { get; init; }
 
     /// <summary>Whether the work is a step's last attempt, which waits while its provider does nothing but fail.</summary>

@@ -130,6 +130,44 @@ public sealed class BadWorkerTests : MarketTest
         Assert.InRange(Network.Time.GetElapsedTime(started), 3 * Second, 6 * Second);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    [InlineData(4, true)]
+    [InlineData(40, true)]
+    [InlineData(4, false)]
+    [InlineData(10, false)]
+    [InlineData(40, false)]
+    public async Task Bad_items_that_are_resumed_or_sent_again_fail_within_45_seconds(int count, bool isPlan)
+    {
+        await StartAsync(1);
+        var arrivals = 0;
+        var isBad = new ConcurrentDictionary<int, bool>();
+        bool IsBad(int item) => isBad.GetOrAdd(item, _ => Interlocked.Increment(ref arrivals) % 5 == 3);
+        await ServeAsync(1, (_, task) => IsBad((int)task["data"]!["item"]!) ? throw new IOException("Bad item.") : WorkAsync(1));
+        var first = isPlan ? [await RunPlanAsync(5 * count)] : await RunAllAsync(5 * count);
+        var bad = isBad.Keys.Where(IsBad).ToList();
+        Assert.Equal(count, bad.Count);
+        var started = Network.Time.GetTimestamp();
+
+        var again = isPlan ? [await Caller.CallAsync("recursive.resume", new { taskId = $"{first[0]["taskId"]}" })] : await RunAllAsync(bad);
+
+        Assert.All(again, task => Assert.Equal("failed", $"{task["status"]}"));
+        Assert.InRange(Network.Time.GetElapsedTime(started), 20 * Second, 45 * Second);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Small_batch_outlasts_an_outage_of_two_minutes_although_each_of_its_steps_has_failed(bool isPlan)
+    {
+        await StartAsync(1);
+        var started = Network.Time.GetTimestamp();
+        await ServeAsync(1, (_, _) => Network.Time.GetElapsedTime(started) < 120 * Second ? throw new IOException("429") : WorkAsync(1));
+
+        Assert.All(isPlan ? [await RunPlanAsync(4)] : await RunAllAsync(4), task => Assert.Null((string?)task["error"]));
+    }
+
     [Fact]
     public async Task Plan_that_starts_with_bad_items_completes_the_good_ones()
     {

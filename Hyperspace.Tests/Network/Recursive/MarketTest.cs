@@ -69,23 +69,23 @@ public abstract class MarketTest : VirtualTimeTest
         return "done";
     }
 
-    private protected Task<JsonNode[]> RunAllAsync(int count, decimal? budget = null) =>
+    private protected Task<JsonNode[]> RunAllAsync(int count, decimal? budget = null) => RunAllAsync(Enumerable.Range(0, count), budget);
+
+    private protected Task<JsonNode[]> RunAllAsync(IEnumerable<int> items, decimal? budget = null) =>
         Task.WhenAll(
-            Enumerable
-                .Range(0, count)
-                .Select(item =>
-                    Caller.CallAsync(
-                        "recursive.run",
-                        new
-                        {
-                            task = new { item },
-                            taskType = "work",
-                            audience = "public",
-                            sessionId = Session,
-                            budget,
-                        }
-                    )
+            items.Select(item =>
+                Caller.CallAsync(
+                    "recursive.run",
+                    new
+                    {
+                        task = new { item },
+                        taskType = "work",
+                        audience = "public",
+                        sessionId = Session,
+                        budget,
+                    }
                 )
+            )
         );
 
     private protected Task<JsonNode> RunPlanAsync(int count, bool waits = true, int tries = 3, bool isChain = false, int? timeoutMs = null)
