@@ -78,7 +78,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             ReadyAt = services.Time.GetTimestamp(),
             Only = messages.FindWorker(state, step),
-            InputHash = StepInput.Resolve(step.Step.Input, state.GetStepOutput).Json?.GetHashCode(StringComparison.Ordinal),
+            InputHash = HashInput(state, step.Step),
             HasSiblings = state.Plan is { Steps.Length: > 1 },
             OwnBudgetMicro = GetOwnBudget(state, step),
         };
@@ -598,6 +598,13 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     {
         await Task.Delay(delay, services.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return !cancellationToken.IsCancellationRequested;
+    }
+
+    // The input's sources are hashed, because resolving a large input takes far longer.
+    private static int HashInput(TaskState state, PlanStep step)
+    {
+        string[] sources = step.Input.Contains("$from", StringComparison.Ordinal) ? [StepInput.TaskInputId, .. step.After] : [];
+        return sources.Aggregate(step.Input.GetHashCode(StringComparison.Ordinal), (hash, id) => HashCode.Combine(hash, state.GetStepOutput(id)));
     }
 
     private static ulong GetOwnBudget(TaskState state, StepState step) =>

@@ -33,7 +33,7 @@ internal sealed record WorkerQuery(StepState Step, TaskRequest Request, Amount M
     /// <summary>The step's part of a budget that the caller set for its task, in micro-units. Such a budget also approves an unusual price.</summary>
     public ulong OwnBudgetMicro { get; init; }
 
-    /// <summary>A hash of the step's resolved input, or null.</summary>
+    /// <summary>A hash of the step's input, or null.</summary>
     public int? InputHash { get; init; }
 
     /// <summary>Whether the step's task has other steps.</summary>

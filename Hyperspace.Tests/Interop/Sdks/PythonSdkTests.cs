@@ -16,6 +16,7 @@ public class PythonSdkTests
     [InlineData("test_running_task")]
     [InlineData("test_streams")]
     [InlineData("test_real_peers.RealPeers")]
+    [InlineData("test_interrupts")]
     [Partner("Python")]
     public async Task Python_SDK_test_module_passes(string module)
     {

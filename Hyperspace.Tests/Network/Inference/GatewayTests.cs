@@ -137,6 +137,20 @@ public sealed class GatewayTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Canceled_session_stops_its_running_request()
+    {
+        await StartAsync();
+        await UseTokenAsync("app", "remote");
+        var session = (await CallWithTokenAsync(new StateBegin(0.5m))).Id;
+        _headers["Hyperspace-Session"] = session;
+        var reply = SendAsync("responses", Request("wait"));
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+
+        Assert.Equal(0, (await CallWithTokenAsync(new StateCancel(session))).RunningCalls);
+        Assert.Contains("The session was canceled", $"{await Network.RunAsync(reply)}");
+    }
+
+    [Fact]
     public async Task Canceled_request_leaves_the_rest_of_the_session_to_a_burst()
     {
         const decimal Budget = 0.008m;

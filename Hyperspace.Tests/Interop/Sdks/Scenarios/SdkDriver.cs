@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 
-/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "ask", "add", "lessons" or "wait".</summary>
+/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "fan", "ask", "add", "book", "lessons" or "wait".</summary>
 internal sealed record ScriptInput(string Step, int Value = 0, StoredFile? File = null);
 
 internal sealed record ScriptOutput(int Value = 0, int Version = 0, string? Conversation = null, StoredFile? File = null, string[]? Lessons = null);
@@ -111,13 +111,18 @@ internal sealed class CSharpDriver(string name, HyperspaceClientOptions options,
                 return new ScriptOutput(File: await _client.UploadAsync(Encoding.UTF8.GetBytes(text.ToUpperInvariant()), "loud.txt"));
             case "nest":
                 return (await _client.RunTaskAsync(name, input with { Step = "echo" })).GetOutput<ScriptOutput>();
+            case "fan":
+                await Task.WhenAll(Enumerable.Range(0, 10).Select(item => _client.RunTaskAsync(name, new ScriptInput("wait", item), budget: 0.001m)));
+                break;
             case "lessons":
                 return new ScriptOutput(Lessons: [.. task!.Lessons]);
             case "ask" when task!.Answers.Count == 0:
                 return task.Ask("Which step?");
-            case "add" when task!.Answers.Count < 2:
+            case "add" or "book" when task!.Answers.Count < 2:
                 return task.Ask("How many?", 10);
-            case "add":
+            case "book" when version == 1:
+                throw new HyperspaceException("sold out");
+            case "add" or "book":
                 return new ScriptOutput(input.Value + task!.Answers.Sum(asked => asked.GetData<int>() * asked.GetAnswer<int>()), version);
             case "ask" or "wait":
                 await Task.WhenAll(task?.ReportProgressAsync("halfway") ?? Task.CompletedTask, _gate.Task);

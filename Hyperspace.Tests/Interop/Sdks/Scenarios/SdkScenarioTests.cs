@@ -198,7 +198,21 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         });
 
     [ThoroughFact]
-    public Task Ending_a_session_counts_its_tasks_and_canceling_it_stops_them_and_its_waiting_calls() =>
+    public Task Resumed_task_continues_with_its_answers() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync(version: 1);
+            var id = (await sdk.CallAsync(new RecursiveRun(ApiJson.From(new ScriptInput("book", 7)), sdk.Name)))[0].TaskId;
+            await sdk.CallAsync(new RecursiveAnswer(id, ApiJson.From(1)));
+            Assert.Equal("failed", (await sdk.CallAsync(new RecursiveAnswer(id, ApiJson.From(2))))[0].Status);
+            await sdk.CloseAsync();
+            await sdk.ServeAsync(version: 2);
+            Assert.Equal(new(37, 2), (await sdk.CallAsync(new RecursiveResume(id)))[0].GetOutput<ScriptOutput>());
+            Assert.Equal(1, await sdk.CountStartedAsync());
+        });
+
+    [ThoroughFact]
+    public Task Ending_a_session_logs_its_work_and_canceling_it_stops_its_tasks_and_calls() =>
         EachAsync(async sdk =>
         {
             await sdk.ServeAsync(atOnce: 1);
@@ -211,13 +225,46 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
             await Eventually.PollAsync(() => Owner.CallAsync(new ToolList()), tools => tools.Single(tool => tool.Name == sdk.Name).Load?.Waiting == 1);
 
             var ended = (await sdk.CallAsync(new StateEnd(session)))[0];
-            Assert.Equal((12, 1), (ended.RunningTasks, ended.RunningCalls));
+            Assert.Equal((11, 1, 1), (ended.Tasks.Waiting, ended.Tasks.Running, ended.RunningCalls));
+            Assert.Single(await sdk.ReadLogAsync(), line => line.Contains($"(tasks: 12, calls: 1). To stop it, run: hyperspace session cancel {session}"));
             var canceled = (await sdk.CallAsync(new StateCancel(session)))[0];
-            Assert.Equal((0, 1), (canceled.RunningTasks, canceled.RunningCalls));
+            Assert.Equal((12, 0, 0), (canceled.Tasks.Canceled, canceled.RunningTasks, canceled.RunningCalls));
             Assert.Equal("SESSION_ENDED", (await Assert.ThrowsAsync<HyperspaceException>(() => waiting)).Code);
             Assert.All(await sdk.CallAsync(tasks.Select(task => new RecursiveGet(task.TaskId))), task => Assert.Equal("canceled", task.Status));
-            await sdk.ReleaseAsync();
-            Assert.Equal((true, 2), ((await running)[0].Ok, await sdk.CountStartedAsync()));
+            Assert.Equal((false, 2), ((await running)[0].Ok, await sdk.CountStartedAsync()));
+        });
+
+    [ThoroughFact]
+    public Task Canceling_a_session_stops_the_subtasks_that_its_handler_pays_for() =>
+        EachAsync(async sdk =>
+        {
+            await sdk.ServeAsync(atOnce: 2);
+            var session = (await sdk.CallAsync(new StateBegin(1m)))[0].Id;
+            var parent = (await sdk.CallAsync(new RecursiveRun(new ScriptInput("fan"), sdk.Name, SessionId: session, Wait: false)))[0];
+            await Eventually.PollAsync(ListSubtasksAsync, subtasks => subtasks.Count == 10);
+            await Eventually.PollAsync(sdk.CountStartedAsync, count => count == 3);
+
+            await sdk.CallAsync(new StateCancel(session));
+
+            await Eventually.PollAsync(ListSubtasksAsync, subtasks => subtasks.TrueForAll(subtask => subtask.Status == "canceled"));
+            Assert.Equal(3, await sdk.CountStartedAsync());
+
+            async Task<List<ListedTask>> ListSubtasksAsync() =>
+                [.. (await Owner.CallAsync(new RecursiveList())).Where(task => task.TaskType == sdk.Name && task.StartedAt > parent.StartedAt)];
+        });
+
+    [ThoroughFact]
+    public Task Wait_for_a_missing_worker_is_logged_once() =>
+        EachAsync(async sdk =>
+        {
+            var session = (await sdk.CallAsync(new StateBegin(1m)))[0].Id;
+            var tasks = sdk.CallAsync(Enumerable.Repeat(new RecursiveRun("x", "typo", SessionId: session), 3));
+            await Eventually.PollAsync(sdk.ReadLogAsync, log => log.Any(IsWarning));
+            await sdk.CallAsync(new StateCancel(session));
+            await tasks;
+            Assert.Single(await sdk.ReadLogAsync(), IsWarning);
+
+            static bool IsWarning(string line) => line.Contains("is blocked: no worker is known for task type 'typo'");
         });
 
     // The peer's clock is real. TaskExecutionDecisionTests waits for days.

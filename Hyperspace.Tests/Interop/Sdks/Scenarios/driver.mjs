@@ -14,14 +14,19 @@ async function handle({ step, value, file }, name, version, task) {
   if (step === 'reject') throw new TaskError('unwanted')
   if (step === 'shout') return { file: new File([(await file.text()).toUpperCase()], 'loud.txt') }
   if (step === 'nest') return (await client.recursive.run({ task: { step: 'echo', value }, taskType: name })).output
+  if (step === 'fan') {
+    const subtasks = Array.from({ length: 10 }, (_, value) => client.recursive.run({ task: { step: 'wait', value }, taskType: name, budget: 0.001 }))
+    await Promise.all(subtasks)
+  }
   if (step === 'lessons') return { lessons: task.lessons ?? [] }
   if (step === 'ask') {
     const [next] = task.answers
     if (!next) return task.ask('Which step?')
     step = next.answer.step
   }
-  if (step === 'add') {
+  if (step === 'add' || step === 'book') {
     if (task.answers.length < 2) return task.ask('How many?', 10)
+    if (step === 'book' && version === 1) throw new TaskError('sold out')
     value += task.answers.reduce((sum, { data, answer }) => sum + data * answer, 0)
   }
   if (step === 'wait') await Promise.all([task?.progress('halfway'), gate])

@@ -30,15 +30,19 @@ class Driver:
                 return {"file": File((await file.read()).upper(), name="loud.txt")}
             if step == "nest":
                 return (await self.client.recursive.run({"step": "echo", "value": value}, name)).output
+            if step == "fan":
+                await asyncio.gather(*(self.client.recursive.run({"step": "wait", "value": item}, name, budget=0.001) for item in range(10)))
             if step == "lessons":
                 return {"lessons": task.lessons or []}
             if step == "ask":
                 if not task.answers:
                     return task.ask("Which step?")
                 step = task.answers[0].answer["step"]
-            if step == "add":
+            if step in ("add", "book"):
                 if len(task.answers) < 2:
                     return task.ask("How many?", 10)
+                if step == "book" and version == 1:
+                    raise TaskError("sold out")
                 value += sum(asked.data * asked.answer for asked in task.answers)
             if step == "wait":
                 if task:
