@@ -142,7 +142,7 @@ public sealed record TrustList : IRequest<IReadOnlyList<TrustSetting>>;
 /// <param name="Records">The number of the circle's records on this peer.</param>
 /// <param name="Problems">The conditions that need attention, each with its remedy.</param>
 /// <param name="RecoveryKey">The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it.</param>
-/// <param name="Effects">For a change of members, or of the default circle, the sentences that describe what has changed.</param>
+/// <param name="Effects">For a change of members, the sentences that describe what has changed.</param>
 public sealed record Circle(
     string Name,
     string Role,

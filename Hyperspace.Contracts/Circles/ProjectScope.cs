@@ -91,6 +91,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>Whether the peer has no other circle and no private project.</summary>
     public bool IsOnlyScope { get; init; }
 
+    /// <summary>Whether the scope is the only one, or is the default and would be the only one without later circles. It keeps the earlier records.</summary>
+    public bool IsFirstScope { get; init; }
+
     /// <summary>Whether the request must not change public records, because its token is bound to one audience.</summary>
     public bool IsTokenBound { get; init; }
 
@@ -135,12 +138,13 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>Whether the scope is that of a single private project.</summary>
     public bool IsPrivateProject => IsProject(Audience.Owner);
 
-    /// <summary>A key that separates the caches and IDs of scopes. Empty for a peer's only circle, so that creating that circle changes no ID.</summary>
+    /// <summary>A key that separates the caches and IDs of scopes. Empty for the first scope, so that entering a circle changes no ID.</summary>
     public string Partition =>
         this switch
         {
             { Tenant: { } tenant } => $"{Audience.Value}({KeySpace ?? tenant})",
-            { IsUnrestricted: true } or { IsOnlyScope: true } => "",
+            { IsUnrestricted: true } => "*",
+            { IsFirstScope: true } => "",
             _ => Audience.Value,
         };
 
@@ -185,8 +189,8 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
 
         // A record from before the first circle, or from a circle that the user has left, stays available wherever it cannot reach the wrong circle.
         var isOwnProject = project is not null && (project == Project || ProjectAliases.Contains(project));
-        var predatesOnlyScope = owner.Length == 0 && IsOnlyScope;
-        return Audience.IsPrivate || isOwnProject || predatesOnlyScope;
+        var predatesFirstScope = owner.Length == 0 && IsFirstScope;
+        return Audience.IsPrivate || isOwnProject || predatesFirstScope;
     }
 
     /// <summary>Returns whether a name refers to a project. A bare name such as <c>shop</c> matches <c>team/shop</c> and <c>shop@0b5bf91</c>.</summary>

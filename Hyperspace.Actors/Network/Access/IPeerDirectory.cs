@@ -109,14 +109,20 @@ public static class PeerDirectoryExtensions
         scope.Kind == ScopeKind.Peer ? directory : new ScopedDirectory(directory, scope);
 
     /// <summary>Adds the facts about the peer's circles that decide which earlier records a scope includes.</summary>
-    public static ProjectScope Complete(this IPeerDirectory directory, ProjectScope scope) =>
-        scope with
+    public static ProjectScope Complete(this IPeerDirectory directory, ProjectScope scope)
+    {
+        var owner = scope.Audience.Owner;
+        var hasPrivateProjects = directory.Projects.HasPrivateProjects || scope.IsPrivateProject;
+        var hasNoOtherCircle = directory.Circles.All(circle => circle.Id == owner);
+        var isFirstAndDefault = directory.Circles is [var first, ..] && first.Id == owner && first.Audience == directory.DefaultAudience;
+        return scope with
         {
             ProjectIds = directory.FindCircle(scope.Audience)?.Predecessor is { } replaced ? [.. scope.ProjectIds, replaced] : scope.ProjectIds,
-            OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != scope.Audience.Owner)],
-            IsOnlyScope =
-                directory.Circles.All(circle => circle.Id == scope.Audience.Owner) && !directory.Projects.HasPrivateProjects && !scope.IsPrivateProject,
+            OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != owner)],
+            IsOnlyScope = hasNoOtherCircle && !hasPrivateProjects,
+            IsFirstScope = (hasNoOtherCircle || isFirstAndDefault) && !hasPrivateProjects,
         };
+    }
 
     /// <summary>Returns the scope of the agents that read an audience's records: its circle or project, else the default if that includes them.</summary>
     public static ProjectScope GetReaderScope(this IPeerDirectory directory, Audience audience)

@@ -29,15 +29,6 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
         return token.Scope == TokenScope.Remote ? new(token.Id, directory.GetRequestScope(), GetWarnings()) : new(token.Id, Scope: null, []);
     }
 
-    /// <summary>Returns whether an agent has used a circle, since the peer started, only because that circle is the default.</summary>
-    public bool UsesDefault(Audience circle)
-    {
-        lock (_gate)
-        {
-            return _agents.Values.Any(use => use.IsDefault && use.Circle == circle);
-        }
-    }
-
     private static string? DescribeRole(CircleInfo circle) =>
         circle switch
         {
@@ -52,7 +43,7 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
     private string? Observe(ProjectScope scope)
     {
         var circle = directory.FindCircle(scope.Audience);
-        var earlier = Remember(circle is null ? null : new Use(circle.Audience, circle.Name, scope.Kind == ScopeKind.Default));
+        var earlier = Remember(circle is null ? null : new Use(circle.Audience, circle.Name));
         if (circle is not null)
         {
             var hasMoved = earlier is not null && earlier.Circle != circle.Audience;
@@ -107,5 +98,5 @@ internal sealed class AgentAudiences(IPeerDirectory directory, ScopedTokens toke
             ? $"The token '{token.Name}' expires at {end:u}, and the agent then loses its lessons. Replace the token before that."
             : null;
 
-    private sealed record Use(Audience Circle, string Name, bool IsDefault);
+    private sealed record Use(Audience Circle, string Name);
 }

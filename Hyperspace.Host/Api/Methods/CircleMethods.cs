@@ -11,14 +11,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>circle.*</c> and <c>trust.*</c> API methods.</summary>
-internal sealed class CircleMethods(
-    PeerActors actors,
-    IPeerDirectory directory,
-    ISwitch network,
-    AgentAudiences agents,
-    LessonInventory lessons,
-    ScopedTokens tokens
-)
+internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory, ISwitch network, LessonInventory lessons, ScopedTokens tokens)
 {
     // Joining and announcing a change wait for other peers.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -55,18 +48,16 @@ internal sealed class CircleMethods(
 
     private async Task<Dto.Circle> CreateAsync(Dto.CircleCreate request, CancellationToken cancellationToken)
     {
-        var effects = await KeepDefaultForAgentsAsync(cancellationToken);
         var created = await AskAsync<CircleCreated>(new CircleCommands.Create(request.Name), cancellationToken);
         await MentionLeftBehindAsync(created.Circle.Name, cancellationToken);
-        return WithRecoveryKey(ToApi(created.Circle) with { Effects = effects }, created.RecoveryKey);
+        return WithRecoveryKey(ToApi(created.Circle), created.RecoveryKey);
     }
 
     private async Task<Dto.Circle> JoinAsync(Dto.CircleJoin request, CancellationToken cancellationToken)
     {
-        var effects = await KeepDefaultForAgentsAsync(cancellationToken);
         var joined = await AskForCircleAsync(new CircleCommands.Join(request.Ticket, request.ReplaceUnused), cancellationToken);
         await MentionLeftBehindAsync(joined.Name, cancellationToken);
-        return joined.IsDefault ? joined : joined with { Effects = effects };
+        return joined;
     }
 
     // Nothing enters a new circle without consent, so the notice names the command that gives it.
@@ -76,42 +67,19 @@ internal sealed class CircleMethods(
         var earlier = await lessons.ListAsync(directory.Complete(new(Audience.Private)), taskType: null, cancellationToken);
         if (earlier.Count(entry => entry.Lesson is { Audience.IsPrivate: true, IsDelivered: true }) is > 0 and var count)
         {
-            var reach = directory.Circles.Count > 1 ? " With several circles, agents in a circle receive only those of their own project." : "";
+            var reach = directory.Circles.Count > 1 ? $" Agents in {circle} receive only those of their own project." : "";
             notices.Add(
                 $"Your earlier lessons ({count}) stay private.{reach} "
                     + $"To review and share them, run 'hyperspace lessons publish --all --circle private --audience {circle}'."
             );
         }
 
-        var known = await tokens.ListAsync();
-        var unbound = known.Where(token => token is { CanSpend: true, Audience: null }).Select(token => token.Name).ToList();
-        var hasNoDefault = directory.Projects.Resolve(null).Kind == ScopeKind.Unbound;
-        if (hasNoDefault && unbound.Count > 0 && directory.Circles.Where(other => other.Name != circle).ToList() is [var first])
-        {
-            notices.Add(
-                $"These tokens lose the lessons, tools and models of {first.Name}: {string.Join(", ", unbound)}. "
-                    + $"To keep that circle as the default, run 'hyperspace circle use {first.Name}'."
-            );
-        }
-
         notices.AddRange(
-            from token in known
+            from token in await tokens.ListAsync()
             where token is { Scope: TokenScope.Review or TokenScope.Remote, Audience: { } audience } && directory.FindCircle(audience) is null
             select $"The token {token.Name} cannot use this circle. To move it, run 'hyperspace token update {token.Name} --circle {circle}'."
         );
         RequestScope.Notice = notices.Count == 0 ? null : string.Join(' ', notices);
-    }
-
-    // A second circle makes every unbound project private, which would take the first circle's lessons from a running agent.
-    private async Task<IReadOnlyList<string>?> KeepDefaultForAgentsAsync(CancellationToken cancellationToken)
-    {
-        if (directory.Circles is not [var only] || directory.DefaultAudience != only.Audience || !agents.UsesDefault(only.Audience))
-        {
-            return null;
-        }
-
-        await AskAsync<CircleList>(new CircleCommands.SetDefault(only.Name, null, []), cancellationToken);
-        return [$"'{only.Name}' stays the default of every unbound project, because agents use its lessons through middleware."];
     }
 
     private async Task<Dto.CircleInvitation> InviteAsync(Dto.CircleInvite request, CancellationToken cancellationToken)

@@ -212,7 +212,8 @@ internal static class CircleCommand
 
         var key = await Terminal.In.ReadLineAsync(cli.Token);
         var circle = await cli.CallAsync(request with { RecoveryKey = key ?? "" });
-        await cli.ReportAsync(circle, $"This peer is now an admin. To check the other members, run: hyperspace circle members {circle.Name}");
+        var use = circle.IsDefault ? "" : $"\n{DescribeDefault(circle)}";
+        await cli.ReportAsync(circle, $"This peer is now an admin. To check the other members, run: hyperspace circle members {circle.Name}{use}");
     }
 
     private static async Task UseAsync(CommandContext cli, CircleSetDefault request)
@@ -273,8 +274,7 @@ internal static class CircleCommand
         {
             { IsDefault: true, Role: "reader" } => "This peer can read its lessons, but cannot write.",
             { IsDefault: true } => "New runs, lessons and shared notes go to its members. Coding agents share only from 'hyperspace circle repos'.",
-            { Effects: [var kept, ..] } => $"{kept} To use '{circle.Name}' in a project, run 'hyperspace circle use {circle.Name} --folder .' there.",
-            _ => $"To use it in a project, run 'hyperspace circle use {circle.Name} --folder .' there. Every other project "
-                + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.",
+            _ => $"Your default has not changed. To use the circle in a project, run 'hyperspace circle use {circle.Name} --folder .' there. "
+                + $"To make it the default, run 'hyperspace circle use {circle.Name}'.",
         };
 }

@@ -16,10 +16,9 @@ public sealed class AgentAudienceTests : VirtualTimeTest
         var peer = await StartTeamAsync();
         await peer.CallAsync(Step);
 
-        var staging = await peer.CallAsync(new CircleCreate("staging"));
+        await peer.CallAsync(new CircleCreate("staging"));
         await peer.RestartAsync();
 
-        Assert.Contains("'team' stays the default", Assert.Single(staging.Effects!));
         var guidance = await peer.CallAsync(Step);
         Assert.Contains(Lesson, guidance.Instructions);
         Assert.Empty(guidance.Warnings);
@@ -33,6 +32,7 @@ public sealed class AgentAudienceTests : VirtualTimeTest
     {
         var peer = await StartTeamAsync();
         await peer.CallAsync(new CircleCreate("staging"));
+        await peer.CallAsync(new CircleLeave(TestNetwork.CircleName));
 
         Assert.Contains("not bound to a circle", Assert.Single((await peer.CallAsync(Step)).Warnings));
     }

@@ -131,8 +131,7 @@ public sealed class CircleTests : VirtualTimeTest
         Assert.Equal("home", await GetDefaultAsync(null));
         await _ada.CallAsync("circle.create", new { name = "work" });
         await _ada.CallAsync("circle.create", new { name = "club" });
-        Assert.Equal("private", await GetDefaultAsync(null));
-        await _ada.CallAsync("circle.setDefault", new { name = "home" });
+        Assert.Equal("home", await GetDefaultAsync(null));
         await _ada.CallAsPersonAsync(new CircleSetDefault("work", link));
         await AssertRefusedAsync(_ada.CallAsPersonAsync(new CircleSetDefault("work", "/a\0b")), "absolute path");
         await _ada.RestartAsync();

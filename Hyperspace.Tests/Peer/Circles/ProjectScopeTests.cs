@@ -149,6 +149,8 @@ public sealed partial class ProjectScopeTests : RealTimeTest
     [Fact]
     public async Task Unbound_project_is_private_says_how_to_bind_it_and_keeps_its_lessons_once_bound()
     {
+        await _user.CallAsync("circle.create", new { name = "c" });
+        await _user.CallAsync("circle.leave", new { name = "a" });
         var folder = _git.Create("three");
         foreach (
             var response in await Task.WhenAll(new[] { folder, null }.Select(from => SendAsync(from, "lessons.add", new { text = $"{Topic} {from?.Length}" })))
@@ -158,7 +160,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
         }
 
         Assert.Contains("circle use", await HookAsync(_user, folder));
-        await _user.CallAsPersonAsync(new CircleSetDefault("a", folder));
+        await _user.CallAsPersonAsync(new CircleSetDefault("c", folder));
         await _user.RestartAsync();
         Assert.Contains("QF413", await HookAsync(_user, folder));
         Assert.Equal("", await HookAsync(_user, ProjectB));

@@ -32,7 +32,9 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
 
         var other = await ada.CallAsync(new Client.Api.LessonsAdd("Set TZ=UTC for jest."));
         await ada.CallAsync(new Client.Api.CircleCreate("staging"));
-        var notice = (await Cli.RunAsync(null, ["circle", "create", "production", .. data])).Errors;
+        var created = await Cli.RunAsync(null, ["circle", "create", "production", .. data]);
+        Assert.Matches("default has not changed.*circle use production --folder", created.Output);
+        var notice = created.Errors;
         string[] share = [.. notice.Split('\'').Single(text => text.StartsWith("hyperspace ", StringComparison.Ordinal)).Split(' ')[1..], .. data];
         Assert.Contains("Be brief.", (await Cli.RunAsync(null, share)).Errors, StringComparison.Ordinal);
         Assert.Contains("--audience", (await Cli.RunAsync(null, ["lessons", "publish", "--all", "--yes", .. data])).Errors, StringComparison.Ordinal);

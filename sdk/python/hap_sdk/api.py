@@ -698,7 +698,7 @@ class Circle(Record):
     recovery_key: Optional[str]
     """The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it."""
     effects: Optional[List[str]]
-    """For a change of members, or of the default circle, the sentences that describe what has changed."""
+    """For a change of members, the sentences that describe what has changed."""
 
 
 class CircleInvitation(Record):

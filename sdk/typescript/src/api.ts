@@ -2803,7 +2803,7 @@ export interface Circle {
   problems: string[]
   /** The secret for circle.recover. Only the call that creates or replaces it returns it, and no peer stores it. */
   recoveryKey?: string | null
-  /** For a change of members, or of the default circle, the sentences that describe what has changed. */
+  /** For a change of members, the sentences that describe what has changed. */
   effects?: string[] | null
 }
 

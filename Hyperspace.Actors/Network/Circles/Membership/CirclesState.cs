@@ -17,8 +17,8 @@ internal sealed partial record CirclesState(string Self)
     /// <summary>The audiences that the user chose, by project folder. The empty key holds the peer-wide default.</summary>
     public ImmutableDictionary<string, ProjectBinding> Defaults { get; private init; } = [];
 
-    /// <summary>The ID of the circle that is the default because it is the first and only one, and the user chose no default. Otherwise null.</summary>
-    public string? ImplicitDefault => !Defaults.ContainsKey("") && Active.All(circle => circle.Id == FirstCircle) ? FirstCircle : null;
+    /// <summary>The ID of the circle that is the default because it is the first one, or null if the user chose a default.</summary>
+    public string? ImplicitDefault => Defaults.ContainsKey("") ? null : FirstCircle;
 
     private string? FirstCircle { get; init; }
 
