@@ -12,10 +12,13 @@ internal static class ToolLimits
     /// <summary>The time for which a stopping peer lets its tasks finish, and a replaced MCP server its calls.</summary>
     public static readonly TimeSpan ShutdownGracePeriod = TimeSpan.FromSeconds(10);
 
-    /// <summary>The maximum duration of a tool run, regardless of the caller's deadline.</summary>
+    /// <summary>The maximum duration of a tool run for a direct call, or for a stranger's free step. Any other step of a task has its own timeout.</summary>
     public static readonly TimeSpan MaxRunDuration = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum time that a worker or an A2A agent may run, which is the longest deadline of a task. The caller polls for the result.</summary>
+    /// <summary>The time after which a tool is stopped if another peer has not repeated its step's call. A waiting step repeats it every ten minutes.</summary>
+    public static readonly TimeSpan RenewalTimeout = TimeSpan.FromMinutes(15);
+
+    /// <summary>The maximum time that a worker, an A2A agent or a step's tool may run, which is the longest deadline of a task. The caller polls.</summary>
     public static readonly TimeSpan MaxAgentRunDuration = TimeSpan.FromDays(7);
 
     /// <summary>The maximum number of models that one peer sells. Their descriptors must fit in its capability record.</summary>

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Runtime.Common;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Files;
 using Hyperspace.Actors.Tools.Queueing;
@@ -70,9 +71,10 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             return refused;
         }
 
-        // With the caller's own key, the tool runs past the deadline so that a retry can get the result.
+        // With the caller's own key, the tool runs past the deadline so that a retry can get the result. A task ends its step's run itself.
         var runner = Services.Catalog.Runners.GetRunner(tool.Provider);
-        using var limit = new TimedCancellation(runner.MaxRunDuration, Services.Peer.Time, CallerHasKey ? default : Deadline);
+        var maxDuration = Command.IsTaskStep ? ToolLimits.MaxAgentRunDuration : runner.MaxRunDuration;
+        using var limit = new TimedCancellation(maxDuration, Services.Peer.Time, CallerHasKey ? default : Deadline);
         var run = RunAsync(tool, runner, limit.Token);
         if (await Task.WhenAny(run, Aborted).ConfigureAwait(false) != run)
         {

@@ -523,6 +523,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             Opening = _settlement is null ? purchase.First?.Opening : null,
             Agreed = purchase.First is { } paid ? ToolDescriptors.ToWire(new ToolPrice(paid.Price, HasNoRefunds: !_expectsRefunds)) : null,
             ToEnd = Command.IdempotencyKey is not null,
+            Renews = Command.IsTaskStep,
             Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,

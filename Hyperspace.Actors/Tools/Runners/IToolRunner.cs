@@ -16,7 +16,7 @@ internal interface IToolRunner
     /// <summary>The provider type, such as "builtin", "http" or "mcp".</summary>
     string Type { get; }
 
-    /// <summary>The maximum run duration of this runner's tools, regardless of the caller's deadline.</summary>
+    /// <summary>The maximum run duration of this runner's tools in a direct call, regardless of the caller's deadline.</summary>
     TimeSpan MaxRunDuration => ToolLimits.MaxRunDuration;
 
     /// <summary>Whether the runner reads files from the store, and returns only references to files that its tool has sent or received.</summary>

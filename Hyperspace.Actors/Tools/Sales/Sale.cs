@@ -45,6 +45,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private readonly TaskCompletionSource _canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Lazy<Task<Reply<ToolOutcome>>> _result = null!;
     private Slot? _slot;
+    private volatile ITimer? _renewal;
 
     /// <summary>Receives the tool's progress reports. A retry that joins a running sale takes them over.</summary>
     public Action<ToolProgress>? OnProgress { get; set; }
@@ -224,6 +225,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             running.Cancel(order.KeepsChargedRun);
         }
 
+        running._renewal?.Change(ToolLimits.RenewalTimeout, Timeout.InfiniteTimeSpan);
         _result = running._result;
         running.OnProgress = OnProgress ?? running.OnProgress;
         return null;
@@ -348,6 +350,12 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         var maxDuration = payment.GetTimeLeft(seller.GetMaxDuration(order));
         using var limit = caller is null ? new CancellationTokenSource(maxDuration, Time) : null;
         var stop = caller ?? limit!.Token;
+
+        // A caller that no longer repeats its order can neither receive the result nor cancel the run.
+        using var renewal = seller.IsRenewable(order)
+            ? Time.CreateTimer(_ => _canceled.TrySetResult(), state: null, ToolLimits.RenewalTimeout, Timeout.InfiniteTimeSpan)
+            : null;
+        _renewal = renewal;
 
         // The entry point has already decided whether to trace this call.
         var started = Time.GetTimestamp();

@@ -195,8 +195,13 @@ internal sealed class Seller(
     public bool Offers(Audience audience, PeerId? caller) => Peer.Options.Profile == PeerProfile.Full && IsInAudience(caller, audience);
 
     /// <summary>Returns the maximum duration of an order's run.</summary>
-    public TimeSpan GetMaxDuration(ToolOrder order) =>
-        order.Tool is { } tool ? Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration;
+    public TimeSpan GetMaxDuration(ToolOrder order) => IsRenewable(order) ? ToolLimits.MaxAgentRunDuration : GetRunnersMaxDuration(order);
+
+    /// <summary>Returns whether an order's run may exceed its runner's maximum duration while the caller repeats the order.</summary>
+    public bool IsRenewable(ToolOrder order) =>
+        order is { Renews: true, Caller: { } caller }
+        && GetRunnersMaxDuration(order) < ToolLimits.MaxAgentRunDuration
+        && !(order.Price.IsZero && IsStranger(caller.ToString()));
 
     /// <summary>
     /// Signs the receipt for a paid call. The receipt's timestamp is the system time, because the payer checks the timestamp against its own clock.
@@ -235,6 +240,9 @@ internal sealed class Seller(
         // A credential is recognized only while it is whole, so the scan reaches beyond the logged part.
         static string Redact(string text) => Redactor.Apply(Truncation.ToLength(text, Reservation.MaxTraceLength), Audience.Private);
     }
+
+    private TimeSpan GetRunnersMaxDuration(ToolOrder order) =>
+        order.Tool is { } tool ? Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration;
 
     // A blocked peer is in no audience. Its connection may still be open when the block is acknowledged.
     private bool IsInAudience(PeerId? caller, Audience audience) =>

@@ -42,6 +42,9 @@ internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller,
     /// <summary>Whether a free run continues after the caller disconnects. A paid run always does.</summary>
     public bool RunsToEnd { get; init; }
 
+    /// <summary>Whether the caller repeats the order for as long as it waits for the result, as a task's step does.</summary>
+    public bool Renews { get; init; }
+
     /// <summary>Whether the order cancels an earlier call with the same ID.</summary>
     public bool Cancels { get; init; }
 

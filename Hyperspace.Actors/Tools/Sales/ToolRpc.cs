@@ -97,6 +97,7 @@ internal sealed class ToolRpc(Seller seller)
             MaxFileBytes = request.MaxFileBytes > 0 ? request.MaxFileBytes : null,
             RelayRoom = call.RelayRoom,
             RunsToEnd = request.ToEnd,
+            Renews = request.Renews,
             Cancels = request.Cancel,
             KeepsChargedRun = request.KeepIfCharged,
             RequiresCompleteResult = request.CompleteOnly,

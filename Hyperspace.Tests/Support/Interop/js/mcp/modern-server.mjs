@@ -1,6 +1,7 @@
 // An MCP server for protocol revision 2026-07-28, built on the official SDK.
 // Usage: modern-server.mjs stdio|http serve|reject [startup delay in milliseconds]
 // "reject" rejects clients that start with initialize. For HTTP, set PORT to the port and TOKEN to the required bearer token.
+import { existsSync } from "node:fs";
 import { createServer } from "node:http";
 import { createMcpHandler, McpServer } from "@modelcontextprotocol/server";
 import { serveStdio } from "@modelcontextprotocol/server/stdio";
@@ -25,6 +26,14 @@ const make = () => {
   }));
   server.registerTool("hanging", { description: "How many calls of hang arrived.", inputSchema: z.object({}) }, async () => ({ content: [{ type: "text", text: `${hanging}` }] }));
   server.registerTool("cancelled", { description: "How many calls of hang were cancelled.", inputSchema: z.object({}) }, async () => ({ content: [{ type: "text", text: `${cancelled}` }] }));
+  server.registerTool("wait", { description: "Reports progress until a file exists.", inputSchema: z.object({ file: z.string() }) }, async (input, context) => {
+    const { _meta, notify, signal } = context.mcpReq;
+    for (let progress = 1; !existsSync(input.file) && !signal.aborted; progress++) {
+      await notify({ method: "notifications/progress", params: { progressToken: _meta.progressToken, progress, message: "waiting" } });
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
+    return { content: [{ type: "text", text: "waited" }] };
+  });
   return server;
 };
 
