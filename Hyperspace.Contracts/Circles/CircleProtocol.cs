@@ -181,6 +181,9 @@ public sealed record CircleView(
     /// <summary>The ID of the unused circle that this circle replaced, or null. Its records are private, and visible in this circle's projects.</summary>
     public string? Predecessor { get; init; }
 
+    /// <summary>Whether this is the peer's first circle, whose scope keeps its earlier records and its IDs beside later circles.</summary>
+    public bool IsFirst { get; init; }
+
     /// <summary>The number of the circle's records on this peer.</summary>
     public int Records { get; init; }
 

@@ -91,7 +91,7 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>Whether the peer has no other circle and no private project.</summary>
     public bool IsOnlyScope { get; init; }
 
-    /// <summary>Whether the scope is the only one, or is the default and would be the only one without later circles. It keeps the earlier records.</summary>
+    /// <summary>Whether the scope is the only one, or would be the only one without later circles. It keeps the earlier records.</summary>
     public bool IsFirstScope { get; init; }
 
     /// <summary>Whether the request must not change public records, because its token is bound to one audience.</summary>

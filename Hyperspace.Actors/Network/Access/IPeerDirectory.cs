@@ -16,6 +16,9 @@ public sealed record CircleInfo(string Id, string Name, IReadOnlySet<string> Mem
     /// <inheritdoc cref="CircleView.Predecessor"/>
     public string? Predecessor { get; init; }
 
+    /// <inheritdoc cref="CircleView.IsFirst"/>
+    public bool IsFirst { get; init; }
+
     /// <summary>Whether this peer is only a reader, so that its text stays private.</summary>
     public bool IsReadOnly { get; init; }
 
@@ -114,13 +117,13 @@ public static class PeerDirectoryExtensions
         var owner = scope.Audience.Owner;
         var hasPrivateProjects = directory.Projects.HasPrivateProjects || scope.IsPrivateProject;
         var hasNoOtherCircle = directory.Circles.All(circle => circle.Id == owner);
-        var isFirstAndDefault = directory.Circles is [var first, ..] && first.Id == owner && first.Audience == directory.DefaultAudience;
+        var isFirstCircle = directory.Circles.Any(circle => circle.IsFirst && circle.Id == owner);
         return scope with
         {
             ProjectIds = directory.FindCircle(scope.Audience)?.Predecessor is { } replaced ? [.. scope.ProjectIds, replaced] : scope.ProjectIds,
             OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != owner)],
             IsOnlyScope = hasNoOtherCircle && !hasPrivateProjects,
-            IsFirstScope = (hasNoOtherCircle || isFirstAndDefault) && !hasPrivateProjects,
+            IsFirstScope = (hasNoOtherCircle || isFirstCircle) && !hasPrivateProjects,
         };
     }
 

@@ -15,8 +15,8 @@ internal static class CirclesJournal
         new JournalFormat()
             .Map<CircleEvents.Joined, LogEntries>(
                 "circle-joined:2",
-                e => ToMessage(e.LocalName, e.Entries, e.At, e.Checkpoint),
-                m => new(m.Circle, ToEntries(m), ToTime(m.At), m.Checkpoint)
+                e => ToMessage(e.LocalName, e.Entries, e.At, e.Checkpoint, e.KeepsDefault),
+                m => new(m.Circle, ToEntries(m), ToTime(m.At), m.Checkpoint) { KeepsDefault = m.KeepsDefault }
             )
             .Map<CircleEvents.LogExtended, LogEntries>(
                 "circle-log-extended:2",
@@ -75,12 +75,19 @@ internal static class CirclesJournal
             RootCommit = repository.RootCommit,
         };
 
-    private static LogEntries ToMessage(string circle, IReadOnlyList<SignedEnvelope> entries, DateTimeOffset at, int checkpoint = 0) =>
+    private static LogEntries ToMessage(
+        string circle,
+        IReadOnlyList<SignedEnvelope> entries,
+        DateTimeOffset at,
+        int checkpoint = 0,
+        bool keepsDefault = false
+    ) =>
         new()
         {
             Circle = circle,
             At = at.ToUnixTimeMilliseconds(),
             Checkpoint = checkpoint,
+            KeepsDefault = keepsDefault,
             Entries = { entries.Select(entry => ByteString.CopyFrom(entry.Bytes.Span)) },
         };
 

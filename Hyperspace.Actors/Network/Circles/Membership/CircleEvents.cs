@@ -11,7 +11,11 @@ internal interface ICircleEvent;
 internal static class CircleEvents
 {
     /// <summary>This peer entered a circle. <paramref name="Entries"/> is the whole log, whose first <paramref name="Checkpoint"/> entries are final.</summary>
-    public sealed record Joined(string LocalName, IReadOnlyList<SignedEnvelope> Entries, DateTimeOffset At, int Checkpoint) : ICircleEvent;
+    public sealed record Joined(string LocalName, IReadOnlyList<SignedEnvelope> Entries, DateTimeOffset At, int Checkpoint) : ICircleEvent
+    {
+        /// <summary>False if the event is from a build in which a second circle made every unbound project private.</summary>
+        public bool KeepsDefault { get; init; } = true;
+    }
 
     /// <summary>A join found no member online, or was refused when it was retried. It replaces an earlier request for the same circle.</summary>
     public sealed record JoinDeferred(PendingJoin Join) : ICircleEvent;

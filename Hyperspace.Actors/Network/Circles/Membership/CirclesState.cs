@@ -18,7 +18,14 @@ internal sealed partial record CirclesState(string Self)
     public ImmutableDictionary<string, ProjectBinding> Defaults { get; private init; } = [];
 
     /// <summary>The ID of the circle that is the default because it is the first one, or null if the user chose a default.</summary>
-    public string? ImplicitDefault => Defaults.ContainsKey("") ? null : FirstCircle;
+    public string? ImplicitDefault =>
+        !Defaults.ContainsKey("") && (KeptCircle is not null || Active.All(circle => circle.Id == FirstCircle)) ? FirstCircle : null;
+
+    /// <summary>The ID of the first circle, which keeps its records and IDs beside later circles. Null if a later circle has taken them.</summary>
+    public string? KeptCircle => HasUnboundProjects ? null : FirstCircle;
+
+    // An upgrade must not share the projects that an earlier build made private.
+    private bool HasUnboundProjects { get; init; }
 
     private string? FirstCircle { get; init; }
 
@@ -52,7 +59,7 @@ internal sealed partial record CirclesState(string Self)
     public CirclesState Apply(ICircleEvent evt) =>
         evt switch
         {
-            CircleEvents.Joined joined => Add(LocalCircle.From(joined)),
+            CircleEvents.Joined joined => Add(LocalCircle.From(joined), joined.KeepsDefault),
             CircleEvents.JoinDeferred { Join: var join } => this with { Joins = Joins.RemoveAll(old => old.Ticket.Circle == join.Ticket.Circle).Add(join) },
             CircleEvents.JoinEnded ended => this with { Joins = Joins.RemoveAll(join => join.TicketId == ended.TicketId) },
             CircleEvents.Replaced replaced => Replace(replaced.UnusedId, replaced.CircleId),
@@ -68,12 +75,17 @@ internal sealed partial record CirclesState(string Self)
         };
 
     // Leaving the default circle never makes another circle the default, because text would then reach people for whom it was not written.
-    private CirclesState Add(LocalCircle circle) =>
-        this with
+    private CirclesState Add(LocalCircle circle, bool keepsDefault)
+    {
+        var first = FirstCircle ?? circle.Id;
+        var wereUnbound = HasUnboundProjects && Circles.Exists(other => other.Id != first && !other.HasLeft);
+        return this with
         {
             Circles = Circles.RemoveAll(old => old.Id == circle.Id).Add(circle),
-            FirstCircle = FirstCircle ?? circle.Id,
+            FirstCircle = first,
+            HasUnboundProjects = wereUnbound || (circle.Id != first && !keepsDefault),
         };
+    }
 
     // Folders that were bound to the unused circle become private, because the user chose them for a circle without other readers.
     private CirclesState Replace(string unusedId, string circleId)
@@ -84,6 +96,7 @@ internal sealed partial record CirclesState(string Self)
         {
             Circles = [circle with { Name = circle.Log.Name, Predecessor = unusedId }],
             FirstCircle = circleId,
+            HasUnboundProjects = false,
             Defaults = wasDefault ? Defaults.Remove("") : Defaults,
         };
     }

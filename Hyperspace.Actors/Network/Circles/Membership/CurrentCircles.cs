@@ -138,6 +138,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
             TakenDownAuthors = _takenDownAuthors.GetValueOrDefault(circle.Id, []),
             NeedsUpgrade = circle.Log.Roster.NeedsUpgrade,
             Predecessor = circle.Predecessor,
+            IsFirst = state.KeptCircle == circle.Id,
         };
     }
 

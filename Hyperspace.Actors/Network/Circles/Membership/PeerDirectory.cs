@@ -140,6 +140,7 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
             return new CircleInfo(circle.Id, circle.Name, fullMembers.ToFrozenSet(), circle.SharesResults)
             {
                 Predecessor = circle.Predecessor,
+                IsFirst = circle.IsFirst,
                 IsReadOnly = own?.Role == CircleRole.Reader,
                 ExpiresAt = own?.ExpiresAt,
                 Reviewed = [.. circle.Members.Where(member => circle.IsReviewed && member.Role != CircleRole.Admin).Select(member => member.PeerId)],
