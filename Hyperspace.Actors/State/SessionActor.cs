@@ -192,6 +192,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             case SessionCommands.ReportTask report:
                 OnTaskReported(state, report);
                 break;
+            case SessionCommands.ExpectTasks expected:
+                _taskReports.Apply(expected);
+                break;
             case SessionCommands.CheckRefund checkRefund:
                 OnCheckRefund(state, checkRefund);
                 break;
@@ -279,7 +282,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
             var ended = (evt as SessionEvents.Committed)?.ReservationId ?? (evt as SessionEvents.Released)?.ReservationId;
             if (ended is not null)
-                _taskReports.Remove(ended);
+                _taskReports.OnCompleted(_state, ended);
 
             if (ended is not null && _deferredReservations.Remove((before!.Begun.Id, ended), out var reserved))
                 _commits.Add(reserved);

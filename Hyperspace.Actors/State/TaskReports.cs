@@ -8,6 +8,10 @@ internal sealed class TaskReports
     private readonly Dictionary<string, SessionCommands.ReportTask> _reports = new(StringComparer.Ordinal);
     private readonly Dictionary<(SessionId, TaskActivity), int> _counts = [];
     private readonly Dictionary<(SessionId Session, string Reason), int> _waitReasons = [];
+    private int _expectedTasks;
+
+    /// <summary>Counts the tasks that a client holds back as waiting.</summary>
+    public void Apply(SessionCommands.ExpectTasks expected) => _expectedTasks = Math.Max(_expectedTasks, expected.Total);
 
     /// <summary>Replaces a task's report.</summary>
     public void Apply(SessionCommands.ReportTask report)
@@ -17,12 +21,15 @@ internal sealed class TaskReports
         Count(report, 1);
     }
 
-    /// <summary>Forgets a task. Any other ID is ignored.</summary>
-    public void Remove(string task)
+    /// <summary>Forgets the report of a reservation that a session has completed, if that was a task's.</summary>
+    public void OnCompleted(SessionState session, string reservationId)
     {
-        if (_reports.Remove(task, out var earlier))
+        Remove(reservationId);
+
+        // A client holds tasks back only while it waits for others.
+        if (session.OpenTasks <= _counts.GetValueOrDefault((session.Begun.Id, TaskActivity.Asking)))
         {
-            Count(earlier, -1);
+            _expectedTasks = 0;
         }
     }
 
@@ -31,12 +38,15 @@ internal sealed class TaskReports
     {
         var finished = session.FinishedTasks;
         var others = Enum.GetValues<TaskActivity>().Where(activity => activity != TaskActivity.Waiting).Sum(Get);
+        var failed = finished.Failures.Values.Sum(group => group.Count);
+        var received = session.OpenTasks + finished.Completed + failed + finished.Canceled;
+        var held = session.Ended is null && !session.Begun.Id.IsAccount() ? Math.Max(0, _expectedTasks - received) : 0;
         return new(
-            session.OpenTasks - others,
+            session.OpenTasks - others + held,
             Get(TaskActivity.Running),
             Get(TaskActivity.Asking),
             finished.Completed + Get(TaskActivity.Completed),
-            finished.Failures.Values.Sum(group => group.Count) + Get(TaskActivity.Failed),
+            failed + Get(TaskActivity.Failed),
             finished.Canceled + Get(TaskActivity.Canceled)
         )
         {
@@ -55,6 +65,14 @@ internal sealed class TaskReports
         if (count + change > 0)
         {
             counts[key] = count + change;
+        }
+    }
+
+    private void Remove(string task)
+    {
+        if (_reports.Remove(task, out var earlier))
+        {
+            Count(earlier, -1);
         }
     }
 

@@ -56,7 +56,7 @@ internal sealed partial record TaskTally
 
     private FailureGroup ToGroup(TraceStep task)
     {
-        var reason = Truncation.ToLength(task.Error ?? "", SessionLimits.MaxFailureReasonLength);
+        var reason = Truncation.ToLength(ErrorText.ToToolsWords(task.Error ?? ""), SessionLimits.MaxFailureReasonLength);
         var hasRoom = Failures.Count < SessionLimits.MaxFailureGroups || Failures.ContainsKey(GetPattern(reason));
         return hasRoom ? new(reason, 1, task.Workers) : new(ErrorText.Format(ErrorText.GetKnownCode(reason), OtherReasons), 1, Workers: "");
     }

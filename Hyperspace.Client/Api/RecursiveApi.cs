@@ -50,6 +50,9 @@ namespace Hyperspace.Client.Api;
 /// Whether every worker receives the active lessons of its step's task type. A stranger can keep them. By default, only workers of this peer and of its
 /// circle receive them. A peer in a circle never sends its private lessons. A model cannot set this.
 /// </param>
+/// <param name="ExpectedTasks">
+/// The number of tasks that the client has for the session, including those that it holds back. The SDKs set it, so that the session counts a whole burst.
+/// </param>
 [Method("recursive.run", Allow.Agent, ResultText.HasOrigin)]
 public sealed record RecursiveRun(
     [MaxLength(1_048_576)] object Task,
@@ -70,7 +73,8 @@ public sealed record RecursiveRun(
     [JsonObject] object? Metadata = null,
     [MaxLength(256)] string? ConversationId = null,
     [MaxLength(512)] string? Worker = null,
-    bool ShareLessons = false
+    bool ShareLessons = false,
+    [Range(1, 100_000_000)] int? ExpectedTasks = null
 ) : IRequest<TaskResult>;
 
 /// <summary>

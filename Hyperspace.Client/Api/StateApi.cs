@@ -101,12 +101,9 @@ public sealed record Session(
     SessionTasks Tasks
 );
 
-/// <summary>
-/// All tasks that a session has received, by status. Their subtasks do not count, and a resumed task counts as another one. The SDKs hold back the calls of
-/// a burst that wait for their results beyond 512 at once.
-/// </summary>
+/// <summary>All tasks of a session, by status. Their subtasks do not count, and a resumed task counts as another one.</summary>
 /// <param name="Total">The number of tasks.</param>
-/// <param name="Waiting">The number of tasks that wait for a worker.</param>
+/// <param name="Waiting">The number of tasks that wait for a worker, including those of a burst that an SDK still holds back.</param>
 /// <param name="Running">The number of tasks with a running step.</param>
 /// <param name="Asking">The number of tasks with an open question or approval.</param>
 /// <param name="Completed">The number of completed tasks.</param>

@@ -34,6 +34,7 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
     private static readonly TimeSpan StaleAddressTimeout = TimeSpan.FromSeconds(5);
 
     private readonly CallLimiter _limiter = new(transport.Route);
+    private readonly BurstCounter _bursts = new();
     private volatile bool _hasReachedPeer;
 
     public PeerRoute Route => transport.Route;
@@ -50,26 +51,24 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
 
     /// <summary>Returns a request's result. A null timeout selects the client's.</summary>
     /// <exception cref="HyperspaceException">The peer rejected the request or is unreachable.</exception>
-    public Task<JsonNode?> CallAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken) =>
-        request switch
+    public Task<JsonNode?> CallAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
+    {
+        _bursts.Add(request);
+        if (request is RecursiveRun { Wait: true, IdempotencyKey: null } run)
+        {
+            request = run with { IdempotencyKey = Guid.CreateVersion7().ToString("N") };
+        }
+
+        return request switch
         {
             RecursiveAnswer { Wait: true } answer => ContinueTaskAsync(answer with { Wait = false }, connectTimeout, cancellationToken),
             RecursiveResume { Wait: true } resume => ContinueTaskAsync(resume with { Wait = false }, connectTimeout, cancellationToken),
-            RecursiveRun { Wait: true, IdempotencyKey: null } run => CallAsync(
-                run with
-                {
-                    IdempotencyKey = Guid.CreateVersion7().ToString("N"),
-                },
-                connectTimeout,
-                cancellationToken
-            ),
-            _ when CallLimiter.WaitsForTask(request) => _limiter.RunAsync(
-                request,
-                () => Waits.WatchAsync(request, () => SendAsync(request, connectTimeout, cancellationToken)),
-                cancellationToken
-            ),
-            _ => _limiter.RunAsync(request, () => SendAsync(request, connectTimeout, cancellationToken), cancellationToken),
+            _ when CallLimiter.WaitsForTask(request) => _limiter.RunAsync(request, () => Waits.WatchAsync(request, Send), cancellationToken),
+            _ => _limiter.RunAsync(request, Send, cancellationToken),
         };
+
+        Task<JsonNode?> Send() => SendAsync(request, connectTimeout, cancellationToken);
+    }
 
     /// <summary>Yields a call's messages up to its result. A subscription never ends by itself, and has a result for each connection.</summary>
     /// <param name="createRequest">Returns the request for the next connection.</param>
@@ -173,7 +172,7 @@ internal sealed class ClientConnection(IPeerTransport transport, HyperspaceClien
     private async Task<JsonNode?> SendAsync(IRequest request, TimeSpan? connectTimeout, CancellationToken cancellationToken)
     {
         using var trace = Traces.StartActivity(PreparedCall.GetMethod(request), ActivityKind.Client)?.SetTag("rpc.system.name", "jsonrpc");
-        var call = new PreparedCall(request);
+        var call = new PreparedCall(_bursts.Annotate(request));
         using var timeout = new CancellationTokenSource(CallLimiter.WaitsForTask(request) ? Timeout.InfiniteTimeSpan : options.Timeout, Clock);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try

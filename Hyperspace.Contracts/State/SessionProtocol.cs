@@ -185,6 +185,9 @@ public static class SessionCommands
     /// <param name="WaitReason">The cause of a wait that the user may have to remove, or null.</param>
     public sealed record ReportTask(SessionId SessionId, string Task, TaskActivity Activity, string? WaitReason = null) : ISessionMessage;
 
+    /// <summary>Reports how many tasks a client has for a session, including those that it holds back. This is not persisted. No reply is sent.</summary>
+    public sealed record ExpectTasks(SessionId SessionId, int Total) : ISessionMessage;
+
     /// <summary>Counts a task that ended without an account, because the session refused it. This command is idempotent.</summary>
     /// <param name="SessionId">The session ID.</param>
     /// <param name="Step">The task's step, whose name is the task's ID. The trace does not receive it.</param>

@@ -276,6 +276,11 @@ internal sealed class TaskMethods(
             var get = new SessionCommands.Get(new(id), SessionCommands.NoSteps);
             var session = await actors.AskAsync<ActorKeys.Sessions, SessionView>(get, PeerActors.TaskTimeout, cancellationToken);
             currency = session.Budget.Max.Currency.Code;
+            if (request.ExpectedTasks is { } total && !session.Id.IsAccount())
+            {
+                var sessions = await actors.GetAsync<ActorKeys.Sessions>(cancellationToken);
+                sessions.Tell(new SessionCommands.ExpectTasks(session.Id, total), ActorRefs.NoSender);
+            }
         }
 
         var audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience);

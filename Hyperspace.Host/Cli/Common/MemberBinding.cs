@@ -15,7 +15,7 @@ namespace Hyperspace.Host.Cli.Common;
 /// <param name="Property">The member, which can belong to a nested record.</param>
 /// <param name="Help">The help, or null to use the member's documentation.</param>
 /// <param name="Parse">Converts a word to the member's JSON, if the command line has another syntax than the API.</param>
-/// <param name="Initial">The command's default for a member that has none.</param>
+/// <param name="Initial">The command's own default for the member.</param>
 internal sealed record MemberBinding(Symbol Symbol, PropertyInfo Property, string? Help, Func<string, JsonNode?>? Parse, string? Initial)
 {
     /// <summary>The member's metadata. It is read on first use, so that a command does not pay for its siblings.</summary>
@@ -49,7 +49,7 @@ internal sealed record MemberBinding(Symbol Symbol, PropertyInfo Property, strin
         var json = Symbol switch
         {
             Option<bool> flag => parsed.GetValue(flag),
-            _ when words.Length == 0 => Initial,
+            _ when words.Length == 0 => Initial is null ? null : ToJson(Initial),
             _ when Member.Type == typeof(IReadOnlyDictionary<string, string>) => JsonSerializer.SerializeToNode(Values.Pairs(words, Symbol.Name)),
             _ when Member.Type.IsInterface => new JsonArray([.. words.Select(ToJson)]),
             _ => ToJson(words[0]),

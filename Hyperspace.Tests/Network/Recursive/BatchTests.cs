@@ -49,6 +49,19 @@ public sealed class BatchTests : MarketTest
         Assert.Equal((361, 23, -await Caller.GetBalanceAsync("peer:")), (canceled.Total, canceled.Canceled, canceled.Cost));
     }
 
+    [Fact]
+    public async Task Tasks_that_a_client_holds_back_count_as_waiting_until_its_sent_tasks_have_ended()
+    {
+        await StartTeamAsync(1);
+        await Caller.CallAsync(new RecursiveRun("done", "work", SessionId: Session, Wait: false, ExpectedTasks: 600));
+        Assert.Equal(600, (await CountAsync()).Waiting);
+
+        await using var worker = await ServeAsync(1);
+        await Network.PassAsync(5 * Second);
+
+        Assert.True(await CountAsync() is { Total: 1, Completed: 1 });
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

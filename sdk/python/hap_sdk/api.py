@@ -2441,13 +2441,12 @@ class SessionSettlement(Record):
 
 
 class SessionTasks(Record):
-    """All tasks that a session has received, by status. Their subtasks do not count, and a resumed task counts as another one. The SDKs
-    hold back the calls of a burst that wait for their results beyond 512 at once."""
+    """All tasks of a session, by status. Their subtasks do not count, and a resumed task counts as another one."""
 
     total: int
     """The number of tasks."""
     waiting: int
-    """The number of tasks that wait for a worker."""
+    """The number of tasks that wait for a worker, including those of a burst that an SDK still holds back."""
     running: int
     """The number of tasks with a running step."""
     asking: int

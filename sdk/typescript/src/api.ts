@@ -1671,6 +1671,8 @@ export interface RecursiveRunParams {
   worker?: string | null | undefined
   /** Whether every worker receives the active lessons of its step's task type. A stranger can keep them. By default, only workers of this peer and of its circle receive them. A peer in a circle never sends its private lessons. A model cannot set this. Default: false. */
   shareLessons?: boolean | null | undefined
+  /** The number of tasks that the client has for the session, including those that it holds back. The SDKs set it, so that the session counts a whole burst. */
+  expectedTasks?: number | null | undefined
 }
 
 /** The parameters of recursive.serve. */
@@ -4417,11 +4419,11 @@ export interface SessionSettlement {
   problems: string[]
 }
 
-/** All tasks that a session has received, by status. Their subtasks do not count, and a resumed task counts as another one. The SDKs hold back the calls of a burst that wait for their results beyond 512 at once. */
+/** All tasks of a session, by status. Their subtasks do not count, and a resumed task counts as another one. */
 export interface SessionTasks {
   /** The number of tasks. */
   total: number
-  /** The number of tasks that wait for a worker. */
+  /** The number of tasks that wait for a worker, including those of a burst that an SDK still holds back. */
   waiting: number
   /** The number of tasks with a running step. */
   running: number

@@ -1,5 +1,6 @@
 import { LocalTransport } from '#node'
 import { type CallOptions, type Method, type RecursiveRunParams, type Session, type TaskResult, errorCodes, methods } from './api.js'
+import { BurstCounter } from './bursts.js'
 import { HyperspaceError } from './errors.js'
 import { Limiter } from './limiter.js'
 import { fitRun } from './recording.js'
@@ -49,6 +50,7 @@ export class Connection {
   /** Limits the uploads, of which the peer keeps only a few open. */
   readonly uploads = new Limiter(maxUploads)
   #hasReachedPeer = false
+  readonly #bursts = new BurstCounter()
   readonly #waits = new WaitMonitor((method, params, signal) => this.#send(new Call(method, params), params, { signal }))
 
   constructor(options: PeerOptions) {
@@ -64,6 +66,7 @@ export class Connection {
     if (uploaded instanceof Promise) params = await uploaded
     const { toolId, taskType, sessionId, handlerSessionId, wait } = params as Partial<RecursiveRunParams> & { toolId?: string }
     if (wait !== false && (method === 'recursive.answer' || method === 'recursive.resume')) return this.#continueTask(method, params, options)
+    this.#bursts.add(method, params)
     const call = new Call(method, params)
     const send = () => this.#send(call, params, options)
     if (method === 'state.end') return this.#short.run(method, options.signal, send).then(warnOfRunningWork)
@@ -87,7 +90,8 @@ export class Connection {
     options.signal?.throwIfAborted()
     try {
       return await this.#withRetries(call, options, async () => {
-        const response = await this.#request(call, rpcRequestOf(call.body, 'application/json'), options)
+        const body = call.bodyWith(this.#bursts.describe(call.method, params))
+        const response = await this.#request(call, rpcRequestOf(body, 'application/json'), options)
         return call.resultOf(this.#parse(call, await readBody(response)))
       })
     } catch (error) {
@@ -221,6 +225,12 @@ class Call {
     const named: Record<string, unknown> = isRun ? fitRun({ ...params }) : { ...params }
     if (typeof retryPolicy === 'string') this.key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : crypto.randomUUID()))
     this.body = replaceUnpairedSurrogates(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named }))
+  }
+
+  /** Returns the body with more parameters. The others are not read again, because their caller may have changed them since. */
+  bodyWith(added: object): string {
+    const members = JSON.stringify(added).slice(1, -1)
+    return members ? `${this.body.slice(0, -2)},${members}}}` : this.body
   }
 
   resultOf({ error, result }: Message): unknown {

@@ -254,14 +254,15 @@ public sealed class SdkScenarioTests(SdkTestbed bed) : IClassFixture<SdkTestbed>
         });
 
     [ThoroughFact]
-    public Task Wait_for_a_missing_worker_is_logged_once() =>
+    public Task Burst_without_a_worker_is_counted_whole_and_logged_once() =>
         EachAsync(async sdk =>
         {
             var session = (await sdk.CallAsync(new StateBegin(1m)))[0].Id;
-            var tasks = sdk.CallAsync(Enumerable.Repeat(new RecursiveRun("x", "typo", SessionId: session), 3));
+            var tasks = sdk.CallAsync(Enumerable.Repeat(new RecursiveRun("x", "typo", SessionId: session), 600));
             await Eventually.PollAsync(sdk.ReadLogAsync, log => log.Any(IsWarning));
+            await Eventually.PollAsync(() => sdk.CallAsync(new StateGet(session, From: -1)), read => read[0].Tasks is { Total: 600, Waiting: 600 });
             await sdk.CallAsync(new StateCancel(session));
-            await tasks;
+            Assert.Equal("SESSION_ENDED", (await Assert.ThrowsAsync<HyperspaceException>(() => tasks)).Code);
             Assert.Single(await sdk.ReadLogAsync(), IsWarning);
 
             static bool IsWarning(string line) => line.Contains("is blocked: no worker is known for task type 'typo'");

@@ -11,6 +11,7 @@ from weakref import WeakValueDictionary
 
 from .. import _rpc as rpc
 from ..api import IDEMPOTENCY_KEYS, REPEATABLE, Amount, BudgetTermsInput
+from .._bursts import BurstCounter
 from ..errors import HAPError
 from .._http import Address, NoResponse
 from .._peer import PeerProcess
@@ -67,6 +68,7 @@ class Caller:
         self._sessions: WeakValueDictionary[str, LiveSession] = WeakValueDictionary()
         self._versions = itertools.count()
         self._lines: WeakValueDictionary[str, Semaphore] = WeakValueDictionary()
+        self._bursts = BurstCounter()
         self._waits = WaitMonitor(self._send_once)
         self.is_remote = False
         self.transfers = Transfers(self)
@@ -86,6 +88,7 @@ class Caller:
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
         self._name_handler(method, sent)
+        self._bursts.add(method, sent)
         # Retryable methods do not modify a session.
         session = None if method in REPEATABLE else self.session(sent)
         version = next(self._versions)
@@ -157,7 +160,8 @@ class Caller:
             raise HAPError("CONNECTION_LOST", f"{error.advice} Task {task_id} continues. Wait for it with recursive.get.", method=method) from error
 
     async def _send_once(self, method: str, params: Dict[str, Any]) -> Any:
-        return rpc.result(await send_request(self._find(), rpc.request(method, params)[1], self._timeout))
+        _, body = rpc.request(method, self._bursts.annotate(method, params))
+        return rpc.result(await send_request(self._find(), body, self._timeout))
 
     def _line(self, name: str, limit: int) -> Semaphore:
         """Return a semaphore that lasts while it is in use, so that it belongs to the current event loop."""
@@ -271,7 +275,7 @@ class Caller:
         key = IDEMPOTENCY_KEYS.get(method)
         if key is not None:
             params = {key: rpc.new_key(method), **params}
-        request_id, body = rpc.request(method, params)
+        request_id, body = rpc.request(method, self._bursts.annotate(method, params))
 
         async def send(address: Address) -> Any:
             return rpc.result(await send_request(address, body, timeout or self._timeout))

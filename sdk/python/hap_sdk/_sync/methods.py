@@ -1807,6 +1807,7 @@ class RecursiveMethods(ServeMixin, Methods):
         conversation_id: Optional[str] = None,
         worker: Optional[str] = None,
         share_lessons: Optional[bool] = None,
+        expected_tasks: Optional[int] = None,
     ) -> api.TaskResult:
         """Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends
         or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives
@@ -1844,6 +1845,8 @@ class RecursiveMethods(ServeMixin, Methods):
         share_lessons: Whether every worker receives the active lessons of its step's task type. A stranger can keep them. By default,
             only workers of this peer and of its circle receive them. A peer in a circle never sends its private lessons. A model cannot
             set this. Default: False.
+        expected_tasks: The number of tasks that the client has for the session, including those that it holds back. The SDKs set it, so
+            that the session counts a whole burst.
         """
         params = {
             "task": task,
@@ -1865,6 +1868,7 @@ class RecursiveMethods(ServeMixin, Methods):
             "conversationId": conversation_id,
             "worker": worker,
             "shareLessons": share_lessons,
+            "expectedTasks": expected_tasks,
         }
         return self._caller.call("recursive.run", params, api.TaskResult)
 
