@@ -12,10 +12,10 @@ internal sealed class BurstCounter
 
     private readonly Dictionary<string, int> _tasks = new(StringComparer.Ordinal);
 
-    /// <summary>Counts a request if it starts a task in a session.</summary>
+    /// <summary>Counts a request if it waits for a task in a session. A caller may first start the same task without waiting.</summary>
     public void Add(IRequest request)
     {
-        if (request is RecursiveRun { SessionId: { } session })
+        if (request is RecursiveRun { Wait: true, SessionId: { } session })
         {
             lock (_tasks)
             {

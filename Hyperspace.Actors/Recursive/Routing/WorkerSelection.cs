@@ -88,7 +88,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         var prices = ListCrediblePrices(all);
         var usualPrice = prices.ElementAtOrDefault(terms.HasWaited && prices.Count > 2 ? 1 : 0);
         var lowestPrice = all.Where(worker => worker.Price > 0).Min(worker => (decimal?)worker.Price);
-        var workers = all.FindAll(worker => !worker.HasLeft && (worker.IsTrusted || !IsOverpriced(worker)));
+        var workers = all.FindAll(worker => !worker.HasLeft && (worker.IsTrusted || !IsOverpriced(worker, usualPrice)));
         workers.RemoveAll(worker => IsExpensive(worker) && worker.Price >= terms.RefusedPrice);
         if (workers.Count == 0)
         {
@@ -138,12 +138,7 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
                 IsExpensive = IsExpensive(worker),
             };
 
-        bool IsOverpriced(WorkerRecord worker) => Exceeds(worker, TaskLimits.MaxPriceRatio * usualPrice);
-
-        bool IsExpensive(WorkerRecord worker) =>
-            worker.IsTrusted
-                ? IsOverpriced(worker)
-                : Exceeds(worker, prices.FirstOrDefault()) || (!worker.Ratings.IsGood && Exceeds(worker, TaskLimits.MaxPriceRatio * lowestPrice));
+        bool IsExpensive(WorkerRecord worker) => worker.IsTrusted ? IsOverpriced(worker, usualPrice) : IsUndercut(worker, prices.FirstOrDefault(), lowestPrice);
     }
 
     private List<WorkerCandidate> ReturnToInterrupted(List<WorkerCandidate> ranked)
@@ -178,6 +173,11 @@ internal sealed class WorkerSelection(SelectionTerms terms, bool ratesOnlyMistak
         var credible = delivering.Exists(worker => worker.Ratings.IsGood) ? FindContenders(delivering) : Prefer(delivering, worker => !IsMostlyWrong(worker));
         return [.. Prefer(credible.FindAll(worker => worker.Price > 0), worker => worker.IsTrusted).Select(worker => worker.Price).Order()];
     }
+
+    private bool IsOverpriced(WorkerRecord worker, decimal? usualPrice) => Exceeds(worker, TaskLimits.MaxPriceRatio * usualPrice);
+
+    private bool IsUndercut(WorkerRecord stranger, decimal? lowestCredible, decimal? lowest) =>
+        Exceeds(stranger, lowestCredible) || (!stranger.Ratings.IsGood && IsOverpriced(stranger, lowest));
 
     private bool Exceeds(WorkerRecord worker, decimal? limit) => worker.Price > limit && worker.Price > terms.ApprovedPrice;
 

@@ -18,8 +18,8 @@ class BurstCounter:
         self._tasks: Dict[str, int] = {}
 
     def add(self, method: str, params: Dict[str, Any]) -> None:
-        """Count a request if it starts a task in a session."""
-        if method != "recursive.run" or "sessionId" not in params:
+        """Count a request if it waits for a task in a session. A caller may first start the same task without waiting."""
+        if method != "recursive.run" or "sessionId" not in params or params.get("wait") is False:
             return
         session = str(params["sessionId"])
         with self._lock:

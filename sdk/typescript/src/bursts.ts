@@ -8,9 +8,9 @@ const minBurst = 96
 export class BurstCounter {
   readonly #tasks = new Map<string, number>()
 
-  /** Counts a request if it starts a task in a session. */
-  add(method: string, { sessionId }: Partial<RecursiveRunParams>): void {
-    if (method !== 'recursive.run' || !sessionId) return
+  /** Counts a request if it waits for a task in a session. A caller may first start the same task without waiting. */
+  add(method: string, { sessionId, wait }: Partial<RecursiveRunParams>): void {
+    if (method !== 'recursive.run' || !sessionId || wait === false) return
     if (this.#tasks.size === maxSessions && !this.#tasks.has(sessionId)) {
       const [smallest] = [...this.#tasks].reduce((a, b) => (b[1] < a[1] ? b : a))
       this.#tasks.delete(smallest)
