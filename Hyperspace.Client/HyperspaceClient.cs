@@ -266,6 +266,23 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
         }
     }
 
+    /// <summary>Ties a handler's request to its task, so that both are canceled together. Its session pays only for a task that it awaits.</summary>
+    internal IRequest NameHandler(IRequest request) =>
+        (request, RunningTask?.SessionId) switch
+        {
+            (_, null) => request,
+            (RecursiveRun { HandlerSessionId: null, Wait: false, SessionId: null, Budget: null } run, var handler) => run with
+            {
+                HandlerSessionId = handler,
+                Budget = 0,
+            },
+            (RecursiveRun { HandlerSessionId: null } run, var handler) => run with { HandlerSessionId = handler },
+            (RecursiveResume { HandlerSessionId: null } resume, var handler) => resume with { HandlerSessionId = handler },
+            (ToolStream { HandlerSessionId: null } stream, var handler) => stream with { HandlerSessionId = handler },
+            (ToolInvoke { HandlerSessionId: null } call, var handler) => call with { HandlerSessionId = handler },
+            _ => request,
+        };
+
     internal void AbortOffers() => _offers.Keys.ToList().ForEach(offer => offer.Abort());
 
     /// <summary>Closes the offers after their running work.</summary>
@@ -294,21 +311,6 @@ public sealed class HyperspaceClient : IHyperspaceApi, IHyperspaceFiles, IDispos
 
         return offer;
     }
-
-    // A task that the handler does not await can outlive it, so the handler's session does not pay for that task.
-    private IRequest NameHandler(IRequest request) =>
-        (request, RunningTask?.SessionId) switch
-        {
-            (_, null) => request,
-            (RecursiveRun { HandlerSessionId: null, Wait: false, SessionId: null, Budget: null } run, var handler) => run with
-            {
-                HandlerSessionId = handler,
-                Budget = 0,
-            },
-            (RecursiveRun { HandlerSessionId: null } run, var handler) => run with { HandlerSessionId = handler },
-            (ToolInvoke { HandlerSessionId: null } call, var handler) => call with { HandlerSessionId = handler },
-            _ => request,
-        };
 
     private async Task<StoredFile> SendAsync(FileUpload upload, CancellationToken cancellationToken)
     {

@@ -31,7 +31,7 @@ public static class StreamExtensions
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        await foreach (var message in client.Connection.StreamAsync(() => request, null, cancellationToken).ConfigureAwait(false))
+        await foreach (var message in client.Connection.StreamAsync(() => client.NameHandler(request), null, cancellationToken).ConfigureAwait(false))
         {
             if (!message.IsResult)
             {

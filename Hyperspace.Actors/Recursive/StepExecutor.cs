@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Event;
 using Hyperspace.Actors.Network.Access;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
@@ -52,7 +53,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         var step = route.Step;
         if (route.Delay > TimeSpan.Zero)
         {
-            onWaiting(new($"waiting to retry after {step.Error?.ToErrorText()}"));
+            onWaiting(DescribeRetry(step));
             if (!await DelayAsync(route.Delay, cancellationToken).ConfigureAwait(false))
             {
                 return CallQueue.Canceled;
@@ -80,7 +81,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             Only = messages.FindWorker(state, step),
             InputHash = HashInput(state, step.Step),
             HasSiblings = state.Plan is { Steps.Length: > 1 },
-            OwnBudgetMicro = GetOwnBudget(state, step),
+            OwnBudgetMicro = Math.Max(GetOwnBudget(state, step), GetAskingPrice(step)),
         };
         var pinned = step.Question is null ? new ToolId(step.Step.Work) : step.Worker!.Value;
         if (step.IsPinned && (route.Excluded.Contains(pinned) || await HasNamedToolFailedAsync(state, step, cancellationToken).ConfigureAwait(false)))
@@ -257,6 +258,23 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         if (reply is { Refusal.Code: not ErrorCodes.NotFound })
         {
             await AbandonAsync(state, new TaskEffects.Abandon(step.Step.Id, step.Attempt, worker), cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Notifies the remote workers of a canceled task's unfinished steps. A handler's subtasks can outlast its call, for example if it asked a question or its
+    /// peer restarted.
+    /// </summary>
+    public void NotifyCanceled(TaskState state, ILoggingAdapter log)
+    {
+        foreach (var step in state.Steps.Where(step => step.Status != WorkStatus.Completed))
+        {
+            var workId = TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt).Value;
+            var called = step.History.Select(entry => entry.Attempt.Worker).OfType<ToolId>().Distinct();
+            foreach (var worker in called.Where(worker => IsAgent(worker) && GetRemotePeer(worker) is not null))
+            {
+                network.NotifyCanceledAsync(worker, state.Begun.Id, step.Step.Id, workId).LogFailure(log, "notify a worker of a cancellation");
+            }
         }
     }
 
@@ -600,12 +618,21 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         return !cancellationToken.IsCancellationRequested;
     }
 
+    // A program logs a blocked step's reason, and has not chosen to read a stranger's text.
+    private StepWait DescribeRetry(StepState step) =>
+        step is { Failures: > 1, Worker: { } worker } && !IsStranger(worker)
+            ? WorkerSelector.Describe(WaitReason.Failing, step.Error?.ToErrorText())
+            : new($"waiting to retry after {step.Error?.ToErrorText()}");
+
     // The input's sources are hashed, because resolving a large input takes far longer.
     private static int HashInput(TaskState state, PlanStep step)
     {
         string[] sources = step.Input.Contains("$from", StringComparison.Ordinal) ? [StepInput.TaskInputId, .. step.After] : [];
         return sources.Aggregate(step.Input.GetHashCode(StringComparison.Ordinal), (hash, id) => HashCode.Combine(hash, state.GetStepOutput(id)));
     }
+
+    // A cheaper newcomer must not make the worker that has the answers look overpriced.
+    private static ulong GetAskingPrice(StepState step) => TaskResumption.FindAskingWorker(step) is null ? 0 : TaskResumption.FindAskingPrice(step) ?? 0;
 
     private static ulong GetOwnBudget(TaskState state, StepState step) =>
         step.Step.Budget?.MicroUnits ?? (state.Begun.Request.DrawsOnSession ? 0 : state.Begun.Budget.MicroUnits / (ulong)state.Steps.Count);

@@ -93,6 +93,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
             _sentReport = null;
             Execute(_execution.CloseStaleListEntry(Now));
         });
+        Command<TaskMessages.PlanReported>(m => Execute(_execution.OnPlanReported(m.Report)));
         Command<TaskMessages.CheckHandlers>(_ => CheckHandlers());
         Command<Abandoned>(m => Execute(m.Handlers == _execution.State!.Handlers ? _execution.Cancel(Now) : _execution));
         Command<TaskMessages.Progressed>(m => Execute(_execution.OnProgressed(m.StepId, m.Peer, m.Progress)));
@@ -515,6 +516,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
                 .PipeTo(Self, success: () => new BackgroundWorkEnded(), failure: ReportUnlessCanceled);
         }
 
+        if (_execution.State is { Ended.Status: WorkStatus.Canceled } canceled)
+        {
+            _executor.NotifyCanceled(canceled, Log);
+        }
+
         _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.CancelAll(_execution.State!.SessionId), ActorRefs.NoSender);
     }
 
@@ -609,10 +615,16 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
         // A session assumes that a task waits.
         var isAssumed = _sentReport is null && report is { Activity: TaskActivity.Waiting, WaitReason: null };
-        if (report is not null && report != _sentReport && !isAssumed && _services.Registry.TryGet<ActorKeys.Sessions>(out var sessions))
+        if (report is null || report == _sentReport || isAssumed || !_services.Registry.TryGet<ActorKeys.Sessions>(out var sessions))
         {
-            _sentReport = report;
-            sessions.Tell(report, ActorRefs.NoSender);
+            return;
+        }
+
+        _sentReport = report;
+        sessions.Tell(report, ActorRefs.NoSender);
+        if (_execution.State!.Begun.Request.Plan is not null && TaskCommands.FindOwner(report.SessionId) is { } parent)
+        {
+            _services.Registry.Get<TaskActorKeys.TaskRegion>().Tell(new TaskMessages.PlanReported(parent, report), ActorRefs.NoSender);
         }
     }
 

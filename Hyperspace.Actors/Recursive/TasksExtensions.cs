@@ -78,7 +78,8 @@ public static class TasksExtensions
                         resolver.GetService<ITrust>(),
                         registry,
                         resolver.GetService<ToolsRuntime>(),
-                        services.Time
+                        services.Time,
+                        CancelOnTermination(system)
                     );
                     var budget = new TaskBudget(services);
                     var tools = resolver.GetService<ToolsRuntime>();
@@ -132,6 +133,17 @@ public static class TasksExtensions
                     network!.RegisterHandlers();
                 }
             );
+    }
+
+    private static CancellationToken CancelOnTermination(ActorSystem system)
+    {
+        var stopping = new CancellationTokenSource();
+        system.CloseAfterTermination(() =>
+        {
+            stopping.Cancel();
+            stopping.Dispose();
+        });
+        return stopping.Token;
     }
 
     /// <summary>Creates an id for a new task. The id is registered as having no events yet, so that the task can start without reading the journal.</summary>

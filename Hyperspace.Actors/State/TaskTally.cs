@@ -50,8 +50,8 @@ internal sealed partial record TaskTally
         return new(reason, known.Count + added.Count, WorkerLists.Union([known.Workers, added.Workers]));
     }
 
-    // Quoted text, a word with a digit, or a value that has been replaced.
-    [GeneratedRegex("""(?<!\w)'[^']*'|"[^"]*"|(?<![\w-])[\w-]*\d[\w-]*(\.\d+)*|…""")]
+    // Quoted text, a word with a digit other than an HTTP status, or a value that has been replaced.
+    [GeneratedRegex("""(?<!\w)'[^']*'|"[^"]*"|(?<![\w-]|HTTP |status )[\w-]*\d[\w-]*(\.\d+)*|…""")]
     private static partial Regex Values();
 
     private FailureGroup ToGroup(TraceStep task)

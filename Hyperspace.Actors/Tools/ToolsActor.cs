@@ -83,6 +83,7 @@ internal sealed class ToolsActor : HandlerActor
         var invoke = new ToolCommands.Invoke(stream.ToolId, stream.Params, stream.SessionId, stream.Timeout)
         {
             CallId = stream.CallId,
+            HandlerSessionId = stream.HandlerSessionId,
             MaxPrice = stream.MaxPrice,
             Scope = stream.Scope,
             Traceparent = stream.Traceparent,

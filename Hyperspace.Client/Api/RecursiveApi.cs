@@ -128,13 +128,15 @@ public sealed record RecursiveAnswer(
 /// </param>
 /// <param name="TimeoutMs">The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.</param>
 /// <param name="Wait">Whether to wait until the new task ends or has an open question.</param>
+/// <param name="HandlerSessionId">The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task cancels the new one.</param>
 [Method("recursive.resume", Allow.Agent | Allow.Dashboard, ResultText.HasOrigin)]
 public sealed record RecursiveResume(
     [MaxLength(64)] string TaskId,
     [MaxLength(128)] string? SessionId = null,
     BudgetTerms? Budget = null,
     [Range(1, 604_800_000)] int? TimeoutMs = null,
-    bool Wait = true
+    bool Wait = true,
+    [MaxLength(128)] string? HandlerSessionId = null
 ) : IRequest<TaskResult>
 {
     // The dashboard spends only what the task was already allowed.

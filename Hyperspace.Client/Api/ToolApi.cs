@@ -313,6 +313,7 @@ public sealed record ToolRecover([MaxLength(128)] string SessionId, [MaxLength(2
 /// <param name="TokensAhead">The number of tokens to pay for in advance. A provider that stops delivering can keep at most this prepayment.</param>
 /// <param name="TokensPerVoucher">The number of tokens that each voucher pays for. Defaults to half of tokensAhead, and cannot exceed tokensAhead.</param>
 /// <param name="TimeoutMs">The timeout for the whole stream, in milliseconds.</param>
+/// <param name="HandlerSessionId">The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task stops the stream.</param>
 [Method("tool.stream", Allow.Agent, ResultText.FromTool)]
 public sealed record ToolStream(
     [MaxLength(256)] string ToolId,
@@ -324,7 +325,8 @@ public sealed record ToolStream(
     [MaxLength(256)] string? StreamId = null,
     [Range(1, 10_000)] int TokensAhead = 64,
     [Range(1, 10_000)] int? TokensPerVoucher = null,
-    [Range(1, 600_000)] int TimeoutMs = 600_000
+    [Range(1, 600_000)] int TimeoutMs = 600_000,
+    [MaxLength(128)] string? HandlerSessionId = null
 ) : IRequest<StreamResult>;
 
 /// <summary>
@@ -474,7 +476,7 @@ public sealed record Tool(
 /// <param name="Busy">The number of slots that calls hold.</param>
 /// <param name="Slots">The number of slots, which is 0 if no program is connected.</param>
 /// <param name="Waiting">The number of requests for a slot. Callers queue their further calls themselves.</param>
-/// <param name="Completed">The number of this tool's calls or tasks that have succeeded for other peers and HTTP buyers.</param>
+/// <param name="Completed">The number of this tool's calls or tasks that have succeeded for others. A crash loses the count of the last second.</param>
 /// <param name="Failed">The number of those that have failed.</param>
 public sealed record ToolLoad(int Busy, int Slots, int Waiting, long Completed = 0, long Failed = 0);
 

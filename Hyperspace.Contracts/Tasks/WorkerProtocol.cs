@@ -85,6 +85,9 @@ public static class WorkerCommands
         public bool IsReplaced { get; init; }
     }
 
+    /// <summary>Reports that a caller has canceled its task, so that all work that the handlers of one step began is unwanted. No reply is sent.</summary>
+    public sealed record CancelStep(string Peer, string Task, string Step, string TaskType);
+
     /// <summary>Reports whether the handler with a session waits for a task, and therefore frees its slot. A token reports only for its own handlers.</summary>
     public sealed record Awaited(SessionId Session, TaskId Task, bool IsRunning, string? TokenId = null);
 

@@ -395,6 +395,9 @@ public static class ToolCommands
         /// <summary>The ID by which <see cref="Abort"/> finds the stream.</summary>
         public string? CallId { get; init; }
 
+        /// <inheritdoc cref="Invoke.HandlerSessionId"/>
+        public SessionId? HandlerSessionId { get; init; }
+
         /// <inheritdoc cref="Invoke.MaxPrice"/>
         public ToolPrice? MaxPrice { get; init; }
 

@@ -22,6 +22,9 @@ internal static class TaskMessages
         public HandlerStatus Handlers { get; init; }
     }
 
+    /// <summary>Reports the activity of a nested plan to the task that runs it. No reply is sent.</summary>
+    public sealed record PlanReported(TaskId TaskId, SessionCommands.ReportTask Report) : ITaskMessage;
+
     /// <summary>Cancels a task if the handlers that await it were canceled. No reply is sent.</summary>
     public sealed record CheckHandlers(TaskId TaskId) : ITaskMessage;
 

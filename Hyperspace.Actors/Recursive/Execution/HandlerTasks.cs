@@ -11,9 +11,9 @@ namespace Hyperspace.Actors.Recursive.Execution;
 /// </summary>
 internal static class HandlerTasks
 {
-    /// <summary>Returns the handlers of a new task. A resumed task has none, because resuming overrules its handler's cancellation.</summary>
+    /// <summary>Returns the handlers of a new task.</summary>
     public static ImmutableHashSet<SessionId> GetFirst(TaskRequest request) =>
-        request is { HandlerSessionId: { } handler, ResumedFrom: null } && handler != request.SessionId ? [handler] : [];
+        request.HandlerSessionId is { } handler && handler != request.SessionId ? [handler] : [];
 
     /// <summary>Returns whether a repeated request adds a caller that the task must remember.</summary>
     public static bool IsNewCaller(TaskState task, SessionId? handler) =>

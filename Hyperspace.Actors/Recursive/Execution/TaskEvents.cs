@@ -69,7 +69,7 @@ internal static class TaskEvents
     }
 
     /// <summary>A step kept the call that carried its last answer in the task that this task resumes.</summary>
-    public sealed record AnswerKept(string StepId, ToolId Worker, string Input) : ITaskEvent;
+    public sealed record AnswerKept(string StepId, ToolId Worker, string Input, ulong? PriceMicro) : ITaskEvent;
 
     /// <summary>A second worker was given a slow step. The first answer completes the step.</summary>
     public sealed record BackupStarted(string StepId, ToolId Worker, string Input, ulong PriceMicro, DateTimeOffset At) : ITaskEvent;

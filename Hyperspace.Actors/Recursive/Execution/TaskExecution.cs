@@ -66,6 +66,11 @@ internal sealed record TaskExecution(TaskId Id)
     /// <summary>The steps that are searching for a worker, calling a worker, or waiting for a retry. The collection is empty once the task has ended.</summary>
     private ImmutableDictionary<string, ActiveStep> ActiveSteps { get; init; } = ImmutableDictionary<string, ActiveStep>.Empty;
 
+    /// <summary>The active steps that wait for more than their turn.</summary>
+    private ImmutableHashSet<string> BlockedSteps { get; init; } = [];
+
+    private NestedPlans Nested { get; init; } = NestedPlans.None;
+
     /// <summary>The steps that may have become able to start since <see cref="StartSteps"/> last ran.</summary>
     private ImmutableList<string> ChangedSteps { get; init; } = [];
 
@@ -118,9 +123,12 @@ internal sealed record TaskExecution(TaskId Id)
             return null;
         }
 
-        var activity = TaskProjections.GetActivity(State);
-        return new(payer, Id.Value, activity, activity == TaskActivity.Waiting ? FindWaitReason() : null);
+        var activity = TaskProjections.GetActivity(State, hasRunningPlan: !Nested.Running.IsEmpty);
+        return new(payer, Id.Value, activity, State.Ended is null ? FindWaitReason() : null);
     }
+
+    /// <summary>Records the activity of one of the task's nested plans.</summary>
+    public TaskExecution OnPlanReported(SessionCommands.ReportTask report) => this with { Nested = Nested.Apply(report) };
 
     /// <summary>Returns the account from which the task pays.</summary>
     public TaskMessages.Account GetAccount() =>
@@ -573,14 +581,14 @@ internal sealed record TaskExecution(TaskId Id)
             FindWaitReason() ?? ActiveSteps.Where(step => State!.GetStep(step.Key).IsReady).Max(step => step.Value.Progress)
         );
 
-    private string? FindWaitReason() => ActiveSteps.Values.FirstOrDefault(step => step.IsBlocked)?.Progress;
+    private string? FindWaitReason() => BlockedSteps.Select(id => ActiveSteps[id].Progress).Concat(Nested.WaitReasons.Values).FirstOrDefault();
 
     private TaskExecution End(TaskEvents.Ended ended) =>
         State is { Ended: null } ? Emit(new TaskEffects.Persist([ended]) { StepsToCancel = [.. State.GetRunningSteps()] }) : this;
 
     private TaskExecution OnEnded(TaskEvents.Ended ended, ImmutableArray<StepState> running)
     {
-        var next = Emit(new TaskEffects.Finish(ended)).Emit(new TaskEffects.CancelSteps(running)) with { ActiveSteps = ActiveSteps.Clear() };
+        var next = Emit(new TaskEffects.Finish(ended)).Emit(new TaskEffects.CancelSteps(running)) with { ActiveSteps = ActiveSteps.Clear(), BlockedSteps = [] };
         next = Funding == FundingPhase.Unfunded ? next.Emit(new TaskEffects.ReplyToRunCallers(null)) : next;
 
         // Callers wait for the settlement, so that the task's cost is correct, and so is the session's budget for their next call.
@@ -719,9 +727,14 @@ internal sealed record TaskExecution(TaskId Id)
         return step.Attempt == attempt && step.Status == WorkStatus.Working ? step : null;
     }
 
-    private TaskExecution WithActive(string stepId, ActiveStep active) => this with { ActiveSteps = ActiveSteps.SetItem(stepId, active) };
+    private TaskExecution WithActive(string stepId, ActiveStep active) =>
+        this with
+        {
+            ActiveSteps = ActiveSteps.SetItem(stepId, active),
+            BlockedSteps = active.IsBlocked ? BlockedSteps.Add(stepId) : BlockedSteps.Remove(stepId),
+        };
 
-    private TaskExecution WithoutActive(string stepId) => this with { ActiveSteps = ActiveSteps.Remove(stepId) };
+    private TaskExecution WithoutActive(string stepId) => this with { ActiveSteps = ActiveSteps.Remove(stepId), BlockedSteps = BlockedSteps.Remove(stepId) };
 
     // An explicit timeout, of the step or of the task, replaces the standstill timeout.
     private TaskExecution StartTimeout(StepState step)

@@ -47,14 +47,14 @@ internal static class TaskProjections
     }
 
     /// <summary>Returns the status under which the paying session counts a task.</summary>
-    public static TaskActivity GetActivity(TaskState state) =>
+    public static TaskActivity GetActivity(TaskState state, bool hasRunningPlan) =>
         state switch
         {
             { Ended.Status: WorkStatus.Completed } => TaskActivity.Completed,
             { Ended.Status: WorkStatus.Canceled } => TaskActivity.Canceled,
             { Ended: not null } => TaskActivity.Failed,
             { Questions.IsEmpty: false } => TaskActivity.Asking,
-            _ => state.GetRunningSteps().Any() ? TaskActivity.Running : TaskActivity.Waiting,
+            _ => hasRunningPlan || state.HasRunningWorker ? TaskActivity.Running : TaskActivity.Waiting,
         };
 
     // The run is recorded after the caller has its result, so the report cannot come from the recording.

@@ -9,6 +9,9 @@ namespace Hyperspace.Actors.Recursive.Execution;
 /// <summary>Decides where each step of a resumed task continues: with its result, at its open question, with its answers, or from the start.</summary>
 internal static class TaskResumption
 {
+    /// <summary>The end of the error of a step whose answer the budget cannot pay.</summary>
+    public const string KeptAnswerAdvice = "The answer is kept. To send it, resume the task with a larger budget.";
+
     /// <summary>Returns the events that carry an earlier task's steps over to a task that has just begun, at no cost.</summary>
     public static IEnumerable<ITaskEvent> CarryOver(IEnumerable<TaskStepView> earlier, TaskState task) => earlier.SelectMany(step => CarryOver(step, task));
 
@@ -25,13 +28,16 @@ internal static class TaskResumption
                 open.ToJson(),
                 step.PriceMicro
             ),
-            { LastAnswer: ({ } worker, var input) } when CanSendAnswer(step) => new(worker, input),
+            { LastAnswer: ({ } worker, var input) } when CanSendAnswer(step) => new(worker, input, PriceMicro: FindAskingPrice(step)),
             _ => null,
         };
 
     /// <summary>Returns the worker that has a step's answers and has not failed that step, or null.</summary>
     public static ToolId? FindAskingWorker(StepState step) =>
         step is { Status: WorkStatus.Waiting, LastAnswer.Worker: { } worker } && CanSendAnswer(step) && !step.FailedWorkers.Contains(worker) ? worker : null;
+
+    /// <summary>Returns the price in micro-units at which the worker with a step's answers was selected, or null.</summary>
+    public static ulong? FindAskingPrice(StepState step) => step.Worker is null || step.Worker == step.LastAnswer?.Worker ? step.PriceMicro : null;
 
     /// <summary>Returns whether a step's last answer can be sent. An agent that holds the task itself would take a repeat for its next answer.</summary>
     public static bool CanSendAnswer(StepState step) =>
@@ -57,8 +63,7 @@ internal static class TaskResumption
             result = result with { End = StepOutcome.Fatal, IsExcused = true };
         }
 
-        var advice = "The answer is kept. To send it, resume the task with a larger budget.";
-        return result.IsExcused && IsOverLimit(error) ? result with { Error = error with { Message = $"{error.Message} {advice}" } } : result;
+        return result.IsExcused && IsOverLimit(error) ? result with { Error = error with { Message = $"{error.Message} {KeptAnswerAdvice}" } } : result;
     }
 
     private static bool IsOverLimit(Refusal? error) => error?.Code is ErrorCodes.BudgetExceeded or ErrorCodes.DailyLimitExceeded;
@@ -88,7 +93,7 @@ internal static class TaskResumption
         var input = WorkerInput.WithTask(checkpoint.Input, task.Begun.Id, task.SubtaskLineage);
         if (checkpoint.Question is null)
         {
-            return [new TaskEvents.AnswerKept(step.Id, checkpoint.Worker, input)];
+            return [new TaskEvents.AnswerKept(step.Id, checkpoint.Worker, input, checkpoint.PriceMicro)];
         }
 
         var started = new TaskEvents.StepStarted(step.Id, Attempt: 1, checkpoint.Worker, input, task.Begun.At) { PriceMicro = checkpoint.PriceMicro };

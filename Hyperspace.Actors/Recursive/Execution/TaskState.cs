@@ -166,6 +166,9 @@ internal sealed record TaskState
     /// </summary>
     public ImmutableHashSet<SessionId> Handlers { get; private init; } = [];
 
+    /// <summary>Whether a step is running that is no nested plan.</summary>
+    public bool HasRunningWorker => RunningWorkers > 0;
+
     /// <summary>The caller's judgements of the answers.</summary>
     public TaskRatings Ratings { get; private init; } = TaskRatings.None;
 
@@ -191,6 +194,8 @@ internal sealed record TaskState
     private bool IsDenied { get; init; }
 
     private int LiveSteps { get; init; }
+
+    private int RunningWorkers { get; init; }
 
     private Amount StepCosts { get; init; }
 
@@ -263,6 +268,7 @@ internal sealed record TaskState
                 {
                     LastAnswer = (kept.Worker, kept.Input),
                     IsAnswerPending = true,
+                    PriceMicro = kept.PriceMicro,
                 }
             ),
             (_, TaskEvents.BackupStarted backup) => state.UpdateStep(backup.StepId, step => StepBackups.Start(step, backup)),
@@ -515,6 +521,8 @@ internal sealed record TaskState
         return error with { Message = $"{error.Message} (step '{path}'{others})" };
     }
 
+    private static int CountWorker(StepState step) => step is { Status: WorkStatus.Working, Worker: not null } ? 1 : 0;
+
     private static int CountLive(StepState step) => step.IsReady || step.Status is WorkStatus.Working or WorkStatus.InputRequired ? 1 : 0;
 
     private TaskState ReleaseDependents(TaskEvents.StepEnded ended)
@@ -533,6 +541,7 @@ internal sealed record TaskState
             Steps = Steps.SetItem(at, after),
             IsDenied = IsDenied || after.IsDenied,
             LiveSteps = LiveSteps - CountLive(before) + CountLive(after),
+            RunningWorkers = RunningWorkers - CountWorker(before) + CountWorker(after),
             StepCosts = StepCosts - before.Cost + after.Cost,
             OutputBytes = OutputBytes - before.OutputBytes + after.OutputBytes,
             Running = after.Status == WorkStatus.Working ? Running.Add(at) : Running.Remove(at),

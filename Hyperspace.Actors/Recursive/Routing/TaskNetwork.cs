@@ -31,13 +31,15 @@ internal sealed class TaskNetwork(
     ITrust trust,
     IReadOnlyActorRegistry registry,
     ToolsRuntime tools,
-    TimeProvider time
+    TimeProvider time,
+    CancellationToken stopping
 )
 {
     private const int MaxOffers = 256;
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan InitialCancelBackoff = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaxCancelBackoff = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxCancelBackoff = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CancelRetention = TimeSpan.FromHours(1);
     private readonly ConcurrentDictionary<string, Channel<DiscoveredTool>> _offers = new(StringComparer.Ordinal);
 
     // Limits offers per task type.
@@ -121,21 +123,38 @@ internal sealed class TaskNetwork(
     }
 
     /// <summary>Notifies a lost worker that it was replaced. Retries with backoff for about an hour.</summary>
-    public async Task NotifyReplacedAsync(PeerId worker, string workId, CancellationToken cancellationToken)
+    public Task NotifyReplacedAsync(PeerId worker, string workId, CancellationToken cancellationToken) =>
+        DeliverAsync(worker, new TaskCancel { WorkId = workId, Replaced = true }, cancellationToken);
+
+    /// <summary>Notifies a remote worker that a step's task was canceled. Retries with backoff for about an hour, unless this peer stops.</summary>
+    public Task NotifyCanceledAsync(ToolId worker, TaskId task, string stepId, string workId)
     {
-        var cancel = new TaskCancel { WorkId = workId, Replaced = true };
-        for (
-            var wait = InitialCancelBackoff;
-            !await SendAsync(worker, RpcMethods.TaskCancel, cancel).ConfigureAwait(false) && wait < MaxCancelBackoff;
-            wait *= 2
-        )
+        var cancel = new TaskCancel
         {
-            await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
-        }
+            WorkId = workId,
+            Tool = worker.GetName(),
+            Task = task.Value,
+            Step = stepId,
+        };
+        return DeliverAsync(PeerId.Parse(worker.GetProvider()), cancel, stopping);
     }
 
     /// <summary>Returns whether a peer recently failed to respond.</summary>
     public bool IsUnresponsive(string peer) => PeerId.TryParse(peer, out var id) && network.IsUnresponsive(id);
+
+    private async Task DeliverAsync(PeerId worker, TaskCancel cancel, CancellationToken cancellationToken)
+    {
+        var started = time.GetTimestamp();
+        for (var wait = InitialCancelBackoff; time.GetElapsedTime(started) < CancelRetention; wait = wait * 2 < MaxCancelBackoff ? wait * 2 : MaxCancelBackoff)
+        {
+            if (await SendAsync(worker, RpcMethods.TaskCancel, cancel).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            await Task.Delay(wait, time, cancellationToken).ConfigureAwait(false);
+        }
+    }
 
     // As for an answer, the question's unguessable ID proves that the task is the caller's.
     private Task DismissLocalAsync(PeerId caller, TaskCancel request)
@@ -209,6 +228,12 @@ internal sealed class TaskNetwork(
         {
             var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), request.WorkId) { IsReplaced = request.Replaced };
             registry.Get<ActorKeys.Workers>().Tell(cancel, ActorRefs.NoSender);
+        }
+
+        if (request.Task.Length > 0)
+        {
+            var step = new WorkerCommands.CancelStep(call.Caller.ToString(), request.Task, request.Step, WorkerQueues.ForTool(request.Tool));
+            registry.Get<ActorKeys.Workers>().Tell(step, ActorRefs.NoSender);
         }
 
         yield return ReadOnlyMemory<byte>.Empty;

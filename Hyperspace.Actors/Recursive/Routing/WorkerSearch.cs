@@ -141,6 +141,12 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
         // Budgets that approve the same workers share a line.
         _approvedPriceMicro ??= allowed.Count == 0 ? query.OwnBudgetMicro : allowed.Max(tool => GetPrice(tool) <= query.OwnBudgetMicro ? GetPrice(tool) : 0);
         _isPriceBinding ??= allowed.Count == 0 || !allowed.TrueForAll(query.CanAfford);
+        if (allowed.Find(tool => tool.Id == AskingWorker && !IsUsable(tool) && !query.CanAfford(tool)) is { } unpaid)
+        {
+            var cause = $"The worker that asked charges {unpaid.Definition.Price}, but only {query.MaxPrice} is available for the step.";
+            return new Refusal(ErrorCodes.BudgetExceeded, $"{cause} {TaskResumption.KeptAnswerAdvice}");
+        }
+
         var usable = allowed.FindAll(IsUsable);
         var isRepeat = _hasFoundWorkers;
         PricedOut = FindPricedOut(allowed, usable);
@@ -157,19 +163,7 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
         _hasFoundWorkers = true;
         usable.RemoveAll(tool => IsUntyped && (!IsTrusted(tool) || tool.Definition.Name != (_kind ?? tool.Definition.Name)));
-        var waited = services.Time.GetElapsedTime(query.ReadyAt);
-        var hasWaited = waited >= QueueLimits.MinLateAge;
-        var refusedPrice = isRepeat && await IsRefusalOutdatedAsync(usable).ConfigureAwait(false) ? null : query.RefusedPrice;
-        var terms = new SelectionTerms(_approvedPriceMicro.Value, hasWaited, query.IsBackup, refusedPrice?.MicroUnits) { Interrupted = Interrupted };
-        var selected = WorkerSelection.Select(await GatherAsync(usable).ConfigureAwait(false), terms);
-        HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
-        PricedOut = FindPricedOut(IsUntyped ? usable : allowed, selected.Select(worker => worker.Tool));
-        if (HasOnlyOverpriced && query.Excluded.Count > 0)
-        {
-            return ExplainUnusable(allowed);
-        }
-
-        return AskingWorker is { } asking ? WorkerSelection.ReturnToAskingWorker(selected, asking, waited) : selected;
+        return await SelectAsync(allowed, usable, isRepeat).ConfigureAwait(false);
     }
 
     /// <summary>Returns whether a worker is in the task's audience. A tool's name never selects a stranger.</summary>
@@ -214,6 +208,23 @@ internal sealed class WorkerSearch(TaskServices services, TaskNetwork network, R
 
     private bool IsUsable(DiscoveredTool tool) =>
         (_isPriceBinding == false || query.CanAfford(tool)) && !query.Excluded.Contains(tool.Id) && tool.PeerId != query.LostPeer;
+
+    private async Task<Reply<IReadOnlyList<QueueCandidate>>> SelectAsync(List<DiscoveredTool> allowed, List<DiscoveredTool> usable, bool isRepeat)
+    {
+        var waited = services.Time.GetElapsedTime(query.ReadyAt);
+        var hasWaited = waited >= QueueLimits.MinLateAge;
+        var refusedPrice = isRepeat && await IsRefusalOutdatedAsync(usable).ConfigureAwait(false) ? null : query.RefusedPrice;
+        var terms = new SelectionTerms(_approvedPriceMicro!.Value, hasWaited, query.IsBackup, refusedPrice?.MicroUnits) { Interrupted = Interrupted };
+        var selected = WorkerSelection.Select(await GatherAsync(usable).ConfigureAwait(false), terms);
+        HasOnlyOverpriced = selected.Count == 0 && usable.Count > 0;
+        PricedOut = FindPricedOut(IsUntyped ? usable : allowed, selected.Select(worker => worker.Tool));
+        if (HasOnlyOverpriced && query.Excluded.Count > 0)
+        {
+            return ExplainUnusable(allowed);
+        }
+
+        return AskingWorker is { } asking ? WorkerSelection.ReturnToAskingWorker(selected, asking, waited) : selected;
+    }
 
     private PricedOutWorker? FindPricedOut(List<DiscoveredTool> allowed, IEnumerable<DiscoveredTool> selected) =>
         allowed

@@ -176,7 +176,8 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             OnWaiting = onWaiting,
         };
 
-    private static StepWait Describe(WaitReason reason, string? error) =>
+    /// <summary>Returns the progress message of a step that waits for its workers.</summary>
+    public static StepWait Describe(WaitReason reason, string? error) =>
         reason switch
         {
             WaitReason.Busy => new("waiting for a free worker"),

@@ -46,7 +46,7 @@ internal static class WorkSessions
     {
         var origin = WorkerInput.ParseOrigin(assignment.Origin);
         var name = origin is { Task: { } task, Step: { } step }
-            ? $"{assignment.Peer}/{task}/{step}/{assignment.TaskType}"
+            ? GetStepName(assignment.Peer, task, step, assignment.TaskType)
             : $"{assignment.Peer}/{assignment.WorkId}";
 
         // A local step has no session per turn. Its answer needs an id that differs from the question's, also after a restart.
@@ -55,7 +55,7 @@ internal static class WorkSessions
             name += $"/{assignment.Answers.Count}/{assignment.Message.ReplyTo}/{last.Answer}";
         }
 
-        var workId = "work_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, 16));
+        var workId = GetWorkId(name);
         if (isLocal && origin?.Task is { } localTaskId)
         {
             var get = new TaskMessages.GetAccount(new TaskId(localTaskId));
@@ -91,6 +91,33 @@ internal static class WorkSessions
         }
     }
 
+    /// <summary>Cancels the sessions of all calls of a remote caller's step, and returns the IDs under which agents received those calls.</summary>
+    public static async Task<List<string>> CancelAsync(TaskServices services, WorkerCommands.CancelStep step)
+    {
+        var workId = GetWorkId(GetStepName(step.Peer, step.Task, step.Step, step.TaskType));
+        List<string> calls = [];
+        for (var n = 1; n <= MaxSessions; n++)
+        {
+            var canceled = await CancelAsync(services, new SessionId($"ses_{workId}_{n}")).ConfigureAwait(false);
+
+            // A restart forgets the first session if it was never used, but not its handler.
+            if (canceled.IsRefused && n > 1)
+            {
+                break;
+            }
+
+            calls.Add($"{workId}_{n}");
+        }
+
+        return calls;
+    }
+
+    /// <summary>Cancels a dedicated session, with all work that its handler began.</summary>
+    public static Task<Reply<SessionView>> CancelAsync(TaskServices services, SessionId session) =>
+        services.AskUntilAnsweredAsync<ActorKeys.Tasks, SessionView>(
+            new TaskCommands.CancelSession(session, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted }
+        );
+
     /// <summary>Returns whether a session belongs to one work item, as it does for another peer's task.</summary>
     public static bool IsDedicated(SessionId session) => session.Value.StartsWith("ses_work_", StringComparison.Ordinal);
 
@@ -100,6 +127,10 @@ internal static class WorkSessions
     /// <summary>Returns whether work is a later call of a task's step, and may therefore be its last attempt.</summary>
     public static bool IsRetry(WorkerCommands.Assign assignment) =>
         WorkerInput.ParseOrigin(assignment.Origin) is { Step: not null } origin && !IsFirstCall(origin);
+
+    private static string GetStepName(string peer, string task, string step, string taskType) => $"{peer}/{task}/{step}/{taskType}";
+
+    private static string GetWorkId(string name) => "work_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)).AsSpan(0, 16));
 
     private static bool IsFirstCall(WorkOrigin? origin) =>
         origin is { Task: { } task, Step: { } step } && origin.Id == TaskValidation.GetSubtaskId(new TaskId(task), step, attempt: 1).Value;

@@ -67,6 +67,10 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         Receive<WorkerCommands.Assign>(assign => Assign(_asked.Restore(assign)));
         Receive<WorkerCommands.ListSessions>(list => Sender.Tell(new LentSessions(_state.ListSessions(list.TokenId))));
         Receive<WorkerCommands.Cancel>(Cancel);
+        Receive<WorkerCommands.CancelStep>(step =>
+            WorkSessions.CancelAsync(_services, step).PipeTo(Self, success: calls => new StepCanceled(step.TaskType, calls))
+        );
+        Receive<StepCanceled>(OnStepCanceled);
         Receive<WorkerCommands.ReportProgress>(Report);
         Receive<GossipReceived>(OnOffer);
         Receive<OfferBudgetRenewed>(_ =>
@@ -451,12 +455,22 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         // A peer that stops also aborts its work, but the callers send that work again after the restart.
         if (work.Session is { IsDedicated: true } session && !_isStopping)
         {
-            var cancelAll = new TaskCommands.CancelSession(session.SessionId, SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
-            _services.AskUntilAnsweredAsync<ActorKeys.Tasks, SessionView>(cancelAll).PipeTo(Self, success: _ => new IgnoredReply());
+            WorkSessions.CancelAsync(_services, session.SessionId).PipeTo(Self, success: _ => new IgnoredReply());
         }
 
         work.Agent?.Tell(new TaskCanceled(work.Id));
+        _state = _state.WithNotified(work.Id);
         End(work, new TaskDone(null, error));
+    }
+
+    // After a restart of this peer, an agent can still be running a call of which this actor knows nothing.
+    private void OnStepCanceled(StepCanceled step)
+    {
+        var unknown = step.WorkIds.Where(id => !_state.WorkItems.ContainsKey(id) && !_state.Completed.Contains(id) && !_state.Notified.Contains(id)).ToList();
+        foreach (var worker in _state.Workers.Where(worker => worker.TaskType == step.TaskType))
+        {
+            unknown.ForEach(id => worker.Agent.Tell(new TaskCanceled(id)));
+        }
     }
 
     private void End(Work work, TaskDone done)
@@ -577,6 +591,8 @@ internal sealed partial class WorkersActor : HandlerActor, IWithTimers
         new(ErrorCodes.NotFound, $"Task '{workId}' is not awaiting a result because it has completed or was canceled. Discard the result.");
 
     private sealed record Registered(IActorRef Agent, WorkerCommands.Serve Serve, Reply<WorkerRegistered> Reply);
+
+    private sealed record StepCanceled(string TaskType, List<string> WorkIds);
 
     private sealed record SessionBegun(string WorkId, Reply<WorkSession> Reply);
 

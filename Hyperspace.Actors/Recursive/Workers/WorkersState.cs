@@ -101,6 +101,12 @@ internal sealed record WorkersState
     /// </summary>
     public ImmutableList<WorkerCommands.Cancel> Canceled { get; init; } = [];
 
+    /// <summary>The ids of the work items of whose cancellation agents were notified most recently, newest first.</summary>
+    public ImmutableList<string> Notified { get; init; } = [];
+
+    /// <summary>Records that an agent was notified of a cancellation.</summary>
+    public WorkersState WithNotified(string id) => this with { Notified = Prepend(Notified, id, MaxCanceled) };
+
     /// <summary>Records that a caller canceled a work item.</summary>
     public WorkersState Cancel(WorkerCommands.Cancel cancel) => this with { Canceled = Prepend(Canceled, cancel, MaxCanceled) };
 

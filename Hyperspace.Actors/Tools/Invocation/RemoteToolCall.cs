@@ -189,6 +189,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         // The earlier call has settled the payment.
         _settlement = Task.FromResult<PaymentStatus?>(null);
         var answer = await SendAsync(purchase).ConfigureAwait(false);
+        IsCanceling = answer is null && IsCanceled;
+        if (IsCanceling)
+        {
+            answer = await SendAsync(purchase).ConfigureAwait(false);
+        }
+
         switch (answer)
         {
             case { Outcome: { } outcome }:

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 internal sealed class TokenRecipient(ToolCommands.Stream terms, IActorRef caller)
 {
     /// <summary>The error of a stream whose caller no longer acknowledges tokens.</summary>
-    public static readonly Refusal Gone = new(ErrorCodes.Timeout, "The client stopped reading the stream.");
+    public static readonly Refusal Gone = new(ErrorCodes.Timeout, "The stream was canceled, or its client stopped reading it.");
 
     private static readonly TimeSpan AcknowledgmentTimeout = TimeSpan.FromSeconds(30);
     private readonly StringBuilder _prefix = new();

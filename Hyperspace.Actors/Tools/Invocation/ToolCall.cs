@@ -91,6 +91,9 @@ internal abstract class ToolCall : IDisposable
     /// <summary>Whether the last try found the provider busy or absent, so that the call waits and is tried again.</summary>
     protected bool IsDeferred { get; private set; }
 
+    /// <summary>Whether <see cref="Cancel"/> was called.</summary>
+    protected bool IsCanceled => _isCanceled;
+
     /// <summary>Whether the caller can repeat the call for its result, so that the tool outlasts the call's deadline.</summary>
     protected bool CallerHasKey => !_isCanceled && ToolCommands.IsCallersKey(Command.IdempotencyKey);
 

@@ -412,6 +412,7 @@ internal sealed class TaskMethods(
             Context = null,
             Traceparent = TraceContext.Current,
             ResumedFrom = earlier.Id,
+            HandlerSessionId = ToSessionId(request.HandlerSessionId),
 
             // A budget that a token chose stays within its limit. The owner lifts the limit only by naming a budget.
             TokenId = RequestScope.Caller.IsOwner && request.Budget is not null ? null : earlier.Request.TokenId,

@@ -107,6 +107,7 @@ internal static class ToolStreams
         )
         {
             Scope = scope,
+            HandlerSessionId = SessionId.FromNullable(request.HandlerSessionId),
             CallId = Guid.CreateVersion7().ToString("N"),
             Traceparent = TraceContext.Current,
 

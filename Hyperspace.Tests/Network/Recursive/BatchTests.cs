@@ -104,12 +104,35 @@ public sealed class BatchTests : MarketTest
     }
 
     [Fact]
-    public async Task Wait_names_a_handler_that_keeps_throwing_within_five_seconds()
+    public async Task Task_runs_only_while_a_step_of_its_nested_plan_does()
     {
         await StartTeamAsync(1);
-        await using var worker = await ServeAsync(1, (_, _) => throw new InvalidOperationException("division by zero"));
-        var task = Assert.Single(await StartAllAsync("done", 1));
+        var inner = new TaskPlan([new("middle", Plan: new TaskPlan([new("first", "work"), new("second", "typo")]))]);
+        await Caller.CallAsync(new RecursiveRun("job", Plan: new([new("outer", Plan: inner)]), SessionId: Session, Wait: false));
         await Network.PassAsync(5 * Second);
+        Assert.True(await CountAsync() is { Waiting: 1, Running: 0 });
+
+        await using var worker = await ServeAsync(1, (_, _) => WorkAsync(20));
+        await Network.PassAsync(10 * Second);
+        Assert.True(await CountAsync() is { Running: 1, WaitReason: "no worker is known for task type 'typo'" });
+
+        await Network.PassAsync(20 * Second);
+        Assert.True(await CountAsync() is { Waiting: 1, Running: 0 });
+    }
+
+    [Theory]
+    [InlineData(0, 5)]
+    [InlineData(3, 8)]
+    public async Task Wait_names_a_handler_that_keeps_throwing(int workSeconds, int waitSeconds)
+    {
+        await StartTeamAsync(1);
+        await using var worker = await ServeAsync(1, async (_, _) =>
+        {
+            await WorkAsync(workSeconds);
+            throw new InvalidOperationException("division by zero");
+        });
+        var task = Assert.Single(await StartAllAsync("done", 1));
+        await Network.PassAsync(waitSeconds * Second);
 
         var reason = (await Caller.CallAsync(new RecursiveGet(task.TaskId, ProgressOnly: true))).Progress!.WaitReason;
         Assert.Matches("keeps failing: .*division by zero", reason);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Loop;
@@ -89,6 +90,62 @@ public sealed class CancellationTests : MarketTest
     }
 
     [Theory]
+    [InlineData("kill")]
+    [InlineData("stop")]
+    [InlineData("ask")]
+    public async Task Cancellation_reaches_the_subtasks_of_a_call_that_no_longer_runs(string ending)
+    {
+        await StartTeamAsync();
+        var peer = Network.Peers[1];
+        await using var handler = await ServeHandlerAsync(1);
+        await StartParentAsync(Session);
+        var subtask = await DelegateAsync(1, _handlerSessions.Single(), "item");
+        var workId = $"{handler.Tasks.Single()["taskId"]}";
+        var question = new
+        {
+            state = "input-required",
+            taskId = workId,
+            question = "Go on?",
+        };
+        await (
+            ending switch
+            {
+                "kill" => peer.KillAsync(),
+                "stop" => peer.StopAsync(),
+                _ => peer.CallAsync(new RecursiveComplete(workId, ApiJson.From(question))),
+            }
+        );
+        await Network.PassAsync(5 * Second);
+
+        await Caller.CallAsync(new StateCancel(Session));
+        await Network.PassAsync(300 * Second);
+        await (peer.IsRunning ? Task.CompletedTask : peer.StartAsync());
+        await Network.PassAsync(45 * Second);
+
+        Assert.Equal("canceled", await GetStatusAsync(1, subtask));
+    }
+
+    [Fact]
+    public async Task Call_that_is_repeated_after_a_crash_is_stopped_too()
+    {
+        await StartTeamAsync();
+        await using var tool = await OfferSlowToolAsync(seconds: 600);
+        var lost = Caller.CallAsync(CreateCall(Session, "key"));
+        await Network.UntilAsync(() => tool.Tasks.Count == 1);
+        await Caller.KillAsync();
+        await ((Task)lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Caller.StartAsync();
+        var repeated = Caller.CallAsync(CreateCall(Session, "key"));
+        await Network.PassAsync(10 * Second);
+
+        await Caller.CallAsync(new StateCancel(Session));
+
+        Assert.Equal(Price, (await repeated).Refunded);
+        Assert.Equal(0, (await Network.Peers[2].CallAsync(new ToolList())).Single(offered => offered.Name == "slow").Load!.Busy);
+        await AssertSpentAsync(0);
+    }
+
+    [Theory]
     [InlineData(null)]
     [InlineData("sdk-auto-")]
     [InlineData("own-")]
@@ -164,9 +221,9 @@ public sealed class CancellationTests : MarketTest
 
     private async Task<string> GetStatusAsync(int peer, TaskResult task) => (await Network.Peers[peer].CallAsync(new RecursiveGet(task.TaskId))).Status;
 
-    private async Task<TaskAgent> OfferSlowToolAsync()
+    private async Task<TaskAgent> OfferSlowToolAsync(int seconds = 15)
     {
-        var tool = await TaskAgent.OfferAsync(Network.Peers[2], "slow", (_, _) => WorkAsync(15), Price, maxConcurrency: 100);
+        var tool = await TaskAgent.OfferAsync(Network.Peers[2], "slow", (_, _) => WorkAsync(seconds), Price, maxConcurrency: 100);
         await Caller.DiscoverAsync($"{Network.Peers[2].Id}/slow");
         await Network.Peers[1].DiscoverAsync($"{Network.Peers[2].Id}/slow");
         return tool;

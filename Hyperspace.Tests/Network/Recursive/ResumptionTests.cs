@@ -28,7 +28,7 @@ public sealed class ResumptionTests : MarketTest
 
         // A resumed task that fails again still has the answers.
         Assert.Equal("failed", (await Caller.CallAsync(new RecursiveResume(failed.TaskId))).Status);
-        await using var cheaper = await ServeAsync(2, BookAsync, Price / 2);
+        await using var cheaper = await ServeAsync(2, BookAsync, Price / 10);
         _isBroken = false;
         var resumed = await Caller.CallAsync(new RecursiveResume(failed.TaskId));
 
@@ -41,7 +41,7 @@ public sealed class ResumptionTests : MarketTest
     [InlineData(false)]
     public async Task Answer_that_the_budget_cannot_pay_is_kept_across_a_restart(bool isTaskBudget)
     {
-        await StartAsync(workers: 1);
+        await StartAsync(workers: 2);
         await using var worker = await ServeAsync(1, BookAsync);
         var rich = Session;
         Session = isTaskBudget ? rich : (await Caller.CallAsync(new StateBegin(2 * Price))).Id;
@@ -49,6 +49,10 @@ public sealed class ResumptionTests : MarketTest
 
         Assert.Matches($"^{ErrorCodes.BudgetExceeded}: .*0.002 USDC budget.*The answer is kept", failed.Error);
         await Caller.RestartAsync();
+
+        // Neither a short budget nor a far cheaper worker takes the step from the worker that asked.
+        await using var cheaper = await ServeAsync(2, BookAsync, Price / 10);
+        Assert.Matches("The answer is kept", (await Caller.CallAsync(new RecursiveResume(failed.TaskId, rich, Price / 2))).Error);
         var resumed = await Caller.CallAsync(new RecursiveResume(failed.TaskId, rich, Price));
 
         Assert.Equal((Booked, Price, 3), (resumed.GetOutput<string>(), resumed.Spent, worker.Tasks.Count));

@@ -28,7 +28,7 @@ public class SessionActorTests
         await engine.RestartAsync();
         var after = await Ask<SessionView>(engine, new SessionCommands.Get(Id));
         Assert.Equal(before.Trace, after.Trace);
-        Assert.Equal(before with { Trace = [] }, after with { Trace = [] });
+        Assert.Equivalent(before, after, strict: true);
         Assert.Equal(new BudgetView(Micro(100), Micro(20), Micro(0), Micro(80)), after.Budget);
         Assert.Equal(Work() with { Cost = Micro(20) }, Assert.Single(after.Trace));
 

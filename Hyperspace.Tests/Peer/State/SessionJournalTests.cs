@@ -43,6 +43,7 @@ public class SessionJournalTests
         ["session-reserved:1"] = new SessionEvents.AmountReserved("r-1", Micro(30), "peer/search", "peer:USDC", "h", Start),
         ["session-resized:1"] = new SessionEvents.Resized("r-1", Micro(3000)),
         ["session-committed:1"] = new SessionEvents.Committed("r-1", Full),
+        ["session-task-refused:1"] = new SessionEvents.TaskRefused(Full with { Cost = Micro(0), Error = null, Input = null, Output = null }),
         ["session-refund-claimed:1"] = new SessionEvents.RefundClaimed("k"),
         ["session-refunded:1"] = new SessionEvents.Refunded("r-1", Micro(3000)),
         ["session-released:1"] = new SessionEvents.Released("r-1", Full with { Cost = Micro(0), Error = null, Input = null, Output = null }),
@@ -62,6 +63,7 @@ public class SessionJournalTests
         "0a03722d3112420a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a0908b8171204555344433a0e544f4f4c5f4641494c4544206e6f42027b7d4a00"
     )]
     [InlineData("session-released:1", "0a03722d3112290a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a06120455534443")]
+    [InlineData("session-task-refused:1", "0a290a04746f6f6c120b706565722f736561726368188081dcb5b9b592ef0820c0a9072a06120455534443")]
     [InlineData("session-resized:1", "0a03722d31120908b817120455534443")]
     [InlineData("session-account:1", "0a0174121873657373696f6e2d726566756e642d636c61696d65643a311a030a016b")]
     [InlineData("session-refund-claimed:1", "0a016b")]

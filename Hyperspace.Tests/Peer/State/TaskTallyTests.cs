@@ -10,9 +10,11 @@ public sealed class TaskTallyTests
     [InlineData("KeyError: 'a'", "KeyError: 'b c'", "KeyError: …")]
     [InlineData("Row 7 of 'orders' isn't valid.", "Row 1234 of 'orders' isn't valid.", "Row … of 'orders' isn't valid.")]
     [InlineData("Costs 0.25 USDC in task_0a1.", "Costs 3 USDC in task_ff2.", "Costs … USDC in ….")]
-    [InlineData("HTTP 404", "HTTP 404", "HTTP 404")]
     public void Errors_that_differ_only_in_values_share_a_reason(string first, string second, string reason) =>
         Assert.Equal(new(reason, 3, ""), Assert.Single(Count([first, second, first]).Failures.Values));
+
+    [Fact]
+    public void HTTP_statuses_are_different_reasons() => Assert.Equal(2, Count(["HTTP 404", "HTTP 500"]).Failures.Count);
 
     [Fact]
     public void Reasons_beyond_the_limit_are_grouped_by_code_and_survive_a_snapshot()

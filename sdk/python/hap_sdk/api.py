@@ -2952,7 +2952,7 @@ class ToolLoad(Record):
     waiting: int
     """The number of requests for a slot. Callers queue their further calls themselves."""
     completed: Optional[int]
-    """The number of this tool's calls or tasks that have succeeded for other peers and HTTP buyers."""
+    """The number of this tool's calls or tasks that have succeeded for others. A crash loses the count of the last second."""
     failed: Optional[int]
     """The number of those that have failed."""
 

@@ -14,8 +14,14 @@ from hap_sdk.testing import TestPeer
 from .test_real_peers import PROGRAM, eventually
 
 ASYNC = """
-import asyncio, sys
+import asyncio, sys, time
 from hap_sdk import HAPClient
+
+def wait_for_ctrl_c():
+    if sys.version_info < (3, 11):
+        time.sleep(60)
+    while not asyncio.current_task().cancelling():
+        time.sleep(0.01)
 
 async def main(directory, key):
     async with HAPClient(directory) as hs:
@@ -25,6 +31,8 @@ async def main(directory, key):
 
 asyncio.run(main(*sys.argv[1:]))
 """
+
+BLOCKING = ASYNC.replace("session_id=session.id) for item in range(20)))", "session_id=session.id, wait=False) for item in range(20))); wait_for_ctrl_c()")
 
 SYNC = """
 import sys
@@ -59,7 +67,7 @@ class Interrupts(unittest.TestCase):
         return self.peer.client.state.get(session_id), log
 
     def test_ctrl_c_cancels_the_session_of_its_block(self) -> None:
-        for program in (ASYNC, SYNC):
+        for program in (ASYNC, BLOCKING, SYNC):
             session, _ = self.interrupt(program)
             self.assertEqual(("ended", 20), (session.status, session.tasks.canceled))
 

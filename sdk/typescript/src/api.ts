@@ -1629,6 +1629,8 @@ export interface RecursiveResumeParams {
   timeoutMs?: number | null | undefined
   /** Whether to wait until the new task ends or has an open question. Default: true. */
   wait?: boolean | null | undefined
+  /** The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task cancels the new one. */
+  handlerSessionId?: string | null | undefined
 }
 
 /** The parameters of recursive.run. */
@@ -2149,6 +2151,8 @@ export interface ToolStreamParams {
   tokensPerVoucher?: number | null | undefined
   /** The timeout for the whole stream, in milliseconds. Default: 600000. */
   timeoutMs?: number | null | undefined
+  /** The sessionId of the task whose handler makes this call. The SDKs set it. Canceling that task stops the stream. */
+  handlerSessionId?: string | null | undefined
 }
 
 /** The parameters of tool.unregister. */
@@ -4893,7 +4897,7 @@ export interface ToolLoad {
   slots: number
   /** The number of requests for a slot. Callers queue their further calls themselves. */
   waiting: number
-  /** The number of this tool's calls or tasks that have succeeded for other peers and HTTP buyers. */
+  /** The number of this tool's calls or tasks that have succeeded for others. A crash loses the count of the last second. */
   completed?: number
   /** The number of those that have failed. */
   failed?: number

@@ -212,7 +212,7 @@ export class Hyperspace implements AsyncDisposable {
 
   /** Calls an API method by name. */
   call<M extends Method>(method: M, params?: ParamsOf<M>, options?: CallOptions): Promise<ResultOf<M>> {
-    const named = method === 'tool.invoke' || method === 'recursive.run' ? this.#nameHandler(params as object | undefined) : params
+    const named = /^(tool\.invoke|recursive\.(run|resume))$/.test(method) ? this.#nameHandler(params as object | undefined) : params
     const args = method === 'tool.invoke' ? { folder: folderOf(this.#options), ...(named as object | undefined) } : named
     const call = () => this.#connection.call(method, args as object | undefined, options) as Promise<ResultOf<M>>
     return traced.has(method) ? this.#sessions.during((params as { sessionId: string }).sessionId, call) : call()
@@ -316,7 +316,7 @@ export class Hyperspace implements AsyncDisposable {
   }
 
   async *#stream(params: ToolStreamParams, options?: CallOptions): AsyncGenerator<string, StreamResult> {
-    const stream = this.#connection.stream('tool.stream', params, options)
+    const stream = this.#connection.stream('tool.stream', this.#nameHandler(params), options)
     let result: StreamResult | undefined
     try {
       for (let next = await stream.next(); ; next = await stream.next()) {
@@ -342,7 +342,7 @@ export class Hyperspace implements AsyncDisposable {
     const task = findRunningTask()
     if (task?.connection !== this.#connection || params.handlerSessionId) return params
     // A task that the handler does not await can outlive it, so the handler's session does not pay for that task.
-    const isFree = params.wait === false && params.sessionId == null && params.budget == null
+    const isFree = 'task' in params && params.wait === false && params.sessionId == null && params.budget == null
     return { ...params, handlerSessionId: task.assigned.sessionId, ...(isFree && { budget: 0 }) }
   }
 

@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Tests.Interop.Sdks.Scenarios;
 
-/// <summary>The input of a driver's handler. The step is "echo", "throw", "reject", "shout", "nest", "fan", "ask", "add", "book", "lessons" or "wait".</summary>
+/// <summary>The input of a driver's handler. The step names a case of <c>CSharpDriver.HandleAsync</c>, or is "echo".</summary>
 internal sealed record ScriptInput(string Step, int Value = 0, StoredFile? File = null);
 
 internal sealed record ScriptOutput(int Value = 0, int Version = 0, string? Conversation = null, StoredFile? File = null, string[]? Lessons = null);

@@ -43,6 +43,7 @@ _TASK_TIMEOUT = 9 * 24 * 3600.0
 # A connection that lasted this long had reached the peer, so its loss begins a new outage.
 _MIN_STABLE_CONNECTION = 5.0
 _WAITS_BY_DEFAULT = {"recursive.run": True, "recursive.answer": True, "recursive.resume": True, "recursive.get": False}
+_HANDLER_METHODS = ("recursive.run", "recursive.resume", "tool.invoke", "tool.stream")
 _lines_lock = threading.Lock()
 
 _log = logging.getLogger("hap_sdk")
@@ -87,7 +88,7 @@ class Caller:
         sent = await self.transfers.send(method, {name: value for name, value in params.items() if value is not None})
         if method == "tool.invoke" and "folder" not in sent and (folder := self._folder()):
             sent["folder"] = folder
-        self._name_handler(method, sent)
+        self.name_handler(method, sent)
         self._bursts.add(method, sent)
         # Retryable methods do not modify a session.
         session = None if method in REPEATABLE else self.session(sent)
@@ -103,14 +104,14 @@ class Caller:
             )
         return result
 
-    def _name_handler(self, method: str, params: Dict[str, Any]) -> None:
+    def name_handler(self, method: str, params: Dict[str, Any]) -> None:
         """Tie a handler's task or tool call to the handler's own task, so that both are cancelled together."""
         task = find_running_task()
-        if method not in ("recursive.run", "tool.invoke") or not task or task.caller is not self or "handlerSessionId" in params:
+        if method not in _HANDLER_METHODS or not task or task.caller is not self or "handlerSessionId" in params:
             return
         params["handlerSessionId"] = task.assigned.session_id
         # A task that the handler does not await can outlive it, so the handler's session does not pay for that task.
-        if params.get("wait") is False and "sessionId" not in params:
+        if method == "recursive.run" and params.get("wait") is False and "sessionId" not in params:
             params.setdefault("budget", 0)
 
     async def _send_in(self, session: LiveSession, method: str, params: Dict[str, Any], timeout: Optional[float]) -> Any:

@@ -79,7 +79,13 @@ class LiveSession(api.Session, Live):
         if is_owner and isinstance(error, (KeyboardInterrupt, CancelledError)):
             await self._interrupt()
         elif self.status != "ended":
-            await self.end()
+            try:
+                await self.end()
+            except (KeyboardInterrupt, CancelledError):
+                # If the block did not await after Ctrl-C, asyncio delivers the cancellation here.
+                if is_owner:
+                    await self._interrupt()
+                raise
 
     async def _interrupt(self) -> None:
         advice = f"To stop its work, run: hyperspace session cancel {self.id}"

@@ -24,6 +24,7 @@ class Stream:
     def __init__(self, caller: Caller, params: Mapping[str, Any]) -> None:
         self._caller = caller
         self._params = {name: value for name, value in params.items() if value is not None}
+        caller.name_handler(self._method, self._params)
         self._request_id, self._request = rpc.request(self._method, self._params)
         self._lines: Optional[Lines] = None
         self._has_ended = False

@@ -80,7 +80,13 @@ class LiveSession(api.Session, Live):
         if is_owner and isinstance(error, (KeyboardInterrupt, CancelledError)):
             self._interrupt()
         elif self.status != "ended":
-            self.end()
+            try:
+                self.end()
+            except (KeyboardInterrupt, CancelledError):
+                # If the block did not after Ctrl-C, asyncio delivers the cancellation here.
+                if is_owner:
+                    self._interrupt()
+                raise
 
     def _interrupt(self) -> None:
         advice = f"To stop its work, run: hyperspace session cancel {self.id}"

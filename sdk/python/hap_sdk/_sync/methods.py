@@ -1770,6 +1770,7 @@ class RecursiveMethods(ServeMixin, Methods):
         budget: Optional[Union[api.Amount, Union[api.BudgetTermsInput, Record]]] = None,
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
+        handler_session_id: Optional[str] = None,
     ) -> api.TaskResult:
         """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Other
         steps keep their open questions, and their answers go to the worker that asked. Calling this method again returns the same new
@@ -1781,8 +1782,17 @@ class RecursiveMethods(ServeMixin, Methods):
             session's remaining budget. A task that drew on its session's budget does so again.
         timeout_ms: The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.
         wait: Whether to wait until the new task ends or has an open question. Default: True.
+        handler_session_id: The session_id of the task whose handler makes this call. The SDKs set it. Canceling that task cancels the
+            new one.
         """
-        params = {"taskId": task_id, "sessionId": session_id, "budget": budget, "timeoutMs": timeout_ms, "wait": wait}
+        params = {
+            "taskId": task_id,
+            "sessionId": session_id,
+            "budget": budget,
+            "timeoutMs": timeout_ms,
+            "wait": wait,
+            "handlerSessionId": handler_session_id,
+        }
         return self._caller.call("recursive.resume", params, api.TaskResult)
 
     def run(
@@ -2573,6 +2583,7 @@ class ToolMethods(ToolMixin, Methods):
         tokens_ahead: Optional[int] = None,
         tokens_per_voucher: Optional[int] = None,
         timeout_ms: Optional[int] = None,
+        handler_session_id: Optional[str] = None,
     ) -> TokenStream:
         """Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's
         budget. Over the WebSocket (/ws) or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields
@@ -2591,6 +2602,8 @@ class ToolMethods(ToolMixin, Methods):
         tokens_per_voucher: The number of tokens that each voucher pays for. Defaults to half of tokens_ahead, and cannot exceed
             tokens_ahead.
         timeout_ms: The timeout for the whole stream, in milliseconds. Default: 600000.
+        handler_session_id: The session_id of the task whose handler makes this call. The SDKs set it. Canceling that task stops the
+            stream.
         """
         params = {
             "toolId": tool_id,
@@ -2603,6 +2616,7 @@ class ToolMethods(ToolMixin, Methods):
             "tokensAhead": tokens_ahead,
             "tokensPerVoucher": tokens_per_voucher,
             "timeoutMs": timeout_ms,
+            "handlerSessionId": handler_session_id,
         }
         return TokenStream(self._caller, params)
 
