@@ -279,33 +279,39 @@ internal static class TaskCommand
         var tasks = await cli.CallAsync(request);
 
         // The list's journal holds no text, so that deleting a task erases its input.
-        Dictionary<string, TaskResult?> details = [];
+        Dictionary<string, JsonElement?> inputs = [];
         if (!cli.IsJson)
         {
             foreach (var task in tasks)
             {
-                details[task.TaskId] = await TaskStepTable.FindAsync(cli, new RecursiveGet(task.TaskId, WithInput: true));
+                inputs[task.TaskId] = (await TaskStepTable.FindAsync(cli, new RecursiveGet(task.TaskId, WithInput: true)))?.Input;
             }
         }
 
         var isFiltered = (request.Status ?? request.SessionId ?? request.Before) is not null;
-        var table = new Table<ListedTask>(isFiltered ? "No tasks match." : "This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
-            .Label("ID", task => ShortIds.ForTask(task.TaskId))
-            .Text("TASK", task => details[task.TaskId]?.Input is { } input ? Print.Shorten(Describe(input)) : null)
-            .Label("STATUS", task => task.Status)
-            .Label("STARTED", task => task.StartedAt)
-            .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)
-            .Optional("TYPE", task => task.TaskType);
-        if (tasks.Any(task => task.Status == "failed"))
+        var table = new Table<ListedTask>(isFiltered ? "No tasks match." : "This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.");
+        table.Label("ID", task => ShortIds.ForTask(task.TaskId));
+        if (request.Status == "failed")
         {
-            table = table.Text("REASON", task => details[task.TaskId]?.Error);
+            table.Text("REASON", task => task.Error).Optional("TASK", DescribeInput).Optional("STARTED", task => task.StartedAt);
+        }
+        else
+        {
+            table
+                .Text("TASK", DescribeInput)
+                .Label("STATUS", task => task.Status)
+                .Label("STARTED", task => task.StartedAt)
+                .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null);
         }
 
+        table.Optional("TYPE", task => task.TaskType);
         await cli.PrintAsync(tasks, table.Print);
         if (!cli.IsJson && tasks.Count == request.Limit && await cli.CallAsync(request with { Before = tasks[^1].TaskId, Limit = 1 }) is [_])
         {
             Print.Notices($"Next page: --before {ShortIds.ForTask(tasks[^1].TaskId)}");
         }
+
+        string? DescribeInput(ListedTask task) => inputs[task.TaskId] is { } input ? Print.Shorten(Describe(input)) : null;
     }
 
     /// <summary>Returns the texts and file names in a task's input, as the dashboard does. Returns the JSON if there are none.</summary>

@@ -254,6 +254,42 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         Task<CliResult> RunAsync(params string[] arguments) => Cli.RunInAsync(folder, null, [.. arguments, "--data", peers.Caller.DataDirectory]);
     }
 
+    [Fact]
+    public async Task Commands_count_a_sessions_tasks_and_give_the_reason_of_a_failed_one()
+    {
+        var sessionId = Text((await CallAsync("state.begin", new { budget = 1 }))["id"]);
+        var plan = JsonNode.Parse("""{"steps":[{"id":"ok","approval":"Publish?"}]}""");
+        await CallAsync(
+            "recursive.run",
+            new
+            {
+                sessionId,
+                task = "first",
+                plan,
+            }
+        );
+        var denied = await CallAsync(
+            "recursive.run",
+            new
+            {
+                sessionId,
+                task = "second",
+                plan,
+            }
+        );
+        await CallAsync("recursive.answer", new { taskId = Text(denied["taskId"]), input = "no" });
+
+        var session = await RunAsync("session", "get", sessionId);
+        var failed = await RunAsync("task", "list", "--session", sessionId, "--status", "failed");
+
+        Assert.Contains("1 asking", session.Output, StringComparison.Ordinal);
+        Assert.Contains("1 failed", session.Output, StringComparison.Ordinal);
+        Assert.All([session, failed], result => Assert.Contains("denied", result.Output, StringComparison.Ordinal));
+        Assert.Contains("second", failed.Output, StringComparison.Ordinal);
+
+        Task<CliResult> RunAsync(params string[] arguments) => Cli.RunAsync(null, [.. arguments, "--data", peers.Caller.DataDirectory]);
+    }
+
     [ThoroughFact]
     public async Task Program_rejects_its_input_with_exit_code_65_and_is_not_run_again()
     {
