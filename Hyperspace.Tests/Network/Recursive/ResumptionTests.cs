@@ -3,6 +3,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Recursive;
 
@@ -102,6 +103,30 @@ public sealed class ResumptionTests : MarketTest
         await Network.PassAsync(120 * Second);
         Assert.Equal("Question 1?", Assert.Single((await Caller.CallAsync(new RecursiveResume(second.TaskId, Budget: 1m / 10))).Questions).Text);
         Assert.DoesNotContain("Bergen", Assert.Single(other.Tasks).ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Agent_with_its_own_state_receives_an_unpaid_answer_but_never_a_repeated_one()
+    {
+        await Network.StartCircleAsync(2);
+        Session = (await Caller.CallAsync(new StateBegin(1))).Id;
+        var question = new JsonObject
+        {
+            ["state"] = "input-required",
+            ["taskId"] = "own",
+            ["question"] = "Where?",
+        };
+        await using var agent = await TaskAgent.OfferAsync(Network.Peers[1], "agent", (_, _) => Task.FromResult<JsonNode?>(question.DeepClone()), Price, 1);
+        var toolId = $"{Network.Peers[1].Id}/agent";
+        await Caller.DiscoverAsync(toolId);
+        var failed = await AnswerAsync(await AskAsync(Price, new([new("book", Tool: toolId)])), "Oslo");
+        Assert.Contains("The answer is kept", failed.Error, StringComparison.Ordinal);
+
+        var askingAgain = await Caller.CallAsync(new RecursiveResume(failed.TaskId, Budget: 10 * Price));
+        await Caller.CallAsync(new RecursiveCancel(askingAgain.TaskId));
+        await Caller.CallAsync(new RecursiveResume(askingAgain.TaskId));
+
+        Assert.Equal(["A trip", "Oslo", "A trip"], agent.Tasks.Select(call => $"{call["params"]!["message"]}"));
     }
 
     private Task<JsonNode?> BookAsync(TaskAgent agent, JsonNode task)

@@ -185,7 +185,7 @@ try {
   assert.deepEqual([download.suggestedFilename(), `${await (await download.createReadStream()).toArray()}`], ['ticket.pdf', '%PDF'])
   await page.getByRole('button', { name: 'Approve' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Approve' }).click()
-  await page.getByRole('row', { name: /Answer ticket 4711 draft on buyer .*1 failed attempt .* 0\.03/ }).waitFor()
+  await page.getByRole('row', { name: /Answer ticket 4711 TOOL_FAILED: .* draft on buyer .*1 failed attempt .* 0\.03/ }).waitFor()
   await page.locator('.attempt', { hasText: 'broken on buyer' }).locator('.error').waitFor()
   await page.getByRole('button', { name: 'Show failed' }).click()
   await page.getByRole('button', { name: 'Resume' }).click()
@@ -206,9 +206,11 @@ try {
   const { taskId } = await sell('recursive.run', { task: 'Page 1', plan: { steps: [steps[0]] }, sessionId: batch.id })
   await page.getByRole('link', { name: 'Sessions' }).click()
   await page.getByRole('link', { name: 'nightly-batch' }).click()
+  await page.getByText('0 of 1 task · 1 asking').waitFor()
+  await page.getByText('Unfinished: 1 task').waitFor()
   await page.getByRole('button', { name: 'Cancel session' }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Cancel session' }).click()
-  await page.getByText('Running: 1 task').waitFor({ state: 'detached' })
+  await page.getByText('Unfinished: 1 task').waitFor({ state: 'detached' })
   await until('the task to be canceled', async () => (await sell('recursive.get', { taskId })).status === 'canceled')
 
   // Delete one of two notes.
