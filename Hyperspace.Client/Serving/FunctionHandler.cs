@@ -65,7 +65,7 @@ internal sealed class FunctionHandler
         [
             .. inputs
                 .Where(p => schema.GetProperty("properties").TryGetProperty(p.Name!, out _))
-                .Select(p => new NamedInput(p.Name!, p.ParameterType, nullability.Create(p).WriteState != NullabilityState.NotNull, HasDefault(p))),
+                .Select(p => new NamedInput(p.Name!, p.ParameterType, nullability.Create(p).WriteState == NullabilityState.Nullable, HasDefault(p))),
         ];
     }
 

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -109,8 +110,22 @@ internal static class FunctionJson
         foreach (var member in type.Properties)
         {
             var isExplicit = member.AttributeProvider?.IsDefined(typeof(JsonRequiredAttribute), inherit: true) == true;
-            member.IsRequired &= isExplicit || !member.IsSetNullable;
+            member.IsRequired &= isExplicit || !IsDeclaredNullable(member);
         }
+    }
+
+    // Without nullable annotations, the serializer calls every reference nullable, although its author chose nothing.
+    private static bool IsDeclaredNullable(JsonPropertyInfo member)
+    {
+        var nullability = new NullabilityInfoContext();
+        var declared = (member.AssociatedParameter?.AttributeProvider ?? member.AttributeProvider) switch
+        {
+            ParameterInfo parameter => nullability.Create(parameter),
+            PropertyInfo property => nullability.Create(property),
+            FieldInfo field => nullability.Create(field),
+            _ => null,
+        };
+        return declared?.WriteState == NullabilityState.Nullable;
     }
 
     private static IEnumerable<string> ListOptionalMembers(Type type) =>

@@ -63,6 +63,22 @@ public sealed class HandlerInputTests(PeerProcessFixture peer) : IClassFixture<P
     }
 
     [Fact]
+    public async Task Members_and_parameters_without_nullable_annotations_are_required()
+    {
+        await using var client = Connect();
+        await client.ServeAsync("quote", Unannotated.Quote);
+        await client.OfferAsync("quote", "Quotes.", Unannotated.Quote);
+        await client.OfferAsync("stock", "Counts.", Unannotated.Stock);
+
+        Assert.Contains("$.sku is missing", (await client.RunTaskAsync("quote", new { Quantity = 1 })).Error);
+        foreach (var tool in (string[])["quote", "stock"])
+        {
+            Assert.Contains("sku", (await Assert.ThrowsAsync<HyperspaceException>(() => client.CallToolAsync(tool, new { Quantity = 1 }))).Message);
+            Assert.Equal("a", (await client.CallToolAsync(tool, new { Sku = "a" })).Content);
+        }
+    }
+
+    [Fact]
     public async Task Request_data_keeps_its_nulls_and_names_its_enums()
     {
         await using var client = Connect();
@@ -85,5 +101,15 @@ public sealed class HandlerInputTests(PeerProcessFixture peer) : IClassFixture<P
     private sealed record Book(Page[] Pages, Size? Size, Dictionary<string, Page>? Index)
     {
         public required string? Title { get; init; }
+    }
+
+#nullable disable
+    private static class Unannotated
+    {
+        public static string Quote(GetQuote request) => request.Sku;
+
+        public static string Stock(string sku, int? quantity, string note = null) => $"{sku}{quantity}{note}";
+
+        public sealed record GetQuote(string Sku, int? Quantity, string Note = null);
     }
 }
