@@ -50,6 +50,12 @@ internal sealed partial class SessionActor
 
     private void Resolve(SessionId session, SessionEvents.AmountReserved reservation)
     {
+        if (SharedBudgets.IsShare(reservation.ChannelKey))
+        {
+            Append(Decide(SharedBudgets.CreateForfeit(session, reservation)).Events);
+            return;
+        }
+
         AbandonIfOrphaned(session, reservation);
         if (reservation.ChannelKey is null)
             ReleaseRecovered(session, reservation);
@@ -91,7 +97,7 @@ internal sealed partial class SessionActor
     /// </summary>
     private void WatchPayment(SessionId session, SessionEvents.AmountReserved reservation)
     {
-        if (Context.System.Settings.HasCluster && IsPayment(reservation))
+        if (Context.System.Settings.HasCluster && IsPayment(reservation) && !SharedBudgets.IsShare(reservation.ChannelKey))
             Timers.StartSingleTimer(
                 (session, reservation.ReservationId),
                 new PollPayment(session, reservation.ReservationId, _options.InitialResolveDelay),

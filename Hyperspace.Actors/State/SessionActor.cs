@@ -303,8 +303,13 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         var id = before.Begun.Id;
         if (before.GetTokenCharge(evt) is { } charge && _registry.TryGet<ActorKeys.Tokens>(out var tokens))
             _commits.Defer(() => tokens.Tell(charge, ActorRefs.NoSender));
+        if (SharedBudgets.CreateSettlement(_state!, before, evt) is { } settlement)
+            _commits.Defer(() => _registry.Get<ActorKeys.Sessions>().Tell(settlement, ActorRefs.Nobody));
         switch (evt)
         {
+            case SessionEvents.Committed share when SharedBudgets.IsShare(before.Open[share.ReservationId].ChannelKey):
+                // The session that paid has reported the step and its cost.
+                break;
             case SessionEvents.AmountReserved reservation:
                 _commits.Defer(() => WatchPayment(id, reservation));
                 break;
@@ -433,6 +438,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
             SessionCommands.Reserve reserve => new Reserved(reserve.SessionId, reserve.ReservationId, reserve.Amount, state.Remaining)
             {
                 TokenId = state.Open[reserve.ReservationId].TokenId,
+                Share = SharedBudgets.CreateReserve(_state!, state.Open[reserve.ReservationId]),
                 ServesEndUsers = state.ServesEndUsers,
             },
             SessionCommands.ReportUsage usage => _state!.GetAllowance(state, usage.MeterId),

@@ -29,6 +29,9 @@ internal static class SessionEvents
 
         /// <summary>Whether the parent has reserved the whole budget.</summary>
         public bool IsPrepaid { get; init; }
+
+        /// <inheritdoc cref="SessionCommands.Begin.SharedBudget"/>
+        public SessionId? SharedBudget { get; init; }
     }
 
     /// <summary>An event of a task's account.</summary>

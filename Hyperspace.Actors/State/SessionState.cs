@@ -278,6 +278,7 @@ internal sealed partial record SessionState
                 Tenant = begin.Scope.Tenant,
                 IsPrepaid = begin.Hold?.Amount == begin.Max,
                 Parent = begin.Parent,
+                SharedBudget = begin.SharedBudget,
             }
         );
     }

@@ -38,6 +38,9 @@ public static class SessionCommands
 
         /// <summary>The reservation that opens in <see cref="Parent"/> with the account. One of less than the budget follows the account's usage.</summary>
         public Reserve? Hold { get; init; }
+
+        /// <summary>A session whose budget also limits the payments of this session and its tasks, or null. Several sessions can name the same one.</summary>
+        public SessionId? SharedBudget { get; init; }
     }
 
     /// <summary>
@@ -208,6 +211,9 @@ public sealed record Reserved(SessionId SessionId, string ReservationId, Amount 
 
     /// <summary>The ID of the scoped token that must also allow the amount before anything is signed, or null.</summary>
     public string? TokenId { get; init; }
+
+    /// <summary>The reservation that the session's shared budget must also grant before anything is signed, or null.</summary>
+    public SessionCommands.Reserve? Share { get; init; }
 }
 
 /// <summary>The totals at which a meter exhausts its session's budget, given everything else that the session has spent.</summary>

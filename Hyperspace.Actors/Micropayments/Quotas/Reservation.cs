@@ -81,7 +81,7 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <summary>Returns whether the session would allow the operation, and its remaining budget.</summary>
     public Task<Reply<GuardVerdict>> CheckAsync(Amount cost) => AskAsync<GuardVerdict>(id => new SessionCommands.Check(id, operation, cost));
 
-    /// <summary>Reserves an amount that a channel will pay, or nothing by default. Returns the session's or the token's refusal, or null.</summary>
+    /// <summary>Reserves an amount that a channel will pay, or nothing by default. Returns the refusal of the session or another limit, or null.</summary>
     public async Task<Refusal?> OpenAsync(Amount? amount = null, string? channel = null)
     {
         Cluster?.RunningCalls.TryAdd(Id, true);
@@ -100,7 +100,18 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
             Unlist();
         }
 
-        return reply.Value is { TokenId: { } token } reserved ? await ReserveLimitAsync(token, reserved).ConfigureAwait(false) : refusal;
+        if (reply.Value is not { } reserved)
+        {
+            return refusal;
+        }
+
+        var overLimit = await ReserveLimitsAsync(reserved).ConfigureAwait(false);
+        if (overLimit is not null)
+        {
+            await ReleaseAsync(overLimit).ConfigureAwait(false);
+        }
+
+        return overLimit;
 
         ISessionMessage Reserve(SessionId id) =>
             new SessionCommands.Reserve(id, Id, amount ?? Free, operation, channel, inputHash)
@@ -151,13 +162,26 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
     /// <summary>Removes the operation from the cluster's running calls.</summary>
     public void Unlist() => Cluster?.RunningCalls.TryRemove(Id, out _);
 
-    // The session reports the cost to the token, because only the session learns of a late outcome or refund.
-    private async Task<Refusal?> ReserveLimitAsync(string tokenId, Reserved reserved)
+    // The session reports the cost to the shared budget and the token, because only the session learns of a late outcome or refund.
+    private async Task<Refusal?> ReserveLimitsAsync(Reserved reserved)
     {
+        if (reserved.Share is { } share)
+        {
+            var shared = await AskAsync<Reserved>(_ => share).ConfigureAwait(false);
+            if (shared.IsRefused)
+            {
+                return shared.Refusal;
+            }
+        }
+
+        if (reserved.TokenId is not { } tokenId)
+        {
+            return null;
+        }
+
         TokenId = tokenId;
         var reserve = new ScopedTokenCommand.Reserve(tokenId, ScopedTokenCommand.GetRequestId(reserved.SessionId, Id), reserved.Amount);
-        var refusal = await ScopedTokens.ReserveAsync(registry, reserve).ConfigureAwait(false);
-        return refusal is null ? null : await ReleaseAsync(refusal).ConfigureAwait(false);
+        return await ScopedTokens.ReserveAsync(registry, reserve).ConfigureAwait(false);
     }
 
     private async Task<SessionView?> EndAsync(Amount cost, Func<SessionId, ISessionMessage> end)
