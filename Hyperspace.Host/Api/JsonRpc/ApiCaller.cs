@@ -4,6 +4,7 @@ using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.State;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.CodingAgents;
 using Microsoft.AspNetCore.Http;
@@ -58,6 +59,9 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
 
     /// <summary>The settings that the gateway stores with the run that it records, or null for any other caller.</summary>
     public string? GatewaySettings { get; init; }
+
+    /// <summary>The budget that the sessions which the caller begins share, or null. Only an MCP client has one.</summary>
+    public SessionId? SharedBudget { get; init; }
 
     public CallerKind Kind { get; init; }
 

@@ -32,6 +32,15 @@ internal static class ApiLimits
     /// <summary>How long the result of an interrupted call is retained so that a retry can return it.</summary>
     public static readonly TimeSpan InterruptedCallRetention = TimeSpan.FromMinutes(10);
 
+    /// <summary>The time for which every MCP client is expected to wait for a response. A repeated call returns an ID after this time.</summary>
+    public static readonly TimeSpan ShortestMcpWait = TimeSpan.FromSeconds(4);
+
+    /// <summary>How long after the end of a slower MCP call its first repeat returns the same result.</summary>
+    public static readonly TimeSpan McpRepeatWindow = TimeSpan.FromSeconds(30);
+
+    /// <summary>The maximum number of slow or interrupted MCP calls whose results are retained for repeats. The oldest is evicted first.</summary>
+    public const int MaxRetainedMcpResults = 1024;
+
     /// <summary>The maximum size of a remote actor system's request, and of each response and notification, in bytes.</summary>
     public const int MaxRemoteMessageBytes = FrameTransport.MaxBodyBytes;
 

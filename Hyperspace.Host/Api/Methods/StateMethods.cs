@@ -46,7 +46,11 @@ internal static class StateMethods
     {
         var max = request.Budget.ToLimit(null);
         var id = request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(actors.Scope.Partition + key)) : system.NewSessionId();
-        var begin = new SessionCommands.Begin(id, request.AgentId, max, request.Context.ToText()) { MaxTokens = request.MaxTokens };
+        var begin = new SessionCommands.Begin(id, request.AgentId, max, request.Context.ToText())
+        {
+            MaxTokens = request.MaxTokens,
+            SharedBudget = RequestScope.Caller.SharedBudget,
+        };
         return actors.AskAsync<ActorKeys.Sessions, SessionView>(begin, cancellationToken: ct);
     }
 

@@ -1,10 +1,19 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>The caller that a run belongs to. The default is the peer's owner in the first scope.</summary>
+/// <param name="Partition">The <see cref="Contracts.Circles.ProjectScope.Partition"/> of the caller's scope.</param>
+/// <param name="TokenId">The ID of the caller's scoped token, or null.</param>
+/// <param name="SharedBy">The client whose runs all share the budget, or null if the run has it alone.</param>
+internal readonly record struct RunOwner(string? Partition, string? TokenId, string? SharedBy);
 
 /// <summary>
 /// The state of a run, which is the work that one agent does over MCP with one budget. Each task in the run gets its own session, so that the session's trace
@@ -35,17 +44,18 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     private bool _hasTaskBegun;
     private bool _isTaskKnown;
     private string? _sessionId;
+    private string? _sharedBudgetId;
     private int _sessionNumber;
     private long _sessionCheckedAt;
 
-    /// <inheritdoc cref="Contracts.Circles.ProjectScope.Partition"/>
-    public string Partition { get; init; } = "";
+    /// <summary>The caller that the run belongs to.</summary>
+    public RunOwner Owner { get; init; }
 
     /// <summary>The run ID.</summary>
     public string Id => id;
 
-    /// <summary>The name of the run in caches. Clients choose run IDs, so two tenants or projects can use the same one.</summary>
-    public string Key => $"{Partition}\n{id}";
+    /// <summary>The name of the run in caches. Clients choose run IDs, so two tokens or projects can use the same one.</summary>
+    public string Key => $"{Owner.Partition}\n{Owner.TokenId}\n{id}";
 
     /// <summary>The peer's API.</summary>
     public IHyperspaceApi Api => api;
@@ -173,6 +183,20 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         }
     }
 
+    /// <summary>Returns the amount that the run can still spend, in USDC.</summary>
+    public async Task<decimal> GetRemainingAsync(CancellationToken cancellationToken)
+    {
+        var sessionId = await GetSessionIdAsync(cancellationToken);
+        var remaining = budget;
+        foreach (var limit in new[] { sessionId, _sharedBudgetId }.OfType<string>())
+        {
+            var session = await api.CallAsync(new StateGet(limit, From: -1, TaskText: false), cancellationToken);
+            remaining = Math.Min(remaining, session.Budget.Remaining);
+        }
+
+        return remaining;
+    }
+
     /// <summary>Ends the current task. The next call begins a new session with the remaining budget.</summary>
     public async Task EndTaskAsync(CancellationToken cancellationToken)
     {
@@ -253,6 +277,13 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
 
     private async Task<string> FindOrBeginSessionAsync(CancellationToken cancellationToken)
     {
+        if (Owner.SharedBy is { } client)
+        {
+            var shared = new StateBegin(budget, "mcp-budget", IdempotencyKey: $"mcp-budget/{Hash(client)}");
+            _sharedBudgetId = (await api.CallAsync(shared, cancellationToken)).Id;
+            RequestScope.Begin(RequestScope.Caller with { SharedBudget = new(_sharedBudgetId) });
+        }
+
         var last = await FindLastSessionAsync(cancellationToken);
         if (last is { Status: "active" })
         {
@@ -296,7 +327,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     {
         try
         {
-            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(Partition + GetSessionKey(number))), cancellationToken);
+            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(Owner.Partition + GetSessionKey(number))), cancellationToken);
         }
         catch (HyperspaceException e) when (e.Code == ErrorCodes.SessionNotFound)
         {
@@ -304,5 +335,11 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         }
     }
 
-    private string GetSessionKey(int number) => FormattableString.Invariant($"mcp/{id}/{budget}/{number}");
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
+
+    private string GetSessionKey(int number)
+    {
+        var prefix = (Owner.SharedBy ?? Owner.TokenId) is { } owner ? $"mcp-{Hash(owner)}" : "mcp";
+        return FormattableString.Invariant($"{prefix}/{id}/{budget}/{number}");
+    }
 }

@@ -30,15 +30,15 @@ internal sealed class AgentRunCache(IHyperspaceApi api, TimeProvider time) : IDi
     /// <summary>Returns the run with the specified ID, creating it on first use.</summary>
     /// <param name="id">The run ID.</param>
     /// <param name="budget">The total budget of the run, in USDC.</param>
-    /// <param name="partition">The partition of the caller's scope. The same ID names a different run in each partition.</param>
-    public AgentRun GetOrCreate(string id, decimal budget, string partition = "")
+    /// <param name="owner">The run's owner. The same ID names a different run for each owner.</param>
+    public AgentRun GetOrCreate(string id, decimal budget, RunOwner owner = default)
     {
         lock (_gate)
         {
-            return _runs.GetOrCreate((id, budget, partition), entry =>
+            return _runs.GetOrCreate((id, budget, owner), entry =>
             {
                 entry.SetSize(1).SetSlidingExpiration(IdleRetention);
-                return new AgentRun(id, budget, api, time) { Partition = partition };
+                return new AgentRun(id, budget, api, time) { Owner = owner };
             })!;
         }
     }

@@ -41,64 +41,67 @@ internal abstract class AgentTool : McpServerTool
     /// <inheritdoc/>
     public override IReadOnlyList<object> Metadata => [];
 
-    /// <inheritdoc/>
-    public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
-        await ExecuteAsync(request, CallAsync, cancellationToken, tracksCancellation: ProtocolTool.Annotations?.ReadOnlyHint != true);
-
     /// <summary>
     /// Whether a call stops when it is canceled, because a retry can resume it. If false, a canceled call runs to completion, and a retry returns its
     /// result.
     /// </summary>
-    protected virtual bool IsResumable => false;
+    public virtual bool IsResumable => false;
+
+    /// <summary>The time after which a request returns an ID instead of the result.</summary>
+    public virtual TimeSpan MaxWait => Timeout.InfiniteTimeSpan;
 
     /// <summary>The network call that this request has started, or null.</summary>
     public virtual Client.Api.ToolInvoke? Invocation => null;
+
+    /// <summary>The block of this request's result that states its cost, or null.</summary>
+    public virtual ContentBlock? CostNote => null;
+
+    /// <inheritdoc/>
+    public override async ValueTask<CallToolResult> InvokeAsync(RequestContext<CallToolRequestParams> request, CancellationToken cancellationToken = default) =>
+        await ExecuteAsync(request, CallAsync, cancellationToken, joinsRepeats: IsResumable || ProtocolTool.Annotations?.ReadOnlyHint != true);
+
+    /// <summary>Returns the response that gives a client the ID of this instance's running call.</summary>
+    public virtual Task<CallToolResult> DescribeRunningAsync(TrackedCall call, CancellationToken cancellationToken) =>
+        Task.FromResult(TextResult($"The call is still running. To get the result, call status with \"task_id\": \"{call.Id}\"."));
+
+    /// <summary>Returns the result of this instance's call for a repeat, which has cost nothing.</summary>
+    public virtual Task<CallToolResult> DescribeWithoutCostAsync(TrackedCall call, CancellationToken cancellationToken) =>
+        Task.FromResult(new CallToolResult { Content = [.. call.Result!.Content.Where(block => block != CostNote)], IsError = call.Result.IsError });
 
     /// <summary>Executes a tool call within the agent's run. Exceptions are converted to error results.</summary>
     protected async Task<CallToolResult> ExecuteAsync(
         RequestContext<CallToolRequestParams> request,
         Func<AgentRun, JsonElement, CancellationToken, Task<CallToolResult>> execute,
         CancellationToken cancellationToken,
-        bool tracksCancellation = false
+        bool joinsRepeats = false
     )
     {
         using var trace = TraceContext.Continue(ReadTraceparent(request.Params), $"tools/call {ProtocolTool.Name}");
         var arguments = new Dictionary<string, JsonElement>(request.Params?.Arguments ?? new Dictionary<string, JsonElement>(), StringComparer.Ordinal);
         var runId = Caller.RunId ?? TakeRunId(arguments);
         var parameters = JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
-        var requests = request.Services!.GetRequiredService<CanceledRequests>();
-        var signature = $"{Caller.Scope.Partition}{runId} {ProtocolTool.Name} {parameters.GetRawText()}";
-        var canceled = tracksCancellation ? requests.Take(Caller.Client, signature) : null;
-        var run = canceled?.Run ?? GetOrCreateRun(runId);
-        CallToolResult result;
-        try
+        var signature = new CallSignature(Caller.Client, Caller.Scope.Partition, runId, ProtocolTool.Name, parameters);
+        var earlier = joinsRepeats ? Caller.Calls.Find(signature) : null;
+        var run = earlier?.Run ?? Caller.GetRun(runId ?? AgentRunCache.NewId());
+
+        // The work can outlive this request and its services, and every request that joins it receives the same error.
+        var services = request.Services!;
+        var log = services.GetRequiredService<ILogger<AgentTool>>();
+        Task<CallToolResult> WorkAsync(CancellationToken stop) => CatchAsync(() => execute(run, parameters, stop), log);
+
+        Task<CallToolResult> RespondAsync()
         {
-            Task<CallToolResult> StartAsync() =>
-                tracksCancellation
-                    ? requests.RunAsync(
-                        new(Caller.Client, request.JsonRpcRequest.Id.ToString(), signature, run) { FindInvocation = () => Invocation },
-                        canceled,
-                        token => execute(run, parameters, IsResumable ? token : CancellationToken.None),
-                        cancellationToken
-                    )
-                    : execute(run, parameters, cancellationToken);
-            result = await CallProgress.ReportUntilCompleteAsync(request, StartAsync, ct => GetProgressMessageAsync(run, ct), cancellationToken);
-        }
-        catch (HyperspaceException e)
-        {
-            result = ErrorResult(ErrorText.Format(e.Code ?? "", ErrorText.WithoutApiAdvice(e.Message)));
-        }
-        catch (JsonRpcException e)
-        {
-            result = ErrorResult(e.Message);
-        }
-        catch (Exception e) when (e is not OperationCanceledException)
-        {
-            // Last-resort handler: log the full exception, but do not expose its details to the client.
-            request.Services!.GetRequiredService<ILogger<AgentTool>>().LogError(e, "Unhandled exception in an MCP tool.");
-            result = ErrorResult("The call failed with an internal error. See the peer's log for details.");
+            if (!joinsRepeats)
+            {
+                return WorkAsync(cancellationToken);
+            }
+
+            var call = new TrackedCall(signature, this, run, services.GetRequiredService<TimeProvider>());
+            return Caller.Calls.RunAsync(call, request.JsonRpcRequest.Id.ToString(), WorkAsync, cancellationToken);
         }
 
+        Task<string> DescribeProgressAsync(CancellationToken token) => (earlier?.Tool ?? this).GetProgressMessageAsync(run, token);
+        var result = await CatchAsync(() => CallProgress.ReportUntilCompleteAsync(request, RespondAsync, DescribeProgressAsync, cancellationToken), log);
         if (RequestScope.IsUnbound && (ProtocolTool.Annotations?.ReadOnlyHint == true || result.IsError == true))
         {
             result.Content.Add(new TextContentBlock { Text = RequestScope.UnboundNotice });
@@ -120,14 +123,33 @@ internal abstract class AgentTool : McpServerTool
     private static string? ReadTraceparent(CallToolRequestParams? parameters) =>
         parameters?.Meta?[TraceContext.Field] is JsonValue sent && sent.TryGetValue(out string? text) ? text : null;
 
-    /// <summary>Removes the run argument, and returns its value if it is a string.</summary>
-    private string? TakeRunId(Dictionary<string, JsonElement> arguments) =>
-        arguments.Remove(_runArgument, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-
-    private AgentRun GetOrCreateRun(string? runId)
+    private static async Task<CallToolResult> CatchAsync(Func<Task<CallToolResult>> execute, ILogger log)
     {
-        var id = runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId();
-        return Caller.Runs.GetOrCreate(id, Caller.Budget, Caller.Scope.Partition);
+        try
+        {
+            return await execute();
+        }
+        catch (HyperspaceException e)
+        {
+            return ErrorResult(ErrorText.Format(e.Code ?? "", ErrorText.WithoutApiAdvice(e.Message)));
+        }
+        catch (JsonRpcException e)
+        {
+            return ErrorResult(e.Message);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            // Last-resort handler: log the full exception, but do not expose its details to the client.
+            log.LogError(e, "Unhandled exception in an MCP tool.");
+            return ErrorResult("The call failed with an internal error. See the peer's log for details.");
+        }
+    }
+
+    /// <summary>Removes the run argument, and returns its value if it is a valid ID. Models fill optional arguments with empty values.</summary>
+    private string? TakeRunId(Dictionary<string, JsonElement> arguments)
+    {
+        arguments.Remove(_runArgument, out var value);
+        return value.ValueKind == JsonValueKind.String && value.GetString() is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } id ? id : null;
     }
 
     /// <summary>Executes the tool call.</summary>

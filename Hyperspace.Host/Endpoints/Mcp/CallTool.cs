@@ -39,15 +39,19 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
     private string _toolId = "";
     private ToolInvoke? _invocation;
+    private TextContentBlock? _costNote;
 
     /// <summary>The name of the argument that selects a part of a long result.</summary>
     public string PartArgument { get; init; } = "part";
 
     /// <inheritdoc/>
-    protected override bool IsResumable => true;
+    public override bool IsResumable => true;
 
     /// <inheritdoc/>
     public override ToolInvoke? Invocation => _invocation;
+
+    /// <inheritdoc/>
+    public override ContentBlock? CostNote => _costNote;
 
     /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
@@ -182,14 +186,16 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
         // A paid failure may be a response that was lost in transit. Keep the key, so that repeating the call requests that response once more.
         // A stored key also starts a new call if the earlier attempt was refused. Only a new call has a step.
-        var mayBeLost = (storedKey is null || result.Step is not null) && !result.Ok && result.Cost > 0;
+        var isResumed = storedKey is not null && result.Step is null;
+        var mayBeLost = !isResumed && !result.Ok && result.Cost > 0;
         if (!mayBeLost)
         {
             run.RemoveIdempotencyKey(call);
         }
 
-        var blocks = GetBlocks(toolId, result);
-        return Respond(run, toolId, parameters, blocks, result.Ok ? null : result.Error ?? "The tool failed without an error message.", result.Cost);
+        var error = result.Ok ? null : result.Error ?? "The tool failed without an error message.";
+        var note = isResumed ? RecentCalls.EarlierResultNote : DescribeCost(result.Ok, result.Cost);
+        return Respond(run, toolId, parameters, GetBlocks(toolId, result), error, note);
     }
 
     private IReadOnlyList<JsonElement> GetBlocks(string toolId, ToolResult result)
@@ -223,7 +229,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     private async Task<CallToolResult> StreamAsync(AgentRun run, string toolId, JsonElement parameters, CancellationToken cancellationToken)
     {
         var session = await run.GetSessionIdAsync(cancellationToken);
-        var remaining = (await run.Api.CallAsync(new StateGet(session, From: -1, TaskText: false), cancellationToken)).Budget.Remaining;
+        var remaining = await run.GetRemainingAsync(cancellationToken);
         var isStranger = Caller.Directory.IsStrangerTool(toolId);
         StreamResult result;
         try
@@ -237,10 +243,13 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
         // The tokens of an interrupted stream were paid for, so they follow the error.
         var blocks = new ResultContent(result.Content ?? "", null, []).ToBlocks();
-        return Respond(run, toolId, parameters, blocks, result.Ok ? null : result.Error ?? "The stream was interrupted.", result.Cost);
+        var error = result.Ok ? null : result.Error ?? "The stream was interrupted.";
+        return Respond(run, toolId, parameters, blocks, error, DescribeCost(result.Ok, result.Cost));
     }
 
-    private CallToolResult Respond(AgentRun run, string toolId, JsonElement parameters, IReadOnlyList<JsonElement> blocks, string? error, decimal cost)
+    private static string? DescribeCost(bool isOk, decimal cost) => isOk || cost > 0 ? $"Cost: {cost} USDC." : null;
+
+    private CallToolResult Respond(AgentRun run, string toolId, JsonElement parameters, IReadOnlyList<JsonElement> blocks, string? error, string? costNote)
     {
         var parts = new ResultParts(
             error is null ? blocks : PrependError(error, blocks),
@@ -250,10 +259,11 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         );
         Caller.Runs.LongResults.Store(run.Key, toolId, parameters, parts, Caller.Reader);
         var response = parts.Get(1, DescribePartRequest);
-        if (error is null || cost > 0)
+        if (costNote is not null)
         {
             // The cost is a separate block, so that a result that is JSON can still be parsed.
-            response.Content.Add(new TextContentBlock { Text = $"Cost: {cost} USDC." });
+            _costNote = new TextContentBlock { Text = costNote };
+            response.Content.Add(_costNote);
         }
 
         return response;
@@ -335,7 +345,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             ),
             ErrorCodes.BudgetExceeded => new HyperspaceException(
                 "The tool's price exceeds this run's remaining budget. Nothing was paid. "
-                    + "Use a cheaper tool, or ask the user to raise the budget with 'hyperspace mcp --budget'.",
+                    + $"Use a cheaper tool, or ask the user to raise the budget with {AgentCaller.BudgetSettings}.",
                 error.Code,
                 error
             ),

@@ -5,7 +5,6 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.Methods;
-using Hyperspace.Libp2p;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -20,9 +19,6 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const decimal DefaultMaxCost = 0.25m;
-
-    // Clients time out a call after one minute.
-    private static readonly TimeSpan ResultTimeout = TimeSpan.FromSeconds(45);
 
     public static readonly Tool Definition = Define(
         "delegate",
@@ -41,6 +37,9 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
     );
 
     private string? _taskId;
+
+    /// <summary>The time after which a request returns the task's ID. Most clients time out a call after one minute.</summary>
+    public override TimeSpan MaxWait => TimeSpan.FromSeconds(45);
 
     /// <summary>Returns whether a call answers a question instead of starting a task.</summary>
     public static bool IsAnswer(CallToolRequestParams? call) =>
@@ -64,19 +63,19 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
     }
 
     /// <inheritdoc/>
+    public override Task<CallToolResult> DescribeRunningAsync(TrackedCall call, CancellationToken cancellationToken) =>
+        _taskId is null ? base.DescribeRunningAsync(call, cancellationToken) : DescribeTaskAsync(call.Run, _taskId, cancellationToken);
+
+    /// <inheritdoc/>
+    public override Task<CallToolResult> DescribeWithoutCostAsync(TrackedCall call, CancellationToken cancellationToken) =>
+        _taskId is null ? base.DescribeWithoutCostAsync(call, cancellationToken) : DescribeTaskAsync(call.Run, _taskId, cancellationToken);
+
+    /// <inheritdoc/>
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var started = await BeginAsync(run, arguments, cancellationToken);
         _taskId = started.TaskId;
-        using var timeout = new TimedCancellation(ResultTimeout, RealTime.Clock, cancellationToken);
-        try
-        {
-            return TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(started.TaskId, Wait: true), timeout.Token), Caller.Directory);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(started.TaskId), cancellationToken), Caller.Directory);
-        }
+        return TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(started.TaskId, Wait: true), cancellationToken), Caller.Directory);
     }
 
     /// <inheritdoc/>
@@ -84,6 +83,10 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
         _taskId is null
             ? "Searching for an agent."
             : TaskReport.GetProgress(await run.Api.CallAsync(new RecursiveGet(_taskId), cancellationToken), Caller.Directory);
+
+    // The task is read again, because its question may have been answered since.
+    private async Task<CallToolResult> DescribeTaskAsync(AgentRun run, string taskId, CancellationToken cancellationToken) =>
+        TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken), Caller.Directory, statesCost: false);
 
     // The step is always named, so that an answer can never reach an approval.
     private static async Task<TaskResult> AnswerAsync(AgentRun run, string taskId, Arguments args, CancellationToken cancellationToken)

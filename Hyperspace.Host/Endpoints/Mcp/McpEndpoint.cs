@@ -28,7 +28,7 @@ internal static class McpEndpoint
     /// </summary>
     public const string CallHeader = "Hyperspace-Call";
 
-    /// <summary>The header that carries the run's total budget, in USDC.</summary>
+    /// <summary>The header that carries the client's total budget, in USDC.</summary>
     public const string BudgetHeader = "Hyperspace-Budget";
 
     /// <summary>
@@ -40,6 +40,7 @@ internal static class McpEndpoint
     /// <summary>The path to which a client sends DELETE, with its run's headers, when its agent exits.</summary>
     public const string RunPath = "/mcp/run";
 
+    private const string InvalidBudget = $"Invalid {BudgetHeader} header: expected an amount in USDC, such as 0.5. Nothing was run or paid.";
     private const int MaxPinCharacters = 8192;
     private const int MaxFolderCharacters = 8192;
 
@@ -47,7 +48,7 @@ internal static class McpEndpoint
     {
         services.AddSingleton<IHyperspaceApi>(s => new InProcessApi(s.GetRequiredService<JsonRpcDispatcher>()));
         services.AddSingleton<AgentRunCache>();
-        services.AddSingleton<CanceledRequests>();
+        services.AddSingleton<RecentCalls>();
         services.AddSingleton<PinnedToolResolver>();
         services.AddSingleton<PlaybookPrompts>();
         services.AddSingleton<ToolLessons>();
@@ -81,8 +82,13 @@ internal static class McpEndpoint
             .AddEndpointFilter(
                 async (call, next) =>
                 {
+                    if (call.HttpContext.Request.Headers.ContainsKey(BudgetHeader) && GetBudget(call.HttpContext) is null)
+                    {
+                        return Results.Text(InvalidBudget, statusCode: StatusCodes.Status400BadRequest);
+                    }
+
                     // Resolving this service any earlier would create the actor system before the server can report that it is starting.
-                    var requests = app.Services.GetRequiredService<CanceledRequests>();
+                    var requests = app.Services.GetRequiredService<RecentCalls>();
                     await requests.InspectAsync(call.HttpContext.Request, IdentifyClient(call.HttpContext));
                     return await next(call);
                 }
@@ -130,13 +136,14 @@ internal static class McpEndpoint
             services.GetRequiredService<ToolLessons>(),
             GetHeader(context, RunHeader),
             GetBudget(context),
-            GetHeader(context, CallHeader),
+            GetHeader(context, CallHeader) is { } callId ? RequestScope.Caller.TokenId + callId : null,
             GetHeader(context, RequestScope.FolderHeader, MaxFolderCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
         )
         {
             Scope = scope,
             Outside = services.GetRequiredService<OutsideText>(),
             Client = IdentifyClient(context),
+            Calls = services.GetRequiredService<RecentCalls>(),
         };
     }
 
@@ -149,15 +156,20 @@ internal static class McpEndpoint
             return;
         }
 
-        var scope = context.RequestServices.GetRequiredService<IPeerDirectory>().GetRequestScope();
-        await context.RequestServices.GetRequiredService<AgentRunCache>().GetOrCreate(id, GetBudget(context), scope.Partition).CloseAsync();
+        await CreateCaller(context).GetRun(id).CloseAsync();
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
-    private static decimal GetBudget(HttpContext context) =>
-        decimal.TryParse(GetHeader(context, BudgetHeader), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var budget)
+    // Python writes a small amount with an exponent.
+    private static decimal? GetBudget(HttpContext context) =>
+        decimal.TryParse(
+            GetHeader(context, BudgetHeader),
+            NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent,
+            CultureInfo.InvariantCulture,
+            out var budget
+        )
             ? budget
-            : AgentRunCache.DefaultBudget;
+            : null;
 
     // A stateless server has no session ID, so the headers that a client sends with every request identify it.
     private static string IdentifyClient(HttpContext context)

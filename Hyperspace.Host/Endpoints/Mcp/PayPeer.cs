@@ -57,7 +57,7 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         catch (HyperspaceException e) when (e.Code == ErrorCodes.BudgetExceeded)
         {
             throw new HyperspaceException(
-                "The amount exceeds this run's remaining budget. Nothing was paid. Ask the user to raise the budget with 'hyperspace mcp --budget'.",
+                $"The amount exceeds this run's remaining budget. Nothing was paid. Ask the user to raise the budget with {AgentCaller.BudgetSettings}.",
                 e.Code,
                 e
             );
@@ -87,6 +87,12 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         if (channel is null)
         {
             // Check the budget first, so that no channel is opened for a payment that would be rejected.
+            var remaining = await run.GetRemainingAsync(cancellationToken);
+            if (args.Amount > remaining)
+            {
+                throw new HyperspaceException("The amount exceeds the remaining budget.", ErrorCodes.BudgetExceeded);
+            }
+
             var check = new GuardCheck(session, $"{StepKinds.Payment}:{payee}", args.Amount);
             if (await run.Api.CallAsync(check, cancellationToken) is { Allowed: false } verdict)
             {

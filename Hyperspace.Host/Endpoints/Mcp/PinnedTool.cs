@@ -55,10 +55,13 @@ internal sealed partial class PinnedTool : AgentTool
     }
 
     /// <inheritdoc/>
-    protected override bool IsResumable => true;
+    public override bool IsResumable => true;
 
     /// <inheritdoc/>
     public override Client.Api.ToolInvoke? Invocation => _call?.Invocation;
+
+    /// <inheritdoc/>
+    public override ContentBlock? CostNote => _call?.CostNote;
 
     /// <inheritdoc/>
     protected override Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)

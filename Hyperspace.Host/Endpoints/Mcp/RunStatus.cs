@@ -10,7 +10,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 
 /// <summary>
 /// The <c>status</c> MCP tool, which returns the run's remaining budget and the calls made for the current task. It can also return the status of a task that
-/// was delegated to another agent.
+/// was delegated to another agent, or of a call that outlasted its request.
 /// </summary>
 internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, caller)
 {
@@ -28,7 +28,13 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
     protected override async Task<CallToolResult> CallAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)
     {
         var args = ReadArguments<Arguments>(arguments);
-        if (NullIfBlank(args.TaskId) is { } taskId)
+        var taskId = NullIfBlank(args.TaskId);
+        if (taskId?.StartsWith(TrackedCall.IdPrefix, StringComparison.Ordinal) == true)
+        {
+            return await Caller.Calls.ReadAsync(Caller, taskId, cancellationToken);
+        }
+
+        if (taskId is not null)
         {
             var task = await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken);
             return TaskReport.ToToolResult(task, Caller.Directory, args.Part);
@@ -44,9 +50,10 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
         var budget = session.Budget;
         var calls = session.Trace.Select(step => $"\n{step.Name}: {DescribeOutcome(step)}, {step.Cost} {budget.Currency}");
         var omitted = session.Steps > MaxCalls ? $"\nNot shown: {session.Steps - MaxCalls} earlier calls." : "";
+        var remaining = await run.GetRemainingAsync(cancellationToken);
         var today = await run.Api.CallAsync(new LedgerToday(), cancellationToken);
         return TextResult(
-            $"{budget.Remaining} {budget.Currency} left; {budget.Spent} spent for this task.{omitted}{string.Concat(calls)}\n"
+            $"{remaining} {budget.Currency} left; {budget.Spent} spent for this task.{omitted}{string.Concat(calls)}\n"
                 + $"Today: {today.Spent} USDC spent of this peer's daily limit of {today.DailyLimit}."
         );
     }

@@ -108,7 +108,6 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
             return name;
         }
 
-        var run = caller.Runs.GetOrCreate(runId, caller.Budget, caller.Scope.Partition);
-        return await run.GetSessionIdAsync(cancellationToken);
+        return await caller.GetRun(runId).GetSessionIdAsync(cancellationToken);
     }
 }

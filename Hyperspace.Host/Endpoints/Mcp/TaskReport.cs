@@ -16,7 +16,8 @@ internal static class TaskReport
     /// <param name="task">The task.</param>
     /// <param name="directory">The user's trust settings.</param>
     /// <param name="part">The one-based part of a long result to return.</param>
-    public static CallToolResult ToToolResult(TaskResult task, IPeerDirectory directory, int part = 1)
+    /// <param name="statesCost">Whether to state the task's cost. A repeated call has none.</param>
+    public static CallToolResult ToToolResult(TaskResult task, IPeerDirectory directory, int part = 1, bool statesCost = true)
     {
         var id = $"\"task_id\": \"{task.TaskId}\"";
         if (task.Status == "working")
@@ -31,7 +32,7 @@ internal static class TaskReport
         var result = parts.Get(part, next => $"call status with {id} and \"part\": {next}");
         if (part <= 1)
         {
-            foreach (var note in GetNotes(task, question, id, directory))
+            foreach (var note in GetNotes(task, question, id, directory, statesCost))
             {
                 result.Content.Add(new TextContentBlock { Text = note });
             }
@@ -75,7 +76,7 @@ internal static class TaskReport
         return [ResultContent.CreateText($"The task did not complete: {cause}"), .. output];
     }
 
-    private static IEnumerable<string> GetNotes(TaskResult task, OpenQuestion? question, string idArgument, IPeerDirectory directory)
+    private static IEnumerable<string> GetNotes(TaskResult task, OpenQuestion? question, string idArgument, IPeerDirectory directory, bool statesCost)
     {
         if (question is { Approval: true })
         {
@@ -94,7 +95,7 @@ internal static class TaskReport
 
         if (task.Steps.Any(step => step.Worker is not null))
         {
-            yield return DescribeSharing(task, directory);
+            yield return DescribeSharing(task, directory, statesCost);
         }
 
         if (task.Redacted is not null)
@@ -115,13 +116,14 @@ internal static class TaskReport
     private static IEnumerable<string> GetWorkerPeers(TaskResult task) =>
         task.Steps.Select(step => step.Worker).OfType<string>().Select(worker => new Contracts.Tools.ToolId(worker).GetProvider()).Distinct();
 
-    private static string DescribeSharing(TaskResult task, IPeerDirectory directory)
+    private static string DescribeSharing(TaskResult task, IPeerDirectory directory, bool statesCost)
     {
         var workers = GetWorkerPeers(task).Select(peer => UntrustedText.ToLine(directory.GetDisplayName(peer) ?? peer, MaxNameLength));
         var results = task.SharedResults ? "with results" : "without results";
         var run = task.SharedWith is null or PeerDirectoryExtensions.PrivateName
             ? "Nothing else was shared."
             : $"Its text and outcome were shared with '{task.SharedWith}', {results}.";
-        return $"The task went to {string.Join(", ", workers)} and cost {task.Spent} USDC in total. {run}";
+        var cost = statesCost ? $" and cost {task.Spent} USDC in total" : "";
+        return $"The task went to {string.Join(", ", workers)}{cost}. {run}";
     }
 }

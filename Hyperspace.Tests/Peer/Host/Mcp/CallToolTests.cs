@@ -92,7 +92,7 @@ public class CallToolTests
     private static async Task<CallToolResult> CallAsync(ScriptedApi api)
     {
         using var runs = new AgentRunCache(api, TimeProvider.System);
-        return await new CallTool(new AgentCaller(runs, new Circles.FakePeerDirectory(), null!, null!, "run") { Outside = null! }).CallAsync(
+        return await new CallTool(new AgentCaller(runs, new Circles.FakePeerDirectory(), null!, null!, "run") { Outside = null!, Calls = null! }).CallAsync(
             api.Run,
             "peer/tool",
             None,

@@ -203,15 +203,14 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
         await timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => impatient.AsTask());
 
-        // Release the tool only after the peer has received the second call. Before that, the peer may not have noticed that the first call was canceled.
-        var progress = new ProgressRecorder();
-        var again = client.CallToolAsync("call_tool", Call("slow"), progress).AsTask();
-        await progress.First.Task.WaitAsync(HangGuard.Timeout);
+        // The tool is still blocked, so the repeat returns an ID.
+        var id = (await CallSuccessfullyAsync(client, "call_tool", Call("slow"))).Split('"')[3];
         gate.Open();
-        Assert.Equal("served 1", Assert.IsType<TextContentBlock>((await again).Content[0]).Text);
+        await Eventually.PollAsync(() => CallSuccessfullyAsync(client, "status", new() { ["task_id"] = id }), text => text.StartsWith("served 1\n"));
         Assert.StartsWith("0.99 USDC left", await CallSuccessfullyAsync(client, "status", []), StringComparison.Ordinal);
 
-        // The result was delivered, so the next identical call is a new call.
+        // The call was slow, so the first repeat still gets its result, and the next is a new call.
+        Assert.StartsWith("served 1\nThis is the result", await CallSuccessfullyAsync(client, "call_tool", Call("slow")), StringComparison.Ordinal);
         Assert.Equal("served 2\nCost: 0.01 USDC.", await CallSuccessfullyAsync(client, "call_tool", Call("slow")));
 
         // A cancellation that crosses the response means that the client discarded the result. A client without a run header then also lacks its run ID.
@@ -221,17 +220,17 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
         var served = 2;
         foreach (var sender in new[] { client, unnamed })
         {
-            var (id, arguments) = (new RequestId("crossed"), new Dictionary<string, object?>(Call("slow")) { ["arguments"] = new { number = served } });
+            var (crossed, arguments) = (new RequestId("crossed"), new Dictionary<string, object?>(Call("slow")) { ["arguments"] = new { number = served } });
             var parameters = JsonSerializer.SerializeToNode(new { name = "call_tool", arguments });
             await sender.SendRequestAsync(
                 new JsonRpcRequest
                 {
-                    Id = id,
+                    Id = crossed,
                     Method = RequestMethods.ToolsCall,
                     Params = parameters,
                 }
             );
-            await sender.SendNotificationAsync(NotificationMethods.CancelledNotification, new CancelledNotificationParams { RequestId = id });
+            await sender.SendNotificationAsync(NotificationMethods.CancelledNotification, new CancelledNotificationParams { RequestId = crossed });
             var canceled = ++served;
             foreach (var other in new[] { otherRun, otherProgram })
             {

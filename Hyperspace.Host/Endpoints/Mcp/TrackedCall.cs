@@ -1,0 +1,103 @@
+using System.Text.Json;
+using Hyperspace.Host.Api.JsonRpc;
+using ModelContextProtocol.Protocol;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>The parts of an MCP request that decide whether it repeats an earlier call.</summary>
+/// <param name="Client">The client's identity, as in <see cref="AgentCaller.Client"/>.</param>
+/// <param name="Partition">The partition of the request's scope.</param>
+/// <param name="RunId">The run that the request names, or null.</param>
+/// <param name="Tool">The name of the MCP tool.</param>
+/// <param name="Arguments">The tool's arguments, without the run.</param>
+internal sealed record CallSignature(string Client, string Partition, string? RunId, string Tool, JsonElement Arguments);
+
+/// <summary>The work of an MCP tool call, and the requests that have waited for it. The lock of <see cref="RecentCalls"/> guards all changes.</summary>
+/// <param name="signature">The request that started the work.</param>
+/// <param name="tool">The instance that executes the work.</param>
+/// <param name="run">The run that the work belongs to.</param>
+/// <param name="time">The clock.</param>
+internal sealed class TrackedCall(CallSignature signature, AgentTool tool, AgentRun run, TimeProvider time)
+{
+    /// <summary>The start of every <see cref="Id"/>.</summary>
+    public const string IdPrefix = "call_";
+
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly long _startedAt = time.GetTimestamp();
+    private long _endedAt;
+
+    /// <summary>The ID with which the <c>status</c> tool returns the result.</summary>
+    public string Id { get; } = IdPrefix + AgentRunCache.NewId();
+
+    public CallSignature Signature => signature;
+
+    public AgentTool Tool => tool;
+
+    public AgentRun Run => run;
+
+    /// <summary>The requests that wait for the result, and the latest that did, because a cancellation can cross its response.</summary>
+    public List<Waiter> Waiters { get; } = [];
+
+    /// <summary>Completes when the work has ended.</summary>
+    public Task Ended => _ended.Task;
+
+    /// <summary>Completes when the work should stop, because no client wants its result.</summary>
+    public Task Stopping => _stopping.Task;
+
+    /// <summary>The result, or null while the work runs and after it was stopped.</summary>
+    public CallToolResult? Result { get; private set; }
+
+    /// <summary>Whether a request was canceled or disconnected, and no later one has received the result.</summary>
+    public bool IsUnread { get; set; }
+
+    /// <summary>Whether a cancellation stopped the work, and not only a lost connection.</summary>
+    public bool IsCanceled { get; set; }
+
+    /// <summary>Whether a client has received an ID instead of the result. The work then runs to its end.</summary>
+    public bool IsDetached { get; set; }
+
+    /// <summary>Whether a repeat has arrived since the work ended.</summary>
+    public bool IsRepeatedAfterEnd { get; set; }
+
+    /// <summary>Whether the work has ended, and took so long that its client may have stopped waiting.</summary>
+    public bool WasSlow => Ended.IsCompleted && time.GetElapsedTime(_startedAt, _endedAt) > ApiLimits.ShortestMcpWait;
+
+    /// <summary>Whether the work has ended without a result that is worth more to a repeat than another attempt.</summary>
+    public bool NeedsRestart => Ended.IsCompleted && (Result is null || (Result.IsError == true && !WasSlow));
+
+    /// <summary>Whether the work has ended, and no request can ask for its result any more.</summary>
+    public bool IsExpired => Ended.IsCompleted && Age > (IsUnread || IsDetached ? ApiLimits.InterruptedCallRetention : ApiLimits.McpRepeatWindow);
+
+    /// <summary>Whether an identical request joins this call instead of starting another.</summary>
+    public bool IsJoinable => !Ended.IsCompleted || IsUnread || (WasSlow && !IsRepeatedAfterEnd && Age <= ApiLimits.McpRepeatWindow);
+
+    private TimeSpan Age => time.GetElapsedTime(_endedAt);
+
+    /// <summary>Returns whether a request is identical. It may name the run that this call was given, and order its arguments differently.</summary>
+    public bool IsRepeatedBy(CallSignature other) =>
+        (signature.Client, signature.Partition, signature.Tool) == (other.Client, other.Partition, other.Tool)
+        && (other.RunId == signature.RunId || other.RunId == run.Id)
+        && JsonElement.DeepEquals(signature.Arguments, other.Arguments);
+
+    public void Stop() => _stopping.TrySetResult();
+
+    /// <summary>Records the end of the work. The error of stopped work reports only that stop, so it is no result.</summary>
+    public void End(CallToolResult? result)
+    {
+        Result = Stopping.IsCompleted && result?.IsError == true ? null : result;
+        _endedAt = time.GetTimestamp();
+        _ended.SetResult();
+    }
+
+    /// <summary>A request that waits, or has waited, for a call.</summary>
+    /// <param name="Call">The call.</param>
+    /// <param name="RequestId">The JSON-RPC ID of the request, or null if the client cannot cancel the call through it.</param>
+    internal sealed record Waiter(TrackedCall Call, string? RequestId)
+    {
+        /// <summary>Completes when the request is answered, canceled or disconnected.</summary>
+        public TaskCompletionSource Left { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public bool IsWaiting => !Left.Task.IsCompleted;
+    }
+}
