@@ -18,11 +18,6 @@ internal static partial class ContextRules
     // The arguments between a program and its option. They end with the command or the clause.
     private const string Arguments = """(\.exe)?[ "'\\]((?!\w[.,]\ )[^\n|;&`]|\\\r?\n){0,200}?""";
 
-    // A name in source code consists of words. Only an algorithm has digits, unlike "p4ssw0rd" or "hunter2".
-    private const string Identifier = """
-        (?>((?![a-z][A-Z][a-z]?[A-Z])[A-Za-z_] | (?<=b)(16|32|64) | (?<=(?i:base|sha|md|uuid|oauth|utf|pbkdf|argon))[0-9]{1,3} | (?<=[Ee]d)25519){1,48})
-        """;
-
     /// <summary>The rules, which apply to every audience.</summary>
     public static IReadOnlyList<RedactionRule> All { get; } =
     [
@@ -54,7 +49,7 @@ internal static partial class ContextRules
         var isStringLiteral = value.Quote is '"' or '\'';
         var isCode = isStringLiteral
             ? decoder.Success && !IsRandom(value.Head, MinPasswordLength)
-            : Code.IsMatch(value.Head) || Expression.IsMatch(text, value.Start);
+            : SourceCode.IsAt(text, value.Start, match.Groups["name"].Value);
         if (isCode)
         {
             return null;
@@ -138,12 +133,14 @@ internal static partial class ContextRules
             return !Message.IsMatch(value.Head);
         }
 
-        if (Prose.IsMatch(value.Head))
+        var isAssigned = text.AsSpan(0, value.Start).EndsWith(" = ");
+        if (!isAssigned && Prose.IsMatch(value.Head))
         {
             return false;
         }
 
-        var isPlainWord = value.Head.All(char.IsLetter) && !Mixed.IsMatch(value.Head);
+        var isCamelCase = char.IsLower(value.Head[0]) && value.Head.Any(char.IsUpper);
+        var isPlainWord = value.Head.All(char.IsLetter) && !Mixed.IsMatch(value.Head) && !isCamelCase;
         return !isPlainWord || ClauseEnd.IsMatch(text, value.Start + value.Head.Length);
     }
 
@@ -153,7 +150,8 @@ internal static partial class ContextRules
         $$"""
             (?i)(pass|pw|secret|token|key|auth|cred|mnemonic|psk|_pat)(?<!---\ PASS)(?>[\w-]{0,40})(?<=(?<qualifier>[a-z]{1,12}\ )?(?<name>(?>[\w.-]{1,80})))
             ( (\ ?\([^()\r\n]{1,32}\)|\ [0-9]|\ (for|of)(\ [^\s:=]{1,40}){1,3})?\\{0,8}["'`]?(\]|\*\*)?
-              (?<assign>[ \t]{0,32}(=>|={2,3}(?=\ ?\\{0,8}["'])|\??=(?!=)|:\ ?&?str(ing)?\??\ ?=|:(?!\?)(=|-|\*\*(?=\ ))?)
+              (?<assign>[ \t]{0,32}(=>|={2,3}(?=\ ?\\{0,8}["'])|\??=(?!=)|:\ ?(&?str(ing)?\??|{{SourceCode.Annotation}}\ )=
+                |:(?!\?)(=|-|\*\*(?=\ ))?)
               ([ \t]{1,32}(?![A-Z_]{2,40}=)|\s{1,32}(?="))?)
             | (?<assign>\\{0,8}["']?[,\s]{1,32}\\{0,8}["']?value\\{0,8}["']?\ ?[:=]\ ?                # Kubernetes variables and .NET settings
               | (?<=(define|set\w{0,24}|put)\(\\{0,8}["'][\w.-]{1,80})\\{0,8}["'],\ ?
@@ -261,31 +259,6 @@ internal static partial class ContextRules
     )]
     private static partial Regex Placeholder { get; }
 
-    // An option, a call, a member access, or a variable that is named after the secret.
-    [GeneratedRegex(
-        """
-            ^( -- | [({] | !(Ref|Sub|vault|secret)$ | [A-Za-z_.:]+([(\[][A-Za-z_.()\]]*(\)\[[0-9])?|<.*)$ | [A-Za-z_]+(\??\.[A-Za-z_]\w*){2,}!?$
-             | [a-z_]\w*(\??\.|::)[A-Za-z_]+$ | required\| | [A-Za-z_.]*(_(password|secret|token|key)|[a-z.](Password|Secret|Token|Key|Str(ing)?))$ )
-            """,
-        Options
-    )]
-    private static partial Regex Code { get; }
-
-    // A type, a variable that ends a statement, or a call or index in the place of an expression. Unlike a password with a bracket, a call consists of names
-    // and short numbers, and is closed or continues on the next line.
-    [GeneratedRegex(
-        $$"""
-            \G( (str(ing)?|bytes|None)[),:]{1,3}(?![^\s"]) | (?i:n?(var)?char)\([0-9]{1,4}\)
-              | (?<=\ =\ )[a-z]{2,24}([A-Z][a-z]{2,24}){1,8};(?![^\s"]) | (?<=[=:]\ )[a-z]{1,24}(\.[A-Za-z]{1,40}){1,8}![,;)]
-              | ( (?<=\ :?=\ )(?![A-Z][a-z]{1,24}[(\[][0-9] | [a-z]{1,24}[(\[][0-9]{4})                     # An assignment, but not "Winter(26)"
-                | (?<=:\ |\w=)(?=\w{1,40}[.(][A-Za-z_])(?=[^\n]{1,200}([)\]][,)]|[({,]\r?\n)) )            # A property or a named argument
-                [$\#]?{{Identifier}}((\??\.\#?|::|->){{Identifier}}){0,8}!?(?=[(\[])(?=[^\n]{0,200}([)\]]|[(\[{,]\r?\n))
-                (?>((\$|=>?|->|\b){{Identifier}}\b | =?-?\b[0-9]{1,4}\b | [)\]](?![\w$]) | =(?=["'\\]) | [.,:;(\[{}]){1,48})(?![^\s"'`\\]) )
-            """,
-        Options
-    )]
-    private static partial Regex Expression { get; }
-
     // The argument of a decoder is the value, as in "secret = base64decode('c2VjcmV0')".
     [GeneratedRegex("""\G[\w.:]{0,48}(?i:decode(string)?|from_?(hex|base64)?(string)?|atob|unhexlify)\((?=b?\\{0,8}["'])""", Options)]
     private static partial Regex Decoder { get; }
@@ -306,7 +279,7 @@ internal static partial class ContextRules
     // The words that follow "password" or an option in a sentence about it.
     [GeneratedRegex(
         """
-            (?i)^( ([a-z0-9]+-)?[a-z]{2,}(ed|ing|ly|[ai]ble|ive|ory|ary|ional|less|tion|ment) | [0-9]+[-+][a-z]*
+            (?i)^( ([a-z0-9]+-)?(?-i:[A-Z]?[a-z]+|[A-Z]+)(?<=[a-z]{2})(ed|ing|ly|[ai]ble|ive|ory|ary|ional|less|tion|ment) | [0-9]+[-+][a-z]*
               | (sha|md|base|argon|pbkdf|utf|oauth|[hr]s|aes|e[ir][cp]|rfc)-?[0-9]+[a-z]{0,2} | scram-sha-[0-9]+ | (cram|digest)-md5 | [bs]crypt
               | (?<word>an?|and|are|as|at|but|by|can|does|for|from|has|if|in|instead|into|is|it|may|must|not|of|or|should|so|than|that|the|then|to
               | was|when|which|will|with(out)?|because|before|after|via|here|there|only|also|still|always|never|alone|followed|using|failed

@@ -278,6 +278,8 @@ public class RedactionTests
     [InlineData("password=a,")]
     [InlineData("token = a.b(")]
     [InlineData("token=a.b(")]
+    [InlineData("password: Aa[]|")]
+    [InlineData("pw=Abc_abc.abc(")]
     [InlineData("password-name: ")]
     [InlineData("password_")]
     [InlineData("Authorization: ")]
