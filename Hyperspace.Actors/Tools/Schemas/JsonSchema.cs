@@ -11,6 +11,9 @@ namespace Hyperspace.Actors.Tools.Schemas;
 /// <param name="Reason">The description of the violation.</param>
 public sealed record SchemaError(string Path, string Reason)
 {
+    /// <summary>The violated keyword if it is <c>type</c>, <c>const</c> or <c>enum</c>, which tell the alternatives of a union apart. Otherwise null.</summary>
+    internal string? Keyword { get; init; }
+
     /// <inheritdoc/>
     public override string ToString() => $"{(Path.Length == 0 ? "(the parameters)" : Path)} {Reason}";
 }

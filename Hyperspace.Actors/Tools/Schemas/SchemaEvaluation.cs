@@ -31,9 +31,10 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         return errors;
     }
 
-    private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path)
+    private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path) => Evaluate(node, value, path, errors: []);
+
+    private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path, List<SchemaError> errors)
     {
-        var errors = new List<SchemaError>();
         var (indeterminateBefore, filesBefore) = (_indeterminateCount, files?.Count ?? 0);
         Check(node, value, path, errors);
         if (errors.Count > 0)
@@ -67,6 +68,13 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         if (_steps > MaxSteps || _depth >= JsonSchema.MaxDepth * 2)
         {
             errors.Add(new SchemaError(path, "is too deeply nested or too large to validate"));
+            return;
+        }
+
+        // Only servers that follow OpenAPI 3.0 read this keyword, so it must not make a second alternative match.
+        if (value.ValueKind == JsonValueKind.Null && HasFlag(node, "nullable"))
+        {
+            _indeterminateCount++;
             return;
         }
 
@@ -121,15 +129,15 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
                 var allowed = rule.ValueKind == JsonValueKind.String ? [rule.GetString()] : rule.EnumerateArray().Select(t => t.GetString()).ToArray();
                 if (!allowed.Any(t => IsOfType(value, t)))
                 {
-                    errors.Add(new SchemaError(path, $"must be {string.Join(" or ", allowed)}, not {GetTypeName(value)}"));
+                    errors.Add(new SchemaError(path, $"must be {string.Join(" or ", allowed)}, not {GetTypeName(value)}") { Keyword = "type" });
                 }
 
                 break;
             case "const" when !JsonElement.DeepEquals(rule, value):
-                errors.Add(new SchemaError(path, $"must be {Truncate(rule.GetRawText())}"));
+                errors.Add(new SchemaError(path, $"must be {Truncate(rule.GetRawText())}") { Keyword = "const" });
                 break;
             case "enum" when !rule.EnumerateArray().Any(e => JsonElement.DeepEquals(e, value)):
-                errors.Add(new SchemaError(path, $"must be one of {Truncate(rule.GetRawText())}"));
+                errors.Add(new SchemaError(path, $"must be one of {Truncate(rule.GetRawText())}") { Keyword = "enum" });
                 break;
             case "allOf":
                 foreach (var part in rule.EnumerateArray())
@@ -138,11 +146,8 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
                 }
 
                 break;
-            case "anyOf":
-                CheckAnyOf(rule, value, path, errors);
-                break;
-            case "oneOf":
-                CheckOneOf(rule, value, path, errors);
+            case "anyOf" or "oneOf":
+                CheckAlternatives(rule, isExclusive: keyword.Name == "oneOf", value, path, errors);
                 break;
             case "not" when Evaluate(rule, value, path) == SubschemaResult.Valid:
                 errors.Add(new SchemaError(path, "must not match the schema in 'not'"));
@@ -152,16 +157,6 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
                 break;
             default:
                 break;
-        }
-    }
-
-    private void CheckOneOf(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
-    {
-        var results = rule.EnumerateArray().Select(part => Evaluate(part, value, path)).ToList();
-        var matches = results.Count(result => result == SubschemaResult.Valid);
-        if (matches > 1 || (matches == 0 && !results.Contains(SubschemaResult.Indeterminate)))
-        {
-            errors.Add(new SchemaError(path, $"must match exactly one of {rule.GetArrayLength()} schemas, but matches {matches}"));
         }
     }
 
@@ -180,30 +175,49 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
         }
     }
 
-    // If no alternative matches, report the error of the closest alternative.
-    private void CheckAnyOf(JsonElement rule, JsonElement value, string path, List<SchemaError> errors)
+    private void CheckAlternatives(JsonElement rule, bool isExclusive, JsonElement value, string path, List<SchemaError> errors)
     {
-        List<SchemaError>? closest = null;
-        var filesBefore = files?.Count ?? 0;
+        var failures = new List<List<SchemaError>>();
+        var matches = 0;
         foreach (var part in rule.EnumerateArray())
         {
             var branchErrors = new List<SchemaError>();
-            Check(part, value, path, branchErrors);
-            if (branchErrors.Count == 0)
+            var result = Evaluate(part, value, path, branchErrors);
+            if (result == SubschemaResult.Invalid)
+            {
+                failures.Add(branchErrors);
+            }
+            else if (!isExclusive)
             {
                 return;
             }
-
-            files?.Truncate(filesBefore);
-            if (closest is null || branchErrors.Count < closest.Count)
+            else if (result == SubschemaResult.Valid)
             {
-                closest = branchErrors;
+                matches++;
             }
         }
 
-        var hint = closest is null ? "" : $" (closest: {closest[0]})";
-        errors.Add(new SchemaError(path, $"matches none of {rule.GetArrayLength()} alternatives{hint}"));
+        if (matches > 1)
+        {
+            errors.Add(new SchemaError(path, $"must match exactly one of {rule.GetArrayLength()} schemas, but matches {matches}"));
+        }
+        else if (failures.Count == rule.GetArrayLength())
+        {
+            var closest = failures.MinBy(failure => (failure.Max(error => GetDistance(error, path)), failure.Count));
+            var hint = closest is null ? "" : $" (closest: {closest[0]})";
+            errors.Add(new SchemaError(path, $"matches none of {failures.Count} alternatives{hint}"));
+        }
     }
+
+    // A wrong type or a wrong tag, such as "kind", shows that the caller meant another alternative, however few errors this one has.
+    private static int GetDistance(SchemaError error, string unionPath) =>
+        (error.Keyword, Depth: error.Path.AsSpan(unionPath.Length).Count('/')) switch
+        {
+            ("type", 0) => 3,
+            ("const", <= 1) => 2,
+            ("enum", <= 1) => 1,
+            _ => 0,
+        };
 
     private void CheckString(JsonProperty keyword, string value, string path, List<SchemaError> errors)
     {
@@ -219,8 +233,9 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema, StringFiles? f
             case "pattern" when IsMatch(rule.GetString()!, value) == false:
                 errors.Add(new SchemaError(path, $"does not match the pattern {Truncate(rule.GetString()!)}"));
                 break;
-            case "format" when rule.ValueKind == JsonValueKind.String && !SchemaFormats.IsValid(rule.GetString()!, value):
-                errors.Add(new SchemaError(path, $"is not a valid {rule.GetString()}"));
+            case "format":
+                // Each server reads a format in its own way, and a format can be all that tells two alternatives apart.
+                _indeterminateCount++;
                 break;
             default:
                 break;

@@ -24,8 +24,12 @@ public class JsonSchemaTests
     [InlineData("""{"dependentRequired":{"a":["b"]}}""", """{"a":1,"b":1}""", """{"a":1}""")]
     [InlineData("""{"properties":{"a":{"contains":{"const":1},"maxContains":1}}}""", """{"a":[1,2]}""", """{"a":[1,1]}""")]
     [InlineData("""{"propertyNames":{"maxLength":2}}""", """{"a":1}""", """{"aaa":1}""")]
-    [InlineData("""{"properties":{"a":{"format":"uri"}}}""", """{"a":"http://x/y"}""", """{"a":"not a uri"}""")]
-    [InlineData("""{"properties":{"a":{"format":"date-time"}}}""", """{"a":"2026-01-02T03:04:05Z"}""", """{"a":"yesterday"}""")]
+    [InlineData("""{"properties":{"a":{"type":"string","format":"date-time"}}}""", """{"a":"2027-03-01T10:00:00"}""", """{"a":7}""")]
+    [InlineData("""{"properties":{"a":{"oneOf":[{"type":"string","format":"ipv4"},{"type":"string","format":"ipv6"}]}}}""", """{"a":"::1"}""", """{"a":7}""")]
+    [InlineData("""{"properties":{"a":{"type":"string","not":{"format":"email"}}}}""", """{"a":"ann"}""", """{"a":7}""")]
+    [InlineData("""{"properties":{"a":{"type":"string","enum":["x"],"nullable":true}}}""", """{"a":null}""", """{"a":"y"}""")]
+    [InlineData("""{"properties":{"a":{"type":"string","nullable":false}}}""", """{"a":"x"}""", """{"a":null}""")]
+    [InlineData("""{"properties":{"a":{"oneOf":[{"type":"string","nullable":true},{"type":"null"}]}}}""", """{"a":null}""", """{"a":7}""")]
     [InlineData("""{"properties":{"a":{"type":"integer"}}}""", """{"a":1.0}""", """{"a":1.5}""")]
     [InlineData("""{"properties":{"a":false}}""", """{}""", """{"a":1}""")]
     [InlineData("""{"properties":{"a":{"enum":["x",{"k":[1]}]}}}""", """{"a":{"k":[1]}}""", """{"a":{"k":[2]}}""")]
@@ -93,6 +97,22 @@ public class JsonSchemaTests
         Assert.True(JsonSchema.TryCompile(schema, out var compiled, out var error), error);
         Assert.Contains(reason, compiled.UnenforcedRules.First(), StringComparison.Ordinal);
         Assert.Empty(compiled.Validate(JsonDocument.Parse("""{"a":"x.y","b":["x.y"]}""").RootElement));
+    }
+
+    [Theory]
+    [InlineData("oneOf", """{"kind":"card","last4":"12","holder":"Ann"}""", "/last4 does not match the pattern ^[0-9]{4}$")]
+    [InlineData("oneOf", """{"kind":"card","last4":"12"}""", "/last4 does not match the pattern ^[0-9]{4}$")]
+    [InlineData("anyOf", """{"kind":"card","last4":"12"}""", "/last4 does not match the pattern ^[0-9]{4}$")]
+    [InlineData("oneOf", """{"kind":"card","brand":"other"}""", """/brand must be one of ["visa"]""")]
+    [InlineData("anyOf", """{"kind":"gift"}""", "/kind must be \"cash\"")]
+    public void Union_names_the_failing_member_of_the_intended_alternative(string keyword, string value, string reason)
+    {
+        var union = $$$$"""
+            {"{{{{keyword}}}}":[{"type":"null"},{"properties":{"kind":{"const":"cash"}}},
+            {"properties":{"kind":{"const":"card"},"last4":{"pattern":"^[0-9]{4}$"},"brand":{"enum":["visa"]}},"required":["holder"]}]}
+            """;
+        Assert.True(JsonSchema.TryCompile(union, out var schema, out var error), error);
+        Assert.Equal($"matches none of 3 alternatives (closest: {reason})", Assert.Single(schema.Validate(JsonElement.Parse(value))).Reason);
     }
 
     [Fact]
