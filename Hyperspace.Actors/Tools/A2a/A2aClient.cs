@@ -43,11 +43,12 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
     {
         // A new task returns immediately, because its id is needed to cancel it. For an answer, an immediate response would only repeat the question.
         var isBlocking = message.ReplyTo is not null;
-        var parameters = new JsonObject
-        {
-            ["message"] = CreateMessage(message, files),
-            ["configuration"] = agent.IsLegacy ? new JsonObject { ["blocking"] = isBlocking } : new JsonObject { ["returnImmediately"] = !isBlocking },
-        };
+
+        // fasta2a requires the output modes, as early versions of A2A did. An empty list accepts every mode.
+        var configuration = agent.IsLegacy
+            ? new JsonObject { ["blocking"] = isBlocking, ["acceptedOutputModes"] = new JsonArray() }
+            : new JsonObject { ["returnImmediately"] = !isBlocking };
+        var parameters = new JsonObject { ["message"] = CreateMessage(message, files), ["configuration"] = configuration };
         using var request = CreateRequest(agent.Streams ? Operation.SendStreamingMessage : Operation.SendMessage, parameters);
         using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
         if (response.Content.Headers.ContentType?.MediaType != "text/event-stream")

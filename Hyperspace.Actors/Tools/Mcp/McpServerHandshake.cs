@@ -132,19 +132,17 @@ internal sealed class McpServerHandshake(
         );
 
     /// <summary>Creates the handler for requests to a remote server. It follows only redirects that keep credentials within their origin.</summary>
-    public static HttpMessageHandler CreateHttpHandler(Uri server) =>
-        new McpDestinationHandler(
-            server,
-            new SameOriginRedirectHandler(
-                new SocketsHttpHandler
-                {
-                    UseCookies = false,
-                    AllowAutoRedirect = false,
-                    AutomaticDecompression = DecompressionMethods.All,
-                    ConnectTimeout = ConnectTimeout,
-                }
-            )
-        );
+    public static HttpMessageHandler CreateHttpHandler(Uri server)
+    {
+        var sockets = new SocketsHttpHandler
+        {
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            AutomaticDecompression = DecompressionMethods.All,
+            ConnectTimeout = ConnectTimeout,
+        };
+        return new McpDestinationHandler(server, new ContentLengthHandler(new SameOriginRedirectHandler(sockets)));
+    }
 
     /// <summary>Returns a description of a failure for the operator.</summary>
     public static string DescribeFailure(Exception failure, McpLogin? login) =>

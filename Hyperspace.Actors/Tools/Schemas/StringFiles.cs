@@ -52,6 +52,7 @@ internal sealed class StringFiles
         var form = format switch
         {
             "uri" or "uri-reference" or "iri" or "url" => StringForm.DataUrl,
+            not null when format.StartsWith("Gradio File Input", StringComparison.Ordinal) => StringForm.DataUrl,
             "base64" or "byte" or "binary" => StringForm.Base64,
             _ when IsNamed("url", "uri") => StringForm.DataUrl,
             _ when name.Contains("base64", StringComparison.OrdinalIgnoreCase) || name.Contains("b64", StringComparison.OrdinalIgnoreCase) => StringForm.Base64,

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Tests.Clusters;
 using Microsoft.AspNetCore.Builder;
@@ -110,6 +111,21 @@ public sealed class A2aRunnerTests : IDisposable
                 return Results.Bytes(Enumerable.Repeat((byte)0xFF, 64).ToArray(), "application/json");
             }));
         Assert.StartsWith("TOOL_FAILED: The agent is unreachable", (await CallAsync(site, """{"message":"go"}""")).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Message_to_a_legacy_agent_lists_the_accepted_output_modes()
+    {
+        string? configuration = null;
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", (JsonElement request) =>
+            {
+                configuration = request.GetProperty("params").GetProperty("configuration").GetRawText();
+                return Results.Text("""{"result":{"kind":"message","role":"agent","parts":[{"kind":"text","text":"in"}]}}""");
+            }));
+        using var http = new HttpClient();
+        var client = new A2aClient(http, new(site.Urls.Single(), IsRest: false, IsLegacy: true, "", Streams: false), new Dictionary<string, string>());
+        await client.SendAsync(TaskMessage.FromValue("\"go\""), new Dictionary<string, byte[]>(), CancellationToken.None).ToListAsync();
+        Assert.Equal("""{"blocking":false,"acceptedOutputModes":[]}""", configuration);
     }
 
     [Fact]

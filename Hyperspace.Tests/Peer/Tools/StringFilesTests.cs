@@ -8,6 +8,8 @@ public sealed class StringFilesTests
     [Theory]
     [InlineData("text", """{"type":"string","minLength":5}""", "Contents")]
     [InlineData("data", """{"type":"string","format":"uri"}""", "DataUrl")]
+    [InlineData("path", """{"type":"string","format":"Gradio File Input - a http or https url to a file"}""", "DataUrl")]
+    [InlineData("page", """{"oneOf":[{"type":"null"},{"type":"string"}]}""", "Contents")]
     [InlineData("image_url", """{"type":["string","null"]}""", "DataUrl")]
     [InlineData("blob", """{"type":"string","contentEncoding":"base64"}""", "Base64")]
     [InlineData("page", """{"anyOf":[{"type":"null"},{"type":"string"}]}""", "Contents")]
