@@ -13,10 +13,13 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// </summary>
 internal static class McpResultConverter
 {
+    private const int MaxScalarLength = 64;
+
     /// <summary>Converts a response to a tool result, skipping parts that cannot be parsed.</summary>
     /// <param name="result">The response's result, as sanitized by <see cref="McpMessageStream"/>.</param>
+    /// <param name="isWrapped">The tool's <see cref="McpTool.WrapsResult"/>.</param>
     /// <param name="linked">The blocks with the contents of the result's links.</param>
-    public static ToolRunResult ToResult(JsonElement result, params IEnumerable<JsonElement> linked)
+    public static ToolRunResult ToResult(JsonElement result, bool isWrapped = false, params IEnumerable<JsonElement> linked)
     {
         var content = default(JsonElement);
         if (
@@ -32,22 +35,100 @@ internal static class McpResultConverter
             return InvalidResult("the response is an asynchronous task, which the bridge does not support.");
         }
 
-        return ReadResult(result, content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Concat(linked) : []);
+        var isError = result.GetBooleanOrFalse("isError");
+        var (data, blocks) = Unwrap(result.GetPropertyOrDefault("structuredContent"), [.. result.GetArrayOrEmpty("content")], isWrapped && !isError);
+        return ReadResult(data, blocks.Concat(linked), isError);
     }
 
-    private static ToolRunResult ReadResult(JsonElement result, IEnumerable<JsonElement> content)
+    // MCP requires an object, so a server wraps any other value in one member, and repeats the value as blocks. Only one form is kept.
+    private static (JsonElement? Data, List<JsonElement> Blocks) Unwrap(JsonElement structured, List<JsonElement> blocks, bool isWrapped)
+    {
+        if (structured.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null)
+        {
+            return (null, blocks is [var only] && FindQuotedScalar(only) is { } scalar ? [CreateText(scalar)] : blocks);
+        }
+
+        var hasOneMember = structured.ValueKind == JsonValueKind.Object && structured.GetPropertyCount() == 1;
+        var value = hasOneMember ? structured.EnumerateObject().First().Value : structured;
+        if (ConsistsOfBlocks(value, blocks))
+        {
+            // A model would read the copy's files as base64.
+            return (null, blocks);
+        }
+
+        if (!isWrapped || !hasOneMember || !structured.TryGetProperty(McpTool.WrapperMember, out _))
+        {
+            return (structured, blocks);
+        }
+
+        if (!AreGeneratedFrom(value, blocks))
+        {
+            return (value, blocks);
+        }
+
+        // The data is kept, because the official SDK's text flattens nested lists and omits None.
+        return value.ValueKind == JsonValueKind.String ? (null, [CreateText(value)]) : (value, []);
+    }
+
+    // The official Python SDK returns a datetime or a UUID only as JSON text, and its own tools reject the quotes.
+    private static JsonElement? FindQuotedScalar(JsonElement block)
+    {
+        if (block.GetStringOrNull("text") is not (['"', .., '"'] and { Length: <= MaxScalarLength } text) || UntrustedJson.Sanitize(text) is not { } json)
+        {
+            return null;
+        }
+
+        var value = JsonElement.Parse(json);
+        return value.TryGetDateTime(out _) || value.TryGetGuid(out _) ? value : null;
+    }
+
+    private static JsonElement CreateText(JsonElement text) => JsonSerializer.SerializeToElement(new { type = "text", text });
+
+    private static bool ConsistsOfBlocks(JsonElement value, List<JsonElement> blocks)
+    {
+        var items = Flatten(value).ToList();
+        return items.Count == blocks.Count && items.Exists(item => item.ValueKind == JsonValueKind.Object) && items.Zip(blocks, IsBlock).All(isSame => isSame);
+    }
+
+    private static bool IsBlock(JsonElement item, JsonElement block) =>
+        item.ValueKind == JsonValueKind.String ? item.GetString() == block.GetStringOrNull("text") : EqualsWithoutNulls(item, block);
+
+    // Python writes a block's absent members as null in the data, and omits them in the content.
+    private static bool EqualsWithoutNulls(JsonElement a, JsonElement b)
+    {
+        if (a.ValueKind != JsonValueKind.Object || b.ValueKind != JsonValueKind.Object)
+        {
+            return a.ValueKind == b.ValueKind && JsonElement.DeepEquals(a, b);
+        }
+
+        var (left, right) = (GetMembers(a), GetMembers(b));
+        return left.Count == right.Count && left.All(member => EqualsWithoutNulls(member.First(), right[member.Key].FirstOrDefault()));
+
+        static ILookup<string, JsonElement> GetMembers(JsonElement value) =>
+            value.EnumerateObject().Where(member => member.Value.ValueKind != JsonValueKind.Null).ToLookup(member => member.Name, member => member.Value);
+    }
+
+    // A server writes a string as it is, and any other value as JSON. Other content is the author's own.
+    private static bool AreGeneratedFrom(JsonElement value, List<JsonElement> blocks)
+    {
+        var strings = Flatten(value).Where(item => item.ValueKind == JsonValueKind.String).Select(item => item.GetString()).ToHashSet();
+        return blocks.TrueForAll(block => block.GetStringOrNull("text") is { } text && (strings.Contains(text) || UntrustedJson.Sanitize(text) is not null));
+    }
+
+    private static IEnumerable<JsonElement> Flatten(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().SelectMany(Flatten) : [value];
+
+    private static ToolRunResult ReadResult(JsonElement? data, IEnumerable<JsonElement> content, bool isError)
     {
         var parsedBlocks = content.Select(ContentBlocks.Read).ToList();
-        var hasStructured = result.TryGetProperty("structuredContent", out var json) && json.ValueKind != JsonValueKind.Null && !RepeatsBlocks(json, result);
-        var structured = hasStructured ? UntrustedJson.Sanitize(json.GetRawText()) : null;
+        var structured = data is { } json ? UntrustedJson.Sanitize(json.GetRawText()) : null;
         IReadOnlyList<ContentBlock> blocks = [.. parsedBlocks.OfType<ContentBlock>()];
-        var isComplete = blocks.Count == parsedBlocks.Count && (structured is not null || !hasStructured);
+        var isComplete = blocks.Count == parsedBlocks.Count && (structured is not null || data is null);
         if (!isComplete && blocks.Count == 0 && structured is null)
         {
             return InvalidResult("none of its content could be parsed.");
         }
 
-        var isError = result.TryGetProperty("isError", out var flag) && flag.ValueKind == JsonValueKind.True;
         var run = CreateResult(blocks, structured, isError);
         if (isComplete)
         {
@@ -59,14 +140,6 @@ internal static class McpResultConverter
             TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed.",
         };
     }
-
-    // MCP requires an object, so a server wraps the copy of its blocks in one property. A model would read the copy's files as base64.
-    private static bool RepeatsBlocks(JsonElement structured, JsonElement result) =>
-        structured.ValueKind == JsonValueKind.Object
-        && structured.GetPropertyCount() == 1
-        && result.GetPropertyOrDefault("content") is { ValueKind: JsonValueKind.Array } blocks
-        && blocks.GetArrayLength() > 0
-        && JsonElement.DeepEquals(structured.EnumerateObject().First().Value, blocks);
 
     private static ToolRunResult CreateResult(IReadOnlyList<ContentBlock> blocks, string? structured, bool isError)
     {

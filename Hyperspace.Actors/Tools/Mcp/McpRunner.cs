@@ -185,7 +185,8 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             {
                 var response = await connection.CallAsync(request.Config.Tool, request.Parameters, request.OnProgress, cancellationToken).ConfigureAwait(false);
                 var links = await connection.ReadLinksAsync(response, cancellationToken).ConfigureAwait(false);
-                return McpResultConverter.ToResult(response, links);
+                var isWrapped = connection.Tools.GetValueOrDefault(request.Config.Tool)?.WrapsResult == true;
+                return McpResultConverter.ToResult(response, isWrapped, links);
             }
             catch (McpProtocolException e) when (attempt == 0 && IsSessionExpired(e))
             {

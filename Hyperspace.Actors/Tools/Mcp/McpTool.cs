@@ -14,7 +14,13 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// <param name="InputSchema">The JSON Schema of the tool's parameters, as JSON text.</param>
 internal sealed record McpTool(string Name, string Description, string InputSchema)
 {
+    /// <summary>The only member of the object in which Python's servers wrap a result that is not an object.</summary>
+    public const string WrapperMember = "result";
+
     private const int MaxChanges = 5;
+
+    /// <summary>Whether the output schema declares that the tool's result is wrapped in <see cref="WrapperMember"/>.</summary>
+    public bool WrapsResult { get; init; }
 
     /// <summary>The reason that this peer cannot run the tool, or null if the tool is supported.</summary>
     public string? UnusableReason { get; init; }
@@ -67,7 +73,29 @@ internal sealed record McpTool(string Name, string Description, string InputSche
         var name = tool.GetStringOrNull("name")!;
         var schema = tool.TryGetProperty("inputSchema", out var schemaElement) ? schemaElement.GetRawText() : """{"type":"object"}""";
         var description = tool.GetStringOrNull("description") ?? tool.GetStringOrNull("title") ?? name;
-        return new McpTool(name, description, schema) { Hints = ParseHints(tool), UnusableReason = FindUnusableReason(tool) };
+        var output = tool.GetPropertyOrDefault("outputSchema");
+        var wrapped = FindWrappedSchema(name, output);
+        return new McpTool(name, description, schema)
+        {
+            Hints = ParseHints(tool, wrapped ?? output),
+            UnusableReason = FindUnusableReason(tool),
+            WrapsResult = wrapped is not null,
+        };
+    }
+
+    // FastMCP marks its wrapper. The official SDK names it after the function, as in "citiesOutput", whereas an author's class starts with a capital.
+    private static JsonElement? FindWrappedSchema(string name, JsonElement output)
+    {
+        var members = output.GetPropertyOrDefault("properties");
+        var value = members.GetPropertyOrDefault(WrapperMember);
+        if (output.GetBooleanOrFalse("x-fastmcp-wrap-result"))
+        {
+            return value;
+        }
+
+        var title = output.GetStringOrNull("title") ?? "";
+        var isNamedAfterFunction = title == $"{name}Output" || (title.EndsWith("Output", StringComparison.Ordinal) && !char.IsUpper(title[0]));
+        return isNamedAfterFunction && value.ValueKind != JsonValueKind.Undefined && members.GetPropertyCount() == 1 ? value : null;
     }
 
     private static string? FindUnusableReason(JsonElement tool)
@@ -85,13 +113,13 @@ internal sealed record McpTool(string Name, string Description, string InputSche
         return isForAppOnly ? "it is meant only for the server's own app (_meta.ui.visibility omits \"model\")" : null;
     }
 
-    private static ToolHints? ParseHints(JsonElement tool)
+    private static ToolHints? ParseHints(JsonElement tool, JsonElement output)
     {
         var annotations = tool.GetPropertyOrDefault("annotations");
         var title = ToolHintsMapping.CleanTitle(tool.GetStringOrNull("title") ?? annotations.GetStringOrNull("title"));
         var hints = new ToolHints(title, Get("readOnlyHint"), Get("destructiveHint"), Get("idempotentHint"), Get("openWorldHint"))
         {
-            Output = SchemaOutline.Format(tool.GetPropertyOrDefault("outputSchema"), ToolHints.MaxOutputLength),
+            Output = SchemaOutline.Format(output, ToolHints.MaxOutputLength),
         };
         return hints == new ToolHints(null, null, null, null, null) ? null : hints;
 
