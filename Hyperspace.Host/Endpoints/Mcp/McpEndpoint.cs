@@ -57,6 +57,7 @@ internal static class McpEndpoint
             {
                 options.ServerInfo = new Implementation { Name = "hyperspace", Version = ProductVersion.Current };
                 options.ServerInstructions = McpHandshake.Instructions;
+                RevisionFilter.AddTo(options);
             })
             .WithHttpTransport(http =>
             {
