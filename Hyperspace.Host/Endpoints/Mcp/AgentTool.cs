@@ -173,7 +173,7 @@ internal abstract class AgentTool : McpServerTool
         {
             Name = name,
             Description = description,
-            InputSchema = JsonElement.Parse(schema),
+            InputSchema = JsonSerializer.SerializeToElement(McpSchemaSimplifier.ToCompatibleSchema(JsonElement.Parse(schema)), JsonText.Plain),
             Annotations = isReadOnly ? new ToolAnnotations { ReadOnlyHint = true } : new ToolAnnotations { DestructiveHint = true },
         };
 

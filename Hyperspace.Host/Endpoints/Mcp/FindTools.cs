@@ -17,7 +17,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         "Find tools and skills, with prices, schemas and lessons.",
         """
         {"type":"object","properties":{"task":{"type":"string"},
-        "max_price":{"type":"number","description":"USDC per call."},
+        "max_price":{"type":"number","description":"USDC per call"},
         "limit":{"type":"integer","maximum":20}},"required":["task"]}
         """,
         isReadOnly: true

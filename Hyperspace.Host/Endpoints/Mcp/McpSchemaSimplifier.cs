@@ -23,6 +23,7 @@ internal static class McpSchemaSimplifier
         }
 
         simplified["type"] = "object";
+        KeepOpen(simplified);
         if (simplified["properties"] is not JsonObject properties)
         {
             properties = [];
@@ -35,7 +36,7 @@ internal static class McpSchemaSimplifier
             properties[name] = new JsonObject();
         }
 
-        RemoveUnionTypes(simplified);
+        Simplify(simplified);
         return simplified;
     }
 
@@ -56,13 +57,22 @@ internal static class McpSchemaSimplifier
             _ => false,
         };
 
-    private static void RemoveUnionTypes(JsonNode? node)
+    // In strict mode, OpenAI Agents closes every object that does not declare this default. An object without properties could then only be empty.
+    private static void KeepOpen(JsonObject schema)
+    {
+        if (schema["type"]?.ToString() == "object" && !schema.ContainsKey("properties"))
+        {
+            schema.TryAdd("additionalProperties", true);
+        }
+    }
+
+    private static void Simplify(JsonNode? node)
     {
         if (node is JsonArray items)
         {
             foreach (var item in items)
             {
-                RemoveUnionTypes(item);
+                Simplify(item);
             }
         }
         else if (node is JsonObject schema)
@@ -73,6 +83,7 @@ internal static class McpSchemaSimplifier
                 schema["type"] = types.Select(t => t?.ToString()).FirstOrDefault(t => t != "null") ?? "string";
             }
 
+            KeepOpen(schema);
             foreach (var (keyword, member) in schema.ToList())
             {
                 // The keys of a map are names, so a property named "default" is still a schema.
@@ -80,12 +91,12 @@ internal static class McpSchemaSimplifier
                 {
                     foreach (var (_, named) in map)
                     {
-                        RemoveUnionTypes(named);
+                        Simplify(named);
                     }
                 }
                 else if (!LiteralKeywords.Contains(keyword))
                 {
-                    RemoveUnionTypes(member);
+                    Simplify(member);
                 }
             }
         }

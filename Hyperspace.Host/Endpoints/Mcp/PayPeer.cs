@@ -24,10 +24,10 @@ internal sealed class PayPeer(AgentCaller caller) : AgentTool(Definition, caller
         "Pay a peer from the budget, only when the user asks.",
         """
         {"type":"object","properties":{
-        "to":{"type":"string","description":"Peer ID."},
+        "to":{"type":"string","description":"Peer ID"},
         "amount":{"type":"number","description":"USDC"},
         "reason":{"type":"string"},
-        "unfinished":{"type":"string","description":"Retry token from an unconfirmed payment."}
+        "unfinished":{"type":"string","description":"Token to retry a payment"}
         },"required":["to","amount","reason"]}
         """,
         isReadOnly: false

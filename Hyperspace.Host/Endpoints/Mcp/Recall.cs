@@ -30,7 +30,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
         {"type":"object","properties":{
         "query":{"type":"string","description":"Task or error"},
         "task_type":{"type":"string"},
-        "include_public":{"type":"boolean","description":"Quote strangers' lessons."}
+        "include_public":{"type":"boolean","description":"Quote lessons of strangers"}
         },"required":["query"]}
         """,
         isReadOnly: true

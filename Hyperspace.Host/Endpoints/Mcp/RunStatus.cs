@@ -19,7 +19,7 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
 
     public static readonly Tool Definition = Define(
         "status",
-        "Returns the remaining budget and this task's calls, or a delegated task's result.",
+        "Returns the budget left and calls made, or the result of task_id.",
         """{"type":"object","properties":{"task_id":{"type":"string"},"part":{"type":"integer"}}}""",
         isReadOnly: true
     );
