@@ -4,10 +4,11 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.A2a;
+using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
 
-/// <summary>Converts a task's result to an assistant message. Files, links and structured data become LangChain content blocks.</summary>
+/// <summary>Converts a task's result to an assistant message. Files and links become LangChain content blocks, and data becomes JSON text.</summary>
 internal static class RunReply
 {
     private static readonly string[] ReservedNames = ["messages", RunInterrupt.Key, "__error__"];
@@ -20,10 +21,11 @@ internal static class RunReply
             return null;
         }
 
+        // LangChain forwards a reply to the next model, and model APIs have no block for data.
         JsonArray blocks = [.. A2aParts.FromOutput(run).Where(part => !part.ContainsKey("data")).Select(ToLangChain)];
-        if (GetData(run) is { } data)
+        if (FindData(run) is { } data && !blocks.Any(block => Shows(block!, data)))
         {
-            blocks.Add((JsonNode)CreateDataBlock(data));
+            blocks.Add((JsonNode)CreateTextBlock(data));
         }
 
         if (blocks.All(block => (string?)block!["type"] == "text"))
@@ -56,8 +58,14 @@ internal static class RunReply
         return update;
     }
 
+    private static bool Shows(JsonNode block, string data) =>
+        (string?)block["text"] is { } text && (text == data || new ResultContent(text, Data: null, Blocks: []).IsRepeated(JsonElement.Parse(data)));
+
+    private static string? FindData(TaskView run) =>
+        TaskMessage.FromValue(run.Output ?? "null") is var output && output.Parts.Any(part => part.IsData) && output.Data != "null" ? output.Data : null;
+
     private static JsonObject? GetData(TaskView run) =>
-        StrictJson.ParseNode(TaskMessage.FromValue(run.Output ?? "null") is var output && output.Parts.Any(part => part.IsData) ? output.Data! : "null") switch
+        StrictJson.ParseNode(FindData(run) ?? "null") switch
         {
             JsonObject data => data,
             JsonArray list => new JsonObject { ["output"] = list },
@@ -85,6 +93,4 @@ internal static class RunReply
     }
 
     private static JsonObject CreateTextBlock(string text) => new() { ["type"] = "text", ["text"] = text };
-
-    private static JsonObject CreateDataBlock(JsonNode? value) => new() { ["type"] = "non_standard", ["value"] = value };
 }

@@ -45,6 +45,15 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
         return blocks;
     }
 
+    /// <summary>Returns whether the text or a block already shows some data to a model.</summary>
+    public bool IsRepeated(JsonElement data)
+    {
+        // A tool's own object, such as the filesystem server's {"content": TEXT}, keeps its shape for programs. It adds only a name for a model.
+        var hasOneMember = data.ValueKind == JsonValueKind.Object && data.GetPropertyCount() == 1;
+        var isSplitText = TaskMessage.FromValue(data.GetRawText()) is { Data: null } parts && parts.Text == Text;
+        return IsCopy(data) || isSplitText || (hasOneMember && IsCopy(data.EnumerateObject().First().Value));
+    }
+
     /// <summary>Creates a text block.</summary>
     public static JsonElement CreateText(string text) => JsonSerializer.SerializeToElement(new { type = "text", text });
 
@@ -65,14 +74,6 @@ internal sealed record ResultContent(string Text, JsonElement? Data, IReadOnlyLi
 
     private static bool HasAttachment(string json) =>
         TaskMessage.FromValue(json) is var message && (message.Files.Count > 0 || message.Parts.Any(part => part.Link is not null));
-
-    // MCP requires an object, so servers wrap their text in one property, such as {"result": …}.
-    private bool IsRepeated(JsonElement data)
-    {
-        var isWrapper = data.ValueKind == JsonValueKind.Object && data.GetPropertyCount() == 1;
-        var isSplitText = TaskMessage.FromValue(data.GetRawText()) is { Data: null } parts && parts.Text == Text;
-        return IsCopy(data) || isSplitText || (isWrapper && IsCopy(data.EnumerateObject().First().Value));
-    }
 
     private bool IsCopy(JsonElement value)
     {

@@ -4,6 +4,7 @@ using System.Net.Http.Json;
 using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Endpoints.AgentProtocol;
 using ThreadState = Hyperspace.Host.Endpoints.AgentProtocol.ThreadState;
@@ -13,6 +14,19 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Tests request parsing and errors of the peer's Agent Protocol endpoint. The interop tests cover runs.</summary>
 public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
 {
+    [Theory]
+    [InlineData("""{"total":3}""", null, """{"total":3}""")]
+    [InlineData("""{"total":3}""", "3", "3")]
+    [InlineData("""{"total":3}""", "Done.", "Done.\n{\"total\":3}")]
+    [InlineData("""{"$parts":[{"content":"Done."},{"content":{"total":3}}]}""", null, "Done.\n{\"total\":3}")]
+    public void Reply_has_its_data_once_as_text_and_the_state_has_it_as_values(string output, string? text, string content)
+    {
+        var (none, now) = (Amount.MicroUsdc(0), DateTimeOffset.UnixEpoch);
+        var request = new TaskRequest("\"x\"", null, null, null, none, TimeSpan.FromHours(1));
+        var update = RunReply.CreateUpdate(new TaskView(new("task_1"), WorkStatus.Completed, request, none, none, now, now, output, null, []) { Text = text });
+        Assert.Equal((content, 3), ((string?)update["messages"]![0]!["content"], (int?)update["total"]));
+    }
+
     [Fact]
     public async Task Token_is_required_and_can_be_sent_as_an_api_key()
     {

@@ -89,5 +89,5 @@ await printing.run.start({ input: say('ticket') })
 for await (const message of replies) seen.streamedFiles = (await message.output).content.map((block) => block.type)
 await printing.close()
 const seats = await booking.invoke(say('seats'))
-seen.data = [replyOf(seats).contentBlocks.at(-1).value, seats.seats, '__interrupt__' in seats]
+seen.data = [JSON.parse(replyOf(seats).content), seats.seats, '__interrupt__' in seats]
 console.log(JSON.stringify(seen))

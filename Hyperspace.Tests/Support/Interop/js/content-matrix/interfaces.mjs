@@ -144,7 +144,6 @@ export const interfaces = {
     const client = new Client({ apiUrl: new URL('agent-protocol', url).href, apiKey: token, callerOptions: { maxRetries: 0 } })
     const fromContent = (block) =>
       block.type === 'text' ? { text: block.text }
-      : block.type === 'non_standard' ? { data: block.value }
       : block.source_type === 'url' ? { link: block.url }
       : { file: { mimeType: block.mime_type, base64: block.data ?? toBase64(block.text) } }
     return async (tool, message) => {
@@ -153,10 +152,18 @@ export const interfaces = {
       const onRunCreated = ({ run_id }) => runs.push(run_id)
       const first = await client.runs.wait(thread_id, tool, { input: { messages: [{ role: 'user', content: message }] }, onRunCreated })
       const asked = first.__interrupt__ ? { asked: first.__interrupt__[0].value } : {}
-      const { messages } = asked.asked ? await client.runs.wait(thread_id, tool, { command: { resume: answer }, onRunCreated }) : first
+      const { messages, ...values } = asked.asked ? await client.runs.wait(thread_id, tool, { command: { resume: answer }, onRunCreated }) : first
       requireSameTask(runs[0], runs.at(-1))
       const { content } = messages.at(-1)
-      return { ...asked, ...merge(typeof content === 'string' ? [{ text: content }] : content.map(fromContent)) }
+      const pieces = typeof content === 'string' ? [{ text: content }] : content.map(fromContent)
+      if (Object.keys(values).length > 0) {
+        // Data is in the thread's state, and its JSON is the reply's last line.
+        const last = pieces.at(-1)
+        const lines = last.text.split('\n')
+        if (!isDeepStrictEqual(parseObject(lines.pop()), values)) throw new Error(`The reply does not end with its data: ${last.text}`)
+        Object.assign(last, { text: lines.join('\n'), data: values })
+      }
+      return { ...asked, ...merge(pieces) }
     }
   },
 }
