@@ -284,7 +284,7 @@ public sealed class AdapterConformanceTests(TypeScriptSdk sdk) : RealTimeTest(us
 
     [ThoroughTheory]
     [InlineData("LangChainTests", "agent-frameworks-1")]
-    [InlineData("OpenAIAgentsTests", "openai-agents-0.10.5")]
+    [InlineData("OpenAIAgentsTests", "python-partners-1")]
     public async Task Python_adapter_follows_hosted_tools_and_stored_conversations(string tests, string environment)
     {
         var python = FrameworkAgent.FindProgram("python", environment);

@@ -59,7 +59,7 @@ internal sealed record ConformanceAgent(string Adapter, Uri Url, string Data, pa
             Adapter switch
             {
                 "langchain-python" => TypeScriptSdk.RunAsync(python, Data, FrameworkAgent.FindProgram("python"), arguments),
-                "openai-agents-python" => TypeScriptSdk.RunAsync(python, Data, FrameworkAgent.FindProgram("python", "openai-agents-0.10.5"), arguments),
+                "openai-agents-python" => TypeScriptSdk.RunAsync(python, Data, FrameworkAgent.FindProgram("python", "python-partners-1"), arguments),
                 _ => TypeScriptSdk.RunAsync(NpmFolder.PathOf(Folder), Data, Node, "conformance.mjs", job),
             }
         );
