@@ -34,6 +34,10 @@ MIXINS = {"micropayments": ("payments", "PayingClientMixin"), "recursive": ("tas
 MIXINS["files"] = ("transfers", "FilesMixin")
 # Methods that are not generated. Closing a Subscription unsubscribes, and ServeMixin implements serve.
 EXCLUDED = {"gossip.unsubscribe", "recursive.serve", "tool.serve", "tool.respond", "tool.drain"}
+# Result types that read their data as a type, mapped to their base classes in hap_sdk/_results.py.
+READERS = {"TaskResult": "TaskOutput", "ToolResult": "ToolOutput", "OpenQuestion": "QuestionData", "AnsweredQuestion": "Answer"}
+# The API describes a step's nested plan as any object, because it can also be a reference.
+NESTED_PLAN = {"anyOf": [{"$ref": "#/components/schemas/TaskPlanInput"}, {"x-python": 'Mapping[Literal["$from"], str]'}]}
 # Positional parameters of the methods that differ from the default, which is the required parameters in API order.
 POSITIONAL = {"matrix.feedback": ["result", "vote"], "tool.discover": ["query"], "micropayments.channel.pay": ["channelId", "amount", "memo"]}
 POSITIONAL.update({"tool.invoke": ["toolId", "sessionId", "params"], "state.end": ["sessionId", "result"], "recursive.run": ["task", "taskType"]})
@@ -71,6 +75,8 @@ def type_of(schema: Dict[str, Any], is_input: bool, module: str = "") -> str:
     def inner(part: Dict[str, Any]) -> str:
         return type_of(part, is_input, module)
 
+    if "x-python" in schema:
+        return schema["x-python"]
     if "$ref" in schema:
         record = module + schema["$ref"].rsplit("/", 1)[1]
         return f"Union[{record}, Record]" if is_input else record
@@ -109,7 +115,7 @@ def docstring(text: str, indent: str) -> str:
 
 def record_of(name: str, schema: Dict[str, Any]) -> str:
     """Generate the class of a result record."""
-    text = f"class {name}(Record):\n{docstring(schema['description'], '    ')}\n"
+    text = f"class {name}({READERS.get(name, 'Record')}):\n{docstring(schema['description'], '    ')}\n"
     for member, of in schema["properties"].items():
         type_ = type_of(of, False)
         if member not in schema["required"] and not type_.startswith("Optional"):
@@ -128,12 +134,25 @@ def typed_dict_of(name: str, schema: Dict[str, Any]) -> str:
     required = [member for member in schema["properties"] if member in schema["required"]]
     if required:
         base = f"_{name}Required"
-        text = f"class {base}(TypedDict):\n" + "".join(f"    {m}: {type_of(schema['properties'][m], True)}\n" for m in required) + "\n\n"
+        text = f"class {base}(TypedDict):\n" + "".join(f"    {name_of(m)}: {type_of(schema['properties'][m], True)}\n" for m in required) + "\n\n"
     text += f"class {name}({base}, total=False):\n{docstring(schema['description'], '    ')}\n"
     for member, of in schema["properties"].items():
         if member not in required:
-            text += f"    {member}: {type_of(of, True)}\n{docstring(of['description'], '    ')}"
+            text += f"    {name_of(member)}: {type_of(of, True)}\n{docstring(of['description'], '    ')}"
     return text
+
+
+def input_fields_of(name: str, schema: Dict[str, Any]) -> str:
+    """Generate a record's entry of INPUT_FIELDS."""
+    fields = [(name_of(member), member, nested(of)) for member, of in schema["properties"].items()]
+    items = [f'"{own}": ("{member}", {json.dumps(inner) if inner else None})' for own, member, inner in fields if own != member or inner]
+    return format_items(f'    "{name}": {{', items, "},")
+
+
+def argument_of(param: Dict[str, Any]) -> str:
+    """Generate the entry of a parameter in a request."""
+    name, record = name_of(param["name"]), nested(param["schema"])
+    return f'"{param["name"]}": ' + (f'to_wire({name}, "{record}")' if record else name)
 
 
 def nested(schema: Dict[str, Any]) -> Optional[str]:
@@ -179,6 +198,8 @@ def split_input_records(document: Dict[str, Any]) -> None:
     for method in document["methods"]:
         method["params"] = renamed(method["params"])
     schemas.update({f"{name}Input" if name in both else name: renamed(schemas[name]) for name in inputs})
+    step = schemas["TaskStepInput"]["properties"]
+    step["plan"] = {**NESTED_PLAN, "description": step["plan"]["description"]}
 
 
 def api(document: Dict[str, Any]) -> str:
@@ -186,7 +207,8 @@ def api(document: Dict[str, Any]) -> str:
     schemas = document["components"]["schemas"]
     inputs = input_records(document)
     text = NOTE + '"""The API types: dicts for parameters and records for results."""\n\nfrom __future__ import annotations\n\n'
-    text += "from decimal import Decimal\nfrom typing import Any, Dict, FrozenSet, List, Literal, Mapping, Optional, Sequence, TypedDict, Union\n\n"
+    text += "from decimal import Decimal\nfrom typing import Any, Dict, FrozenSet, List, Literal, Mapping, Optional, Sequence, Tuple, TypedDict, Union\n\n"
+    text += f"from ._results import {', '.join(sorted(READERS.values()))}\n"
     text += "from .files import StoredFile\nfrom .records import Record, each\n\n"
     text += "Amount = Union[int, float, str, Decimal]\n" + docstring("An amount of money with at most 6 decimal places.", "") + "\n"
     for name, schema in schemas.items():
@@ -196,6 +218,9 @@ def api(document: Dict[str, Any]) -> str:
         inside = {member: nested(of) for member, of in schema["properties"].items()}
         if name not in inputs and any(inside.values()):
             text += f"{name}._records = {{{', '.join(f'{json.dumps(m)}: {r}' for m, r in inside.items() if r)}}}\n"
+    text += "\nINPUT_FIELDS: Mapping[str, Mapping[str, Tuple[str, Optional[str]]]] = {\n"
+    text += "".join(input_fields_of(name, schemas[name]) for name in sorted(inputs)) + "}\n"
+    text += docstring("For each input record, the API name and the record type of the fields that need conversion.", "")
     repeatable = sorted(m["name"] for m in document["methods"] if m.get("x-repeatable"))
     keys = {m["name"]: m["x-idempotency-key"] for m in document["methods"] if "x-idempotency-key" in m}
     text += "\nREPEATABLE: FrozenSet[str] = frozenset(\n    {\n" + "".join(f"        {json.dumps(m)},\n" for m in repeatable) + "    }\n)\n"
@@ -259,7 +284,7 @@ def method_of(method: Dict[str, Any]) -> str:
             lines = textwrap.wrap(doc, WIDTH - 12, subsequent_indent="    ", break_long_words=False, break_on_hyphens=False)
             text += "".join(f"        {line}\n" for line in lines)
         text += '        """\n'
-    text += format_items("        params = {", [f"{json.dumps(p['name'])}: {name_of(p['name'])}" for p in method["params"]], "}") if method["params"] else ""
+    text += format_items("        params = {", [argument_of(p) for p in method["params"]], "}") if method["params"] else ""
     params = "params" if method["params"] else "{}"
     call = f"{STREAMS[name]}(self._caller, {params})" if is_stream else f"await self._caller.call({json.dumps(name)}, {params}, {kind})"
     return text + f"        return {call}\n"
@@ -273,7 +298,7 @@ def methods(document: Dict[str, Any]) -> str:
             spaces.setdefault(method["name"].rsplit(".", 1)[0], []).append(method)
     text = NOTE + '"""The API methods, with one class per namespace."""\n\nfrom __future__ import annotations\n\n'
     text += "from typing import Any, List, Literal, Mapping, Optional, Sequence, Union, overload\n\n"
-    text += "from .. import api\nfrom .._arguments import Namespace\nfrom ..records import Record\nfrom .calls import Caller\n"
+    text += "from .. import api\nfrom .._arguments import Namespace, to_wire\nfrom ..records import Record\nfrom .calls import Caller\n"
     text += f"from .live import {', '.join(sorted(LIVE.values()))}\n"
     imports = [("streams", ", ".join(sorted(STREAMS.values()))), *MIXINS.values()]
     text += "".join(f"from .{module} import {names}\n" for module, names in sorted(imports))

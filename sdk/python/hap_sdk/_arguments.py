@@ -1,10 +1,12 @@
-"""Checks of the arguments that a program passes to the SDK. Each error shows the correct call."""
+"""Checks and converts the arguments that a program passes to the SDK. Each error shows the correct call."""
 
 from __future__ import annotations
 
 import functools
 import inspect
-from typing import Any, Callable, Dict, Tuple
+from typing import Any, Callable, Dict, Mapping, Sequence, Tuple, cast
+
+from .api import INPUT_FIELDS
 
 
 class Namespace:
@@ -16,12 +18,20 @@ class Namespace:
                 setattr(cls, name, _checked(method))
 
 
-def check_task_handler(work: Callable[..., Any]) -> None:
-    """Raise TypeError unless the function can be called with one task."""
-    try:
-        inspect.signature(work).bind(None)
-    except TypeError:
-        raise TypeError("A task handler takes one argument, as in 'def work(task)'. To offer a function with named parameters, use tool.offer.") from None
+def to_wire(value: Any, record: str) -> Any:
+    """Give an input record, or each in a list, the API's field names. The user's own data inside it keeps its keys."""
+    if isinstance(value, (list, tuple)):
+        return [to_wire(item, record) for item in cast(Sequence[Any], value)]
+    if not isinstance(value, Mapping):
+        return value
+    fields = INPUT_FIELDS[record]
+    sent: Dict[Any, Any] = {}
+    for name, member in cast(Mapping[Any, Any], value).items():
+        wire_name, inner = fields.get(name, (name, None))
+        if wire_name in sent:
+            raise TypeError(f"The field '{wire_name}' is given in both snake_case and camelCase. Remove one.")
+        sent[wire_name] = member if inner is None else to_wire(member, inner)
+    return sent
 
 
 def _checked(method: Callable[..., Any]) -> Callable[..., Any]:

@@ -5,15 +5,18 @@ from __future__ import annotations
 import base64
 import dataclasses
 import datetime
+import inspect
 import json
 import logging
 import math
+import sys
 import uuid
 from decimal import Decimal
 from enum import Enum
 from pathlib import PurePath
 from typing import Any, Dict, Iterable, Mapping, Optional, Tuple, Union, cast
 
+from . import _pydantic
 from .errors import HAPError
 from ._http import NoResponse
 
@@ -58,6 +61,25 @@ def encode(value: Any) -> bytes:
     except UnicodeEncodeError:
         # The peer rejects unpaired surrogates, so replace them with U+FFFD.
         return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+
+
+def to_data(value: Any) -> Any:
+    """Convert one level of a typed input or result to JSON data, in the form in which a type hint reads it. Raises TypeError."""
+    if inspect.isawaitable(value):
+        raise TypeError(f"A {type(value).__name__} is not JSON serializable. Add the missing 'await'.")
+    if _pydantic.is_model(value):
+        return _pydantic.dump(value)
+    try:
+        return _to_json(value)
+    except TypeError:
+        if "pydantic_core" not in sys.modules:
+            raise
+    return _pydantic.dump(value)
+
+
+def to_key(name: Any) -> Any:
+    """Convert a dict's key, such as an enum or a date, to one that JSON accepts."""
+    return _to_json(name) if isinstance(name, (Enum, datetime.date, datetime.time, uuid.UUID, Decimal)) else name
 
 
 def to_recordable(value: Any, parents: Tuple[int, ...] = ()) -> Any:
@@ -147,4 +169,4 @@ def _to_json(value: Any) -> Any:
         return value.model_dump()
     if dataclasses.is_dataclass(value):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-    raise TypeError(f"Type {type(value).__name__} is not JSON serializable. Pass a dict, list, str, number, bool or None.")
+    raise TypeError(f"Type {type(value).__name__} is not JSON serializable. Use a dict, list, str, number, bool, None, dataclass or model.")

@@ -4,8 +4,9 @@
 from __future__ import annotations
 
 from decimal import Decimal
-from typing import Any, Dict, FrozenSet, List, Literal, Mapping, Optional, Sequence, TypedDict, Union
+from typing import Any, Dict, FrozenSet, List, Literal, Mapping, Optional, Sequence, Tuple, TypedDict, Union
 
+from ._results import Answer, QuestionData, TaskOutput, ToolOutput
 from .files import StoredFile
 from .records import Record, each
 
@@ -38,7 +39,7 @@ class AgentTurn(Record):
 
 
 class _AgentUsageRequired(TypedDict):
-    meterId: str
+    meter_id: str
 
 
 class AgentUsage(_AgentUsageRequired, total=False):
@@ -51,9 +52,9 @@ class AgentUsage(_AgentUsageRequired, total=False):
     """The total cost in USDC. Omit it if the model's price is unknown."""
     budget: Amount
     """The budget of the meter's own session, in USDC. It is fixed by the first report."""
-    maxTokens: int
+    max_tokens: int
     """The token limit of the meter's own session. It is fixed by the first report."""
-    sessionId: str
+    session_id: str
     """An existing session to charge, instead of budget and max_tokens."""
 
 
@@ -85,9 +86,9 @@ class EndedRun(_EndedRunRequired, total=False):
     """Whether an error ended the run. Until it is rated, it counts as a failure in the holdout."""
     structured: Union[StructuredAnswer, Record]
     """The answer that the application parses. If it violates its schema, the run counts as crashed."""
-    callKeys: Sequence[str]
+    call_keys: Sequence[str]
     """The random idempotency keys of the run's tool.invoke calls. Erasing the run deletes their stored results."""
-    startedAt: str
+    started_at: str
     """The time at which the run began. If its user has been erased since, the run is erased too."""
 
 
@@ -163,7 +164,7 @@ class RunStep(TypedDict, total=False):
     """The cost of the step."""
     currency: str
     """The currency of the cost."""
-    durationMs: float
+    duration_ms: float
     """The duration of the step, in milliseconds."""
     ok: bool
     """Whether the step succeeded."""
@@ -242,7 +243,7 @@ class TaskTypeSearch(TypedDict, total=False):
     """A natural-language description of the task. If omitted, all task types match."""
     limit: int
     """The maximum number of task types to return."""
-    trustedOnly: bool
+    trusted_only: bool
     """Whether to omit the task types that only strangers use, whose names are untrusted text."""
 
 
@@ -262,7 +263,7 @@ class ToolProvider(_ToolProviderRequired, total=False):
     folder: str
     """The folder whose files callers may read through docs-search or docs-read. For code-review, set a folder to let callers refer to
     files."""
-    allowPrivate: bool
+    allow_private: bool
     """Whether the tool may also fetch pages from private networks. Applies to fetch-page and code-review."""
     megabytes: int
     """The storage that one call of memory-storage grants (default: 100)."""
@@ -271,7 +272,7 @@ class ToolProvider(_ToolProviderRequired, total=False):
 
 
 class _WorkerAssignmentRequired(TypedDict):
-    taskType: str
+    task_type: str
 
 
 class WorkerAssignment(_WorkerAssignmentRequired, total=False):
@@ -286,7 +287,7 @@ class WorkerAssignment(_WorkerAssignmentRequired, total=False):
 
 class _WorkerRunRequired(TypedDict):
     id: str
-    taskType: str
+    task_type: str
 
 
 class WorkerRun(_WorkerRunRequired, total=False):
@@ -396,7 +397,7 @@ class AnsweredCall(Record):
     """The call ID."""
 
 
-class AnsweredQuestion(Record):
+class AnsweredQuestion(Answer):
     """A question that a worker asked, with the caller's answer."""
 
     question: str
@@ -1681,7 +1682,7 @@ class OfferedModel(Record):
     """The maximum number of concurrent requests to the server."""
 
 
-class OpenQuestion(Record):
+class OpenQuestion(QuestionData):
     """A question that a task's caller must answer."""
 
     step_id: str
@@ -2783,7 +2784,7 @@ class TaskProgress(Record):
     """The current state of the task."""
 
 
-class TaskResult(Record):
+class TaskResult(TaskOutput):
     """The status and result of a task."""
 
     task_id: str
@@ -2977,7 +2978,7 @@ class ToolOffer(Record):
     """The ID to pass to tool.drain. Only tool.serve returns it."""
 
 
-class ToolResult(Record):
+class ToolResult(ToolOutput):
     """The result of a tool call."""
 
     ok: bool
@@ -3205,7 +3206,7 @@ class _LessonExposureInputRequired(TypedDict):
 class LessonExposureInput(_LessonExposureInputRequired, total=False):
     """The lessons that one run received."""
 
-    heldOut: bool
+    held_out: bool
     """Whether the run received no lessons from feedback, so that their effect can be measured."""
     share: float
     """The probability with which the run was held out, or 0 if it is not part of the comparison."""
@@ -3218,7 +3219,7 @@ class _TaskCallerInputRequired(TypedDict):
 class TaskCallerInput(_TaskCallerInputRequired, total=False):
     """The caller whose playbook came with a task."""
 
-    heldOut: bool
+    held_out: bool
     """Whether the caller withholds the lessons from feedback, in order to measure their effect."""
     reviews: bool
     """Whether this peer's Review page offers the task, so that it need not offer the worker's run too."""
@@ -3231,11 +3232,11 @@ class _TaskStepInputRequired(TypedDict):
 class TaskStepInput(_TaskStepInputRequired, total=False):
     """A step of a plan. Set exactly one of task_type, tool, plan and approval."""
 
-    taskType: str
+    task_type: str
     """The task type of the worker that executes the step."""
     tool: str
     """The tool that executes the step: a tool ID, or the name of a tool on the network."""
-    plan: Mapping[str, Any]
+    plan: Union[Union[TaskPlanInput, Record], Mapping[Literal["$from"], str]]
     """A nested plan that executes the step. Use {"$from": "step.plan"} to run a plan produced by another step."""
     input: Any
     """The input of the step. Use {"$from": "find.output.title"} to refer to the output of an earlier step, and {"$from": "input"} to
@@ -3248,7 +3249,7 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     """The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries."""
     output: Mapping[str, Any]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
-    timeoutMs: int
+    timeout_ms: int
     """The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. If neither the step
     nor the task has a timeout, an attempt ends when its worker reports nothing for ten minutes."""
     approval: str
@@ -3257,7 +3258,7 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     audience: str
     """The peers whose workers may receive this step, or the steps of its nested plan: "private", a circle's name or "public". Defaults
     to the task's audience. A plan from "$from" cannot widen the audience of the step that runs it, even with a tool ID."""
-    shareLessons: bool
+    share_lessons: bool
     """Whether every worker of this step, or of its nested plan, receives the active lessons of its task type. A stranger can keep them.
     Defaults to the task's option. A plan from "$from" cannot set this, and its steps share only the lessons of the task's own type."""
 
@@ -3321,6 +3322,41 @@ TrafficStatus._records = {"protocols": ProtocolTraffic}
 TurnCalls._records = {"steps": KnownStep}
 WalletChain._records = {"channels": ChannelFunds}
 WalletSummary._records = {"chains": WalletChain}
+
+INPUT_FIELDS: Mapping[str, Mapping[str, Tuple[str, Optional[str]]]] = {
+    "AgentCall": {},
+    "AgentTurnInput": {},
+    "AgentUsage": {"meter_id": ("meterId", None), "max_tokens": ("maxTokens", None), "session_id": ("sessionId", None)},
+    "BudgetTermsInput": {},
+    "EndedRun": {
+        "calls": ("calls", "AgentCall"),
+        "exposure": ("exposure", "LessonExposureInput"),
+        "turns": ("turns", "AgentTurnInput"),
+        "structured": ("structured", "StructuredAnswer"),
+        "call_keys": ("callKeys", None),
+        "started_at": ("startedAt", None),
+    },
+    "HandlerFault": {},
+    "JudgedResult": {},
+    "LessonExposureInput": {"held_out": ("heldOut", None)},
+    "LessonTriggerInput": {},
+    "RunStep": {"duration_ms": ("durationMs", None)},
+    "StructuredAnswer": {},
+    "TaskCallerInput": {"held_out": ("heldOut", None)},
+    "TaskPlanInput": {"steps": ("steps", "TaskStepInput")},
+    "TaskStepInput": {
+        "task_type": ("taskType", None),
+        "plan": ("plan", "TaskPlanInput"),
+        "budget": ("budget", "BudgetTermsInput"),
+        "timeout_ms": ("timeoutMs", None),
+        "share_lessons": ("shareLessons", None),
+    },
+    "TaskTypeSearch": {"trusted_only": ("trustedOnly", None)},
+    "ToolProvider": {"allow_private": ("allowPrivate", None)},
+    "WorkerAssignment": {"task_type": ("taskType", None), "caller": ("caller", "TaskCallerInput")},
+    "WorkerRun": {"task_type": ("taskType", None)},
+}
+"""For each input record, the API name and the record type of the fields that need conversion."""
 
 REPEATABLE: FrozenSet[str] = frozenset(
     {

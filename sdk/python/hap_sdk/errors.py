@@ -1,8 +1,8 @@
-"""The SDK's exception type."""
+"""The SDK's exception types."""
 
 from __future__ import annotations
 
-from typing import Any, Mapping, Optional
+from typing import Any, Mapping, Optional, Sequence
 
 from .records import read
 
@@ -69,3 +69,24 @@ def read_tool_error(result: Mapping[str, Any]) -> str:
 
 class TaskError(Exception):
     """An error that a task handler or an offered function raises to send its message to the caller. Other exceptions are only logged."""
+
+
+class Mismatch(ValueError):
+    """JSON data does not match a type. The path and the problem quote no data, but a validator's detail can."""
+
+    def __init__(self, path: str, problem: str, detail: str = "", others: Sequence[Mismatch] = ()) -> None:
+        super().__init__(path, problem, detail, others)
+        self.path, self.problem, self.detail, self.others = path, problem, detail, others
+
+    def __str__(self) -> str:
+        own = f"{self.path} {self.problem}" + (f": {self.detail.rstrip('.')}" if self.detail else "")
+        return " ".join([f"{own}.", *map(str, self.others)])
+
+
+class InputMismatch(TaskError):
+    """An input does not match its handler's types."""
+
+    def __init__(self, mismatch: Mismatch, remedy: str) -> None:
+        super().__init__(f"Invalid input: {mismatch} {remedy}")
+        self.summary = f"{mismatch.path} {mismatch.problem}."
+        """The reason without any data, for the log."""

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import IO, Any, List, Mapping, Optional, Union
 from urllib.parse import unquote
 
+from . import _pydantic
 from .records import Record
 
 
@@ -24,6 +25,10 @@ class File:
     """The file name without any folder, if it is known."""
     link: Optional[str] = None
     """The URL of a link, or None for a file."""
+
+    @classmethod
+    def __get_pydantic_core_schema__(cls, _source: Any, _handler: Any) -> Any:
+        return _pydantic.create_file_schema(cls)
 
 
 class StoredFile(Record):
@@ -50,6 +55,14 @@ class StoredFile(Record):
 
     def __deepcopy__(self, _: Any) -> StoredFile:
         return self
+
+    @classmethod
+    def __get_pydantic_core_schema__(cls, _source: Any, _handler: Any) -> Any:
+        return _pydantic.create_file_schema(cls)
+
+    @classmethod
+    def __get_pydantic_json_schema__(cls, _schema: Any, _handler: Any) -> Any:
+        return dict(_pydantic.FILE_SCHEMA)
 
 
 def files_of(result: Mapping[str, Any]) -> List[File]:

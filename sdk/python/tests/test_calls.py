@@ -349,7 +349,7 @@ class Records(WithAsyncClient):
             (lambda: self.client.tool.invoke("p/t", {"x": 1}), r"'session_id' must be a str, not dict\. Call it as invoke\(tool_id, session_id, params, max_"),
             (lambda: self.client.tool.discover({"query": "a"}), r"'query' must be a str, not dict"),
             (lambda: self.client.memory.store("ses_1", "text"), r"too many positional arguments\. Call it as store\(content, .*session_id=\.\.\."),
-            (lambda: self.client.recursive.serve("a", lambda a, b: a), r"takes one argument"),
+            (lambda: self.client.recursive.serve("a", lambda a, b: a), r"has one input, but the handler has: a, b"),
             (lambda: self.client.tool.offer(lambda a: a), r"needs a name and a description"),
             (lambda: self.client.tool.offer(lambda *a: a, name="a", description="A."), r"'a' is positional-only"),
         ):

@@ -20,9 +20,7 @@ from types import CodeType
 from typing import Any, Callable, Dict, List, TypeVar
 from unittest import mock
 
-from hap_sdk import File, HAPClient, HAPError, StoredFile, SyncHAPClient, TaskError, api, files_of
-from hap_sdk._async.tasks import Task as AsyncTask
-from hap_sdk._sync.tasks import Task
+from hap_sdk import File, HAPClient, HAPError, StoredFile, SyncHAPClient, Task, TaskError, api, files_of
 
 T = TypeVar("T")
 
@@ -151,7 +149,7 @@ class RealPeers(TwoPeers):
 
     def test_readme_samples_run(self) -> None:
         page = Path(__file__).resolve().parents[1] / "README.md"
-        for text in page.read_text("utf-8").split("```python\n")[1:3]:
+        for text in page.read_text("utf-8").split("```python\n")[1:]:
             with mock.patch.dict(os.environ, HYPERSPACE_DATA=str(Path(self.directory.name, "peer"))), contextlib.redirect_stdout(io.StringIO()):
                 exec(text.split("```")[0], {})
 
@@ -341,7 +339,7 @@ class RealPeers(TwoPeers):
         self.assertNotIn("task.first", [tool.name for tool in self.provider.tool.list()])
 
     def test_plain_handler_of_the_async_client_asks_and_returns_a_file(self) -> None:
-        def book(task: AsyncTask) -> Any:
+        def book(task: Task) -> Any:
             task.progress("Booking.")
             return ["Booked.", File(task.answers[0].answer.encode(), "application/pdf", "ticket.pdf")] if task.answers else task.ask("Which city?")
 
@@ -355,7 +353,7 @@ class RealPeers(TwoPeers):
         asyncio.run(run())
 
     def test_file_of_5_mb_passes_from_a_path_through_a_task_and_a_tool(self) -> None:
-        def upper(task: AsyncTask) -> Any:
+        def upper(task: Task) -> Any:
             return {"page": File(task.files[0].read().upper(), name=task.files[0].name)}
 
         async def count_letter(page: StoredFile) -> Any:
@@ -450,7 +448,7 @@ class FurtherPeers(TwoPeers):
     def test_worker_handles_cancellation_and_resumes_after_its_peer_is_killed(self) -> None:
         ended: List[str] = []
 
-        async def shout(task: AsyncTask) -> str:
+        async def shout(task: Task) -> str:
             if task.task != "wait":
                 return task.task.upper()
             try:

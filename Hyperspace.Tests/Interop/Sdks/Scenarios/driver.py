@@ -5,9 +5,16 @@ import json
 import logging.handlers
 import os
 import sys
+from dataclasses import dataclass
 from typing import Optional
 
 from hap_sdk import File, HAPClient, TaskError
+
+
+@dataclass
+class Page:
+    text: str
+    language: Optional[str]
 
 
 class Driver:
@@ -75,11 +82,8 @@ class Driver:
         def read(text: str, language: Optional[str]):
             return f"{text} in {language or 'any language'}"
 
-        # A worker receives untyped data, and checks it itself.
-        def work(task):
-            if "text" not in task.data:
-                raise TaskError(f"$.text is missing in {task.data}.")
-            return read(task.data["text"], task.data.get("language"))
+        def work(page: Page):
+            return read(page.text, page.language)
 
         self.offers.append(await self.client.tool.offer(read, name=name, description="Reads a page."))
         self.offers.append(await self.client.recursive.serve(name, work))

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import logging
 import socket
 import ssl
+import weakref
 from concurrent.futures import Future
+from contextlib import suppress
 from contextvars import ContextVar, copy_context
 from threading import Thread, current_thread
 from typing import Any, Awaitable, Callable, Coroutine, Generator, Iterable, Optional, Tuple, TypeVar
@@ -16,6 +19,8 @@ CancelledError = asyncio.CancelledError
 Semaphore = asyncio.Semaphore
 
 _READ_BYTES = 1 << 18
+_START_TIMEOUT = 2.0
+_log = logging.getLogger("hap_sdk")
 
 S = TypeVar("S", bound="Startable")
 
@@ -67,15 +72,23 @@ def result_for_handler(call: Coroutine[Any, Any, Any]) -> Any:
 class Startable:
     """An object that both ``await`` and ``async with`` start."""
 
+    _warn: Any = None
+
     async def __aenter__(self: S) -> S:
+        if self._warn is not None:
+            self._warn.detach()
         return self
 
     def __await__(self: S) -> Generator[Any, None, S]:
         return self.__aenter__().__await__()
 
 
-def start(startable: S) -> S:
-    """Return an object for the caller to start."""
+def start(startable: S, subject: str) -> S:
+    """Return an object for the caller to start. Logs one warning if it is dropped, or is not started soon."""
+    startable._warn = weakref.finalize(startable, _log.warning, "%s has not started, because it was never awaited. Use 'await' or 'async with'.", subject)
+    # Outside an event loop, the program starts the object later.
+    with suppress(RuntimeError):
+        asyncio.get_running_loop().call_later(_START_TIMEOUT, startable._warn)
     return startable
 
 

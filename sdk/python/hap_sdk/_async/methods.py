@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import Any, List, Literal, Mapping, Optional, Sequence, Union, overload
 
 from .. import api
-from .._arguments import Namespace
+from .._arguments import Namespace, to_wire
 from ..records import Record
 from .calls import Caller
 from .live import LiveSession, PayChannel
@@ -69,8 +69,8 @@ class AgentMethods(Methods):
             "model": model,
             "tools": tools,
             "task": task,
-            "run": run,
-            "usage": usage,
+            "run": to_wire(run, "EndedRun"),
+            "usage": to_wire(usage, "AgentUsage"),
             "user": user,
             "conversation": conversation,
             "parameters": parameters,
@@ -78,7 +78,7 @@ class AgentMethods(Methods):
             "lessons": lessons,
             "opening": opening,
             "messages": messages,
-            "assignment": assignment,
+            "assignment": to_wire(assignment, "WorkerAssignment"),
         }
         return await self._caller.call("agent.step", params, api.AgentGuidance)
 
@@ -927,7 +927,7 @@ class LessonsMethods(Methods):
             "trajectoryId": trajectory_id,
             "appliesWhen": applies_when,
             "source": source,
-            "before": before,
+            "before": to_wire(before, "LessonTriggerInput"),
             "forBuyers": for_buyers,
             "convention": convention,
         }
@@ -1091,7 +1091,7 @@ class MatrixMethods(Methods):
             "private", the vote counts are not shared either.
         folder: The absolute path of the agent's working directory, which selects the default circle.
         """
-        params = {"vote": vote, "id": id, "query": query, "result": result, "audience": audience, "folder": folder}
+        params = {"vote": vote, "id": id, "query": query, "result": to_wire(result, "JudgedResult"), "audience": audience, "folder": folder}
         return await self._caller.call("matrix.feedback", params, api.Feedback)
 
     async def register(
@@ -1409,7 +1409,13 @@ class MicropaymentsChannelMethods(Methods):
         chain: The EIP-155 ID of a configured chain to hold the deposit in escrow. If omitted, a new channel is backed by credit.
         idempotency_key: The idempotency key. A retry with the same key and parameters returns the same handle.
         """
-        params = {"payee": payee, "budget": budget, "currency": currency, "chain": chain, "idempotencyKey": idempotency_key}
+        params = {
+            "payee": payee,
+            "budget": to_wire(budget, "BudgetTermsInput"),
+            "currency": currency,
+            "chain": chain,
+            "idempotencyKey": idempotency_key,
+        }
         return await self._caller.call("micropayments.channel.open", params, PayChannel)
 
     async def pay(
@@ -1612,7 +1618,13 @@ class PlaybookMethods(Methods):
         subscriptions: Whether to also list the subscriptions to publishers. Requires the owner's token. Default: False.
         days: Also returns the statistics of all task types for this number of UTC days, including today.
         """
-        params = {"taskType": task_type, "playbooks": playbooks, "taskTypes": task_types, "subscriptions": subscriptions, "days": days}
+        params = {
+            "taskType": task_type,
+            "playbooks": playbooks,
+            "taskTypes": to_wire(task_types, "TaskTypeSearch"),
+            "subscriptions": subscriptions,
+            "days": days,
+        }
         return await self._caller.call("playbook.status", params, api.PlaybookOverview)
 
 
@@ -1659,7 +1671,7 @@ class RecursiveMethods(ServeMixin, Methods):
         runs: The runs that middleware began for the task, oldest first. The SDKs set it. If the caller is this peer or a member, its
             feedback also reaches the last run of the task's type, so that the worker's model can learn from it.
         """
-        params = {"taskId": task_id, "output": output, "blocks": blocks, "runs": runs}
+        params = {"taskId": task_id, "output": output, "blocks": blocks, "runs": to_wire(runs, "WorkerRun")}
         return await self._caller.call("recursive.complete", params, api.NotedTask)
 
     async def fail(
@@ -1677,7 +1689,7 @@ class RecursiveMethods(ServeMixin, Methods):
         rejected: Whether the task's input is at fault. The caller then does not try the step again. Default: False.
         exception: The unexpected exception that ended the handler, if any.
         """
-        params = {"taskId": task_id, "error": error, "rejected": rejected, "exception": exception}
+        params = {"taskId": task_id, "error": error, "rejected": rejected, "exception": to_wire(exception, "HandlerFault")}
         return await self._caller.call("recursive.fail", params, api.NotedTask)
 
     async def get(
@@ -1788,7 +1800,7 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {
             "taskId": task_id,
             "sessionId": session_id,
-            "budget": budget,
+            "budget": to_wire(budget, "BudgetTermsInput"),
             "timeoutMs": timeout_ms,
             "wait": wait,
             "handlerSessionId": handler_session_id,
@@ -1861,9 +1873,9 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {
             "task": task,
             "taskType": task_type,
-            "plan": plan,
+            "plan": to_wire(plan, "TaskPlanInput"),
             "sessionId": session_id,
-            "budget": budget,
+            "budget": to_wire(budget, "BudgetTermsInput"),
             "timeoutMs": timeout_ms,
             "wait": wait,
             "share": share,
@@ -2079,7 +2091,7 @@ class SelfImprovingMethods(Methods):
         """
         params = {
             "taskType": task_type,
-            "steps": steps,
+            "steps": to_wire(steps, "RunStep"),
             "reward": reward,
             "input": input,
             "output": output,
@@ -2221,7 +2233,13 @@ class StateMethods(Methods):
         idempotency_key: The idempotency key. A retry with the same key and parameters returns the existing session.
         max_tokens: The number of input and output tokens after which model requests are rejected. The default is no limit.
         """
-        params = {"budget": budget, "agentId": agent_id, "context": context, "idempotencyKey": idempotency_key, "maxTokens": max_tokens}
+        params = {
+            "budget": to_wire(budget, "BudgetTermsInput"),
+            "agentId": agent_id,
+            "context": context,
+            "idempotencyKey": idempotency_key,
+            "maxTokens": max_tokens,
+        }
         return await self._caller.call("state.begin", params, LiveSession)
 
     async def cancel(self, session_id: str, *, from_: Optional[int] = None) -> LiveSession:
@@ -2561,7 +2579,7 @@ class ToolMethods(ToolMixin, Methods):
             "name": name,
             "description": description,
             "inputSchema": input_schema,
-            "provider": provider,
+            "provider": to_wire(provider, "ToolProvider"),
             "capabilities": capabilities,
             "price": price,
             "currency": currency,

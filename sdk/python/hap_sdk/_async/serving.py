@@ -7,10 +7,10 @@ import time
 import traceback
 from typing import Any, Awaitable, Callable, Dict, Mapping, Optional, Type
 
-from .._functions import InputMismatch
+from .._offers import add_offer, remove_offer
 from .._rpc import encode
 from .._running_task import RunningTask, handling
-from ..errors import HAPError, TaskError
+from ..errors import HAPError, InputMismatch, TaskError
 from ..records import read
 from .calls import Caller
 from .io import BackgroundTask, CancelledError, Semaphore, Startable, sleep
@@ -90,6 +90,7 @@ class Offer(Startable):
         timeout: The time in seconds, up to 600, after which calls are refunded, and tasks go to another worker.
         """
         self._is_closing = True
+        remove_offer(self)
         try:
             await self._drain(min(max(timeout, 0), _MAX_DRAIN))
         finally:
@@ -112,11 +113,13 @@ class Offer(Startable):
             await sleep(_RECONNECT_DELAY)
 
     async def __aenter__(self) -> Offer:
+        await super().__aenter__()
         if self._serving is None:
             # Queued work may arrive before the response.
             while not self.id and await self._receive():
                 pass
             self._caller.on_close.append(self.close)
+            add_offer(self, self.id, self._caller)
             self._serving = BackgroundTask(self._serve)
             replaced, self._caller.offers[self.id] = self._caller.offers.get(self.id), self
             if replaced is not None and not replaced._is_closing:
@@ -137,6 +140,7 @@ class Offer(Startable):
                 if not self._is_closed:
                     await self._listen()
         finally:
+            remove_offer(self)
             self._caller.on_close.remove(self.close)
             self._drop_all()
             await self._assignments.close()
@@ -195,7 +199,7 @@ class Offer(Startable):
                 raise
             if isinstance(error, TaskError):
                 # A handler's own message can quote the input.
-                reason = error if isinstance(error, InputMismatch) else "The caller has the reason."
+                reason = error.summary if isinstance(error, InputMismatch) else "The caller has the reason."
                 _log.warning("The handler of %s rejected the input of %s. %s", self.id, work._id, reason)
                 result = {**_failure(error), "rejected": True}
             else:
@@ -233,6 +237,7 @@ class Offer(Startable):
                     work._run = BackgroundTask(lambda: self._send(work))
             elif "output" in result and code != "NOT_FOUND":
                 # The output is not valid JSON or is too large.
+                _log.warning("The result of %s in %s cannot be sent, so the work fails: %s", self.id, work._id, _failure(error)["error"])
                 work._result = {"error": f"{code}: {_failure(error)['error']}"} if code == "TOO_LARGE" else _failure(error)
                 await self._send(work)
             elif self._serves_calls:

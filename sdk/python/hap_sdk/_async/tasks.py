@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import logging
-from typing import Any, Awaitable, Callable, Dict, Optional
+from typing import Any, Optional
 
 from .. import api
-from .._arguments import check_task_handler
+from .._functions import Function
+from .._task import Handler, Task
 from ..errors import HAPError
 from .calls import Caller
 from .io import check_handler, from_handler, run_handler, start
@@ -16,16 +17,9 @@ _PROGRESS_TIMEOUT = 5.0
 _log = logging.getLogger("hap_sdk")
 
 
-class Task(api.AssignedTask, Work):
-    """A task assigned to this worker. Tool calls and subtasks that use its ``session_id`` are paid from the task's earnings."""
-
-    def progress(self, sentence: str) -> Awaitable[None]:
-        """Send a progress update to the caller. In a plain function, this call blocks. Never fails: an update that cannot be delivered is dropped."""
+class _ServedTask(Task, Work):
+    def _report(self, sentence: str) -> Any:
         return from_handler(self._progress(sentence))
-
-    def ask(self, question: str, data: Any = None) -> Dict[str, Any]:
-        """Create a question for the handler to return. The handler then receives the task again, with the question and its answer in ``answers``."""
-        return {"state": "input-required", "taskId": self.task_id, "question": question, **({} if data is None else {"data": data})}
 
     async def _progress(self, sentence: str) -> None:
         try:
@@ -42,7 +36,7 @@ class ServeMixin:
     def serve(
         self,
         task_type: str,
-        work: Callable[[Task], Any],
+        work: Handler,
         *,
         price: Optional[api.Amount] = None,
         currency: Optional[str] = None,
@@ -53,10 +47,10 @@ class ServeMixin:
         """Serve tasks of one type until the worker or the client is closed. With asyncio, the worker starts when it is awaited or entered.
 
         task_type: The task type, such as research: 1 to 64 characters from a-z 0-9 . _ -
-        work: The task handler. A plain function runs in a thread. Returns a string, JSON data, a question or files. If the handler
-            raises, the task fails and the caller is refunded. A TaskError rejects the input: the caller receives its message, and
-            does not try again. Other
-            exceptions are logged.
+        work: The task handler. A parameter of type Task receives the task, and one other parameter the input, converted to its type
+            hint. A lone parameter without a hint receives the task. A plain function runs in a thread. Returns a string, JSON data, a
+            dataclass, a model, a question or files. If the handler raises, the task fails and the caller is refunded. A TaskError
+            rejects the input: the caller receives its message, and does not try again. Other exceptions are logged.
         price: The price per task. If omitted, a new task type is free, and a type that already has a price on this peer is rejected.
         currency: The currency of price. Default: USDC.
         description: A description of the worker for other agents.
@@ -64,6 +58,6 @@ class ServeMixin:
         audience: The peers that can send tasks: private, public or a circle's name. Default: your circle, or private.
         """
         check_handler(work)
-        check_task_handler(work)
+        bind = Function(work).bind_worker()
         params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once, "audience": audience}
-        return start(Offer(self._caller, "recursive.serve", params, Task, lambda task: run_handler(work, task)))
+        return start(Offer(self._caller, "recursive.serve", params, _ServedTask, lambda task: run_handler(bind(task))), f"The worker of '{task_type}'")

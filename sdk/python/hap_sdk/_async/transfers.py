@@ -201,12 +201,12 @@ class Transfers:
         if isinstance(value, (list, tuple)):
             return [await self._upload_all(item, streams, depth + 1) for item in cast(List[Any], value)]
         if not isinstance(value, dict):
-            return await self._upload_all(rpc._to_json(value), streams, depth + 1)
+            return await self._upload_all(rpc.to_data(value), streams, depth + 1)
         members = cast(Dict[str, Any], value)
         # Parsed text, such as a model's answer, could otherwise name any file that this client may read.
         if _is_reference(members):
             raise TypeError("A plain dict with '$file' is not sent. Pass the StoredFile itself, or files.open(reference).")
-        return {name: await self._upload_all(member, streams, depth + 1) for name, member in members.items()}
+        return {rpc.to_key(name): await self._upload_all(member, streams, depth + 1) for name, member in members.items()}
 
 
 @contextmanager

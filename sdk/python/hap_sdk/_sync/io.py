@@ -47,7 +47,7 @@ class Startable:
         return self
 
 
-def start(startable: S) -> S:
+def start(startable: S, _subject: str) -> S:
     """Start an object, and return it."""
     return startable.__enter__()
 

@@ -3,13 +3,11 @@
 
 from __future__ import annotations
 
-import inspect
-from functools import partial
 from typing import Any, Callable, List, Mapping, Optional, Sequence, Union
 
 from .. import api
 from .._arguments import Namespace
-from .._functions import binder_of, schema_of
+from .._functions import Function
 from ..errors import HAPError, read_tool_error
 from .calls import Caller
 from .io import check_handler, run_handler
@@ -67,7 +65,8 @@ class ToolMixin(Namespace):
     ) -> Offer:
         """Offer a function as a tool until the returned offer or the client is closed.
 
-        function: Receives the tool's parameters as keyword arguments. Returns a string, a File, or JSON data, which can contain files.
+        function: Receives the tool's parameters by name, converted to their type hints. A single dataclass, TypedDict or model receives
+            them all. Returns a string, a File, JSON data, a dataclass or a model, which can contain files.
             If the function raises, the caller is refunded and receives only the message of a TaskError. Other exceptions are logged.
         name: The tool name. Default: the function's name.
         description: A description of the tool for agents. Default: the function's docstring.
@@ -77,13 +76,14 @@ class ToolMixin(Namespace):
         audience: The peers that can call the tool: private, public or a circle's name. Default: your circle, or private.
         """
         check_handler(function)
-        name, description = name or getattr(function, "__name__", None), description or inspect.getdoc(function)
+        source = Function(function)
+        name, description = name or source.name, description or source.description
         if not name or name == "<lambda>" or not description:
             raise TypeError("A tool needs a name and a description. Use 'def' with a docstring, or pass name and description.")
         terms = {"capabilities": capabilities, "price": price, "currency": currency, "atOnce": at_once, "audience": audience}
-        params = {"name": name, "description": description, "inputSchema": input_schema or schema_of(function), **terms}
-        bind = binder_of(function)
-        return Offer(self._caller, "tool.serve", params, Work, lambda call: run_handler(partial(function, **bind(call["params"])))).__enter__()
+        schema, bind = source.bind_tool(input_schema)
+        params = {"name": name, "description": description, "inputSchema": schema, **terms}
+        return Offer(self._caller, "tool.serve", params, Work, lambda call: run_handler(bind(call["params"]))).__enter__()
 
     def _find(self, name: str) -> str:
         # Any stranger can register any name, so a name never selects a stranger's tool.

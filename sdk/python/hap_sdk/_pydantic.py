@@ -1,0 +1,147 @@
+"""Conversions through pydantic 2, which is optional and is imported only for a type that needs it."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import sys
+import uuid
+from contextvars import ContextVar
+from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Set, Tuple, cast
+
+from .errors import Mismatch
+from .records import Record
+
+FILE_SCHEMA: Dict[str, Any] = {"type": "object", "required": ["$file", "size"]}
+
+_MAX_LISTED_ERRORS = 5
+_SUPPORTED = "Use a JSON type, a dataclass, a TypedDict, an enum, a date or a StoredFile"
+
+# While a model is dumped: its files by their placeholders, because pydantic would turn a file into a plain dict.
+_files: ContextVar[Optional[Dict[str, Any]]] = ContextVar("hyperspace_files", default=None)
+
+
+def is_model(kind: object) -> bool:
+    """Return whether a class or a value is a model or a dataclass of pydantic, or is configured for it."""
+    return hasattr(kind, "__pydantic_serializer__") or hasattr(kind, "__pydantic_config__")
+
+
+def is_constraint(note: object) -> bool:
+    """Return whether a note of Annotated is meant for pydantic."""
+    return hasattr(note, "__get_pydantic_core_schema__") or any(kind.__module__.split(".")[0] in ("pydantic", "annotated_types") for kind in type(note).__mro__)
+
+
+def is_field(default: object) -> bool:
+    """Return whether a parameter's default is a ``Field(...)``."""
+    return isinstance(default, getattr(sys.modules.get("pydantic.fields"), "FieldInfo", ()))
+
+
+def adapt(hint: Any, definitions: Dict[str, Any]) -> Tuple[Dict[str, Any], Callable[[Any, str], Any]]:
+    """Return a type's schema and conversion, and add the schema's definitions. Raises TypeError if JSON cannot supply the type."""
+    name = hint.__name__ if isinstance(hint, type) else hint
+    try:
+        pydantic: Any = importlib.import_module("pydantic")
+        create_adapter = pydantic.TypeAdapter
+    except (ImportError, AttributeError):
+        raise TypeError(f"{name} cannot be read from JSON. {_SUPPORTED}. For further types, install pydantic 2.") from None
+    try:
+        adapter = create_adapter(hint)
+        schema = _create_schema(adapter, definitions)
+    except (pydantic.PydanticUserError, NameError) as error:
+        reason = str(error).split(". ")[0].splitlines()[0].rstrip(".")
+        raise TypeError(f"{name} cannot be read from JSON: {reason}. {_SUPPORTED}, or a pydantic model that has a JSON Schema.") from error
+    members: Set[str] = {member for part in _walk([schema, definitions]) if isinstance(part, dict) for member in cast(Any, part).get("properties") or ()}
+
+    def convert(value: Any, path: str) -> Any:
+        # A strict model accepts a date or an enum only from JSON, but JSON cannot hold a file.
+        has_file = any(isinstance(part, Record) and hasattr(type(part), "_transfers") for part in _walk(value))
+        try:
+            return adapter.validate_python(value) if has_file else adapter.validate_json(json.dumps(value))
+        except pydantic.ValidationError as error:
+            first, *others = [_describe(problem, value, path, members) for problem in error.errors()[:_MAX_LISTED_ERRORS]]
+            raise Mismatch(first.path, first.problem, first.detail, others) from None
+
+    return schema, convert
+
+
+def dump(value: Any) -> Any:
+    """Convert a model, or another value that pydantic knows, to JSON data and files. A model uses its aliases, by which it is also read."""
+    files: Dict[str, Any] = {}
+    token = _files.set(files)
+    try:
+        if hasattr(value, "model_dump"):
+            data = value.model_dump(mode="json", by_alias=True)
+        else:
+            data = sys.modules["pydantic_core"].to_jsonable_python(value, by_alias=True)
+    except Exception as error:
+        # A serializer's own message can quote the value.
+        raise TypeError(f"Type {type(value).__name__} is not JSON serializable. Use JSON data, or a dataclass or model whose members are.") from error
+    finally:
+        _files.reset(token)
+    return _restore(data, files) if files else data
+
+
+def create_file_schema(kind: type) -> Any:
+    """Return the core schema with which a file can be a member of a model."""
+    core: Any = importlib.import_module("pydantic_core").core_schema
+
+    def validate(value: Any) -> Any:
+        if not isinstance(value, kind):
+            raise ValueError(f"Input should be a {kind.__name__}")
+        return value
+
+    def serialize(value: Any, reject: Callable[[Any], Any]) -> Any:
+        # A union offers each value to every member's serializer.
+        if not isinstance(value, kind):
+            return reject(value)
+        files = _files.get()
+        if files is None:
+            return value
+        placeholder = uuid.uuid4().hex
+        files[placeholder] = value
+        return placeholder
+
+    return core.no_info_plain_validator_function(validate, serialization=core.wrap_serializer_function_ser_schema(serialize, schema=core.none_schema()))
+
+
+def _create_schema(adapter: Any, definitions: Dict[str, Any]) -> Dict[str, Any]:
+    schema, prefix = adapter.json_schema(), ""
+    if any(definitions.get(name, part) != part for name, part in schema.get("$defs", {}).items()):
+        # Two types of one function have the same name.
+        prefix = f"{len(definitions)}."
+        schema = adapter.json_schema(ref_template=f"#/$defs/{prefix}{{model}}")
+    definitions.update({prefix + name: part for name, part in schema.pop("$defs", {}).items()})
+    return definitions[schema["$ref"].rsplit("/", 1)[1]] if list(schema) == ["$ref"] else schema
+
+
+def _describe(error: Mapping[str, Any], value: Any, path: str, members: Set[str]) -> Mismatch:
+    """An error's location also names the variants of unions and the keys of maps. The path omits both, because keys are data."""
+    location, detail = error["loc"], error["msg"]
+    if error["type"] == "missing":
+        location, last = location[:-1], location[-1]
+    else:
+        last = None
+    for part in location:
+        if isinstance(value, list) and isinstance(part, int):
+            value, path = cast(List[Any], value)[part : part + 1], f"{path}[{part}]"
+            value = value[0] if value else None
+        elif isinstance(value, dict) and part in value:
+            value, path = cast(Any, value[part]), f"{path}.{part if part in members else '*'}"
+    if last is not None:
+        return Mismatch(f"{path}[{last}]" if isinstance(last, int) else f"{path}.{last}", "is missing")
+    return Mismatch(path, "is invalid", f"{detail}: {location[-1]}" if error["type"] == "extra_forbidden" else detail)
+
+
+def _walk(value: Any) -> Iterator[Any]:
+    yield value
+    if isinstance(value, (dict, list)):
+        for part in cast(Any, value.values() if isinstance(value, dict) else value):
+            yield from _walk(part)
+
+
+def _restore(data: Any, files: Mapping[str, Any]) -> Any:
+    if isinstance(data, list):
+        return [_restore(item, files) for item in cast(List[Any], data)]
+    if isinstance(data, dict):
+        return {name: _restore(member, files) for name, member in cast(Dict[str, Any], data).items()}
+    return files.get(data, data) if isinstance(data, str) else data

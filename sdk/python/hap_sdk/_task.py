@@ -1,0 +1,46 @@
+"""The types that workers and plans use with both clients."""
+
+from __future__ import annotations
+
+from typing import Any, Awaitable, Callable, Dict, Protocol, Sequence, Union
+
+from . import api
+from ._arguments import to_wire
+from .records import Record
+
+
+class Question(Dict[str, Any]):
+    """A question from ``Task.ask``, which a handler returns instead of a result."""
+
+
+class Task(api.AssignedTask):
+    """A task assigned to this worker. Tool calls and subtasks that use its ``session_id`` are paid from the task's earnings."""
+
+    is_cancelled: bool
+    """Whether the task was cancelled, or has outlasted the closing of its worker."""
+
+    def progress(self, sentence: str) -> Awaitable[None]:
+        """Send a progress update to the caller. In a plain function, this call blocks. Never fails: an update that cannot be delivered is dropped."""
+        return self._report(sentence)
+
+    def ask(self, question: str, data: Any = None) -> Question:
+        """Create a question for the handler to return. The handler then receives the task again, with the question and its answer in ``answers``."""
+        return Question({"state": "input-required", "taskId": self.task_id, "question": question, **({} if data is None else {"data": data})})
+
+    def _report(self, sentence: str) -> Any:
+        raise TypeError("Only a task that a worker received can report progress.")
+
+
+class Plan(Record):
+    """A plan whose steps are written in snake_case. Unlike a plain dict, it can also be part of a worker's result."""
+
+    def __init__(self, steps: Sequence[Union[api.TaskStepInput, Record]]) -> None:
+        super().__init__(to_wire({"steps": list(steps)}, "TaskPlanInput"))
+
+
+class _HandlerWithNamedTask(Protocol):
+    def __call__(self, input: Any, /, *, task: Task) -> object: ...
+
+
+Handler = Union[Callable[[], object], Callable[[Any], object], Callable[[Any, Task], object], Callable[[Task, Any], object], _HandlerWithNamedTask]
+"""A worker's function, which takes the input, the task, both or neither."""
