@@ -2,16 +2,21 @@ using System.Diagnostics;
 
 namespace Hyperspace.Tests.Interop.Sdks;
 
-/// <summary>Runs the tests in <c>sdk/python</c>. Tests that need real peers start the executable from this build.</summary>
+/// <summary>Runs the tests in <c>sdk/python</c>, and the Python example. Tests that need real peers start the executable from this build.</summary>
 [Nightly]
 public class PythonSdkTests
 {
     private static string Folder => Repository.PathOf("sdk/python");
 
+    private static string ExampleFolder => Repository.PathOf("examples/fastapi-triage");
+
+    private static string PythonWithPydantic => FrameworkAgent.FindProgram("python", "typed-python-1");
+
     [ThoroughTheory]
     [InlineData("test_generated")]
     [InlineData("test_calls")]
     [InlineData("test_functions")]
+    [InlineData("test_typed")]
     [InlineData("test_outages")]
     [InlineData("test_running_task")]
     [InlineData("test_streams")]
@@ -21,19 +26,40 @@ public class PythonSdkTests
     public async Task Python_SDK_test_module_passes(string module)
     {
         Skip.IfNot(await HasPythonAsync(), "python3 was not found or is older than 3.9. Install Python 3.9 or later to test the Python SDK.");
-        var (exitCode, output) = await RunAsync("python3", "-m", "unittest", $"tests.{module}");
-        Assert.True(exitCode == 0, output);
-        Assert.DoesNotContain("skipped", output, StringComparison.Ordinal);
+
+        // -S hides every installed package, including pydantic.
+        await AssertPassesAsync(Folder, "python3", "-S", "-m", "unittest", $"tests.{module}");
     }
 
     [ThoroughFact]
+    [Partner("pydantic")]
+    public Task Python_SDK_tests_pass_with_pydantic() =>
+        AssertPassesAsync(Folder, PythonWithPydantic, "-m", "unittest", "tests.test_pydantic", "tests.test_functions", "tests.test_typed", "tests.test_calls");
+
+    [ThoroughFact]
+    [Partner("mypy")]
+    public Task Mypy_accepts_the_example_and_reports_each_mistake_of_the_typed_sample() =>
+        AssertPassesAsync(ExampleFolder, PythonWithPydantic, "-m", "mypy", "--strict", "--cache-dir=/dev/null", ".", $"{Folder}/tests/typed_sample.py");
+
+    [ThoroughFact]
+    [Partner("FastAPI")]
+    public Task FastAPI_example_routes_a_batch_and_learns_from_a_correction() => AssertPassesAsync(ExampleFolder, PythonWithPydantic, "-m", "unittest");
+
+    [ThoroughFact]
     public Task Python_SDK_starts_and_restarts_peers() => Python_SDK_test_module_passes("test_real_peers.FurtherPeers");
+
+    private static async Task AssertPassesAsync(string folder, string command, params string[] arguments)
+    {
+        var (exitCode, output) = await RunAsync(folder, command, arguments);
+        Assert.True(exitCode == 0, output);
+        Assert.DoesNotContain("skipped", output, StringComparison.Ordinal);
+    }
 
     private static async Task<bool> HasPythonAsync()
     {
         try
         {
-            return await RunAsync("python3", "-c", "import sys; sys.exit(sys.version_info < (3, 9))") is (0, _);
+            return await RunAsync(Folder, "python3", "-c", "import sys; sys.exit(sys.version_info < (3, 9))") is (0, _);
         }
         catch (System.ComponentModel.Win32Exception)
         {
@@ -41,11 +67,11 @@ public class PythonSdkTests
         }
     }
 
-    private static async Task<(int ExitCode, string Output)> RunAsync(string command, params string[] arguments)
+    private static async Task<(int ExitCode, string Output)> RunAsync(string folder, string command, params string[] arguments)
     {
         var start = new ProcessStartInfo(command, arguments)
         {
-            WorkingDirectory = Folder,
+            WorkingDirectory = folder,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
@@ -54,6 +80,7 @@ public class PythonSdkTests
             OperatingSystem.IsWindows() ? ".exe" : null
         );
         start.Environment["PYTHONDONTWRITEBYTECODE"] = "1";
+        start.Environment["PYTHONPATH"] = Folder;
         using var process = Process.Start(start)!;
         using var timeout = new CancellationTokenSource(HangGuard.Program);
         var output = Task.WhenAll(process.StandardOutput.ReadToEndAsync(timeout.Token), process.StandardError.ReadToEndAsync(timeout.Token));
