@@ -85,7 +85,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     {
         if (part > 1)
         {
-            return Caller.Runs.LongResults.Find(run.Key, toolId, parameters)?.Get(part, DescribePartRequest)
+            return Caller.Runs.LongResults.Find(run.Key, toolId, parameters, Caller.Reader)?.Get(part, DescribePartRequest)
                 ?? ErrorResult(
                     "No long result is stored for these arguments. Nothing was run or paid. "
                         + $"Pass the same arguments as in the first call and any run ID that it returned, or omit '{PartArgument}' to run the tool."

@@ -34,11 +34,14 @@ internal sealed class LongResultCache(int maxResults = 256, long maxCharacters =
     }
 
     /// <summary>Returns the stored result of a call, or null if there is none. The order of the arguments is irrelevant.</summary>
-    public ResultParts? Find(string runId, string toolId, JsonElement arguments)
+    public ResultParts? Find(string runId, string toolId, JsonElement arguments, object? reader = null)
     {
         lock (_gate)
         {
-            return _entries.FindLast(entry => entry.Matches(runId, toolId, arguments))?.Result;
+            // A repeat can have joined the reader's call in another run.
+            var found = _entries.FindLast(entry => entry.Matches(runId, toolId, arguments))
+                ?? _entries.FindLast(entry => reader?.Equals(entry.Reader) == true && entry.Matches(entry.RunId, toolId, arguments));
+            return found?.Result;
         }
     }
 

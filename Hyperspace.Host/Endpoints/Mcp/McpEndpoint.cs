@@ -176,7 +176,7 @@ internal static class McpEndpoint
     private static string IdentifyClient(HttpContext context)
     {
         var name = GetHeader(context, RunHeader) ?? context.Request.Headers.UserAgent.ToString();
-        var budget = GetHeader(context, BudgetHeader);
+        var budget = GetBudget(context)?.ToString("0.######", CultureInfo.InvariantCulture);
         var folder = GetHeader(context, RequestScope.FolderHeader, MaxFolderCharacters);
         return $"{RequestScope.Caller.TokenId}\n{name}\n{budget}\n{folder}";
     }

@@ -139,7 +139,11 @@ internal sealed class RecentCalls(TimeProvider time, InterruptedCalls invocation
         }
         else if (outcome == Outcome.Left || call.Result is null)
         {
-            return new CallToolResult { Content = [new TextContentBlock { Text = "The call was canceled. Repeat it to get its result." }], IsError = true };
+            return new CallToolResult
+            {
+                Content = [new TextContentBlock { Text = "The call was canceled. Repeat it if you need its result." }],
+                IsError = true,
+            };
         }
         else if (repeatNote is not null)
         {

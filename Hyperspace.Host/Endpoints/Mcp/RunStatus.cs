@@ -29,12 +29,8 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
     {
         var args = ReadArguments<Arguments>(arguments);
         var taskId = NullIfBlank(args.TaskId);
-        if (taskId?.StartsWith(TrackedCall.IdPrefix, StringComparison.Ordinal) == true)
-        {
-            return await Caller.Calls.ReadAsync(Caller, taskId, cancellationToken);
-        }
-
-        if (taskId is not null)
+        var isCall = taskId?.StartsWith(TrackedCall.IdPrefix, StringComparison.Ordinal) == true;
+        if (taskId is not null && !isCall)
         {
             var task = await run.Api.CallAsync(new RecursiveGet(taskId), cancellationToken);
             return TaskReport.ToToolResult(task, Caller.Directory, args.Part);
@@ -42,7 +38,12 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
 
         if (args.Part > 1)
         {
-            return ErrorResult("'part' requires 'task_id'. For a part of a tool's result, repeat the tool call with 'part'.");
+            return ErrorResult("'part' requires a delegated task's 'task_id'. For a part of a tool's result, repeat the tool call with 'part'. That is free.");
+        }
+
+        if (taskId is not null)
+        {
+            return await Caller.Calls.ReadAsync(Caller, taskId, cancellationToken);
         }
 
         var sessionId = await run.GetSessionIdAsync(cancellationToken);

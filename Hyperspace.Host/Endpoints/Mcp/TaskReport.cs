@@ -90,7 +90,7 @@ internal static class TaskReport
 
         if (task.Error is { } error && error.StartsWith(ErrorCodes.BudgetExceeded, StringComparison.Ordinal))
         {
-            yield return "To allow a higher cost, pass max_cost.";
+            yield return "To allow a higher cost, pass max_cost. If status shows too little budget left, only the user can raise it.";
         }
 
         if (task.Steps.Any(step => step.Worker is not null))

@@ -74,10 +74,10 @@ internal sealed class TrackedCall(CallSignature signature, AgentTool tool, Agent
 
     private TimeSpan Age => time.GetElapsedTime(_endedAt);
 
-    /// <summary>Returns whether a request is identical. It may name the run that this call was given, and order its arguments differently.</summary>
+    /// <summary>Returns whether a request is identical. Only two named runs tell calls apart, because a model can receive its run between two tries.</summary>
     public bool IsRepeatedBy(CallSignature other) =>
         (signature.Client, signature.Partition, signature.Tool) == (other.Client, other.Partition, other.Tool)
-        && (other.RunId == signature.RunId || other.RunId == run.Id)
+        && (other.RunId == signature.RunId || other.RunId is null || signature.RunId is null)
         && JsonElement.DeepEquals(signature.Arguments, other.Arguments);
 
     public void Stop() => _stopping.TrySetResult();

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Client.Api;
@@ -20,6 +21,7 @@ public sealed partial class McpRepeatTests : MarketTest
     private TaskAgent _worker = null!;
     private double _seconds;
     private int _started;
+    private int _padding;
     private int _lastRequestId;
     private volatile bool _isBroken;
 
@@ -118,6 +120,38 @@ public sealed partial class McpRepeatTests : MarketTest
         await AssertPaidAsync(times: 1);
     }
 
+    [Theory]
+    [InlineData("call_tool", null, "later", 1)]
+    [InlineData("delegate", null, "later", 1)]
+    [InlineData("call_tool", "first", null, 1)]
+    [InlineData("call_tool", "first", "second", 2)]
+    public async Task Repeat_joins_unless_both_calls_name_different_runs(string tool, string? firstRun, string? repeatRun, int paid)
+    {
+        await StartAsync(seconds: 8);
+        var first = SendAsync(Owner, tool, InRun(Work(tool), firstRun));
+        await Network.PassAsync(5 * Second);
+        Assert.Contains($"done {paid}", await CallAsync(Owner, tool, InRun(Work(tool), repeatRun)), StringComparison.Ordinal);
+        await Network.RunAsync(first);
+        await AssertPaidAsync(paid);
+    }
+
+    [Fact]
+    public async Task Long_result_of_a_joined_call_is_read_in_parts_from_another_run()
+    {
+        await StartAsync(seconds: 20);
+        _padding = 200_000;
+        var first = SendAsync(Owner, "call_tool", Work("call_tool"));
+        await Network.UntilAsync(() => _started == 1);
+        var repeat = InRun(Work("call_tool"), "later");
+        var id = StatusId().Match(await CallAsync(Owner, "call_tool", repeat)).Groups[1].Value;
+        await Network.RunAsync(first);
+
+        Assert.Contains("repeat the tool call", await CallAsync(Owner, "status", new { task_id = id, part = 2 }), StringComparison.Ordinal);
+        repeat["part"] = 2;
+        Assert.Contains("Part 2 of", await CallAsync(Owner, "call_tool", repeat), StringComparison.Ordinal);
+        await AssertPaidAsync(times: 1);
+    }
+
     [Fact]
     public async Task Slow_failure_reaches_the_first_repeat()
     {
@@ -203,7 +237,7 @@ public sealed partial class McpRepeatTests : MarketTest
         await Caller.ReconnectAsync(Seller);
         await Caller.DiscoverAsync($"{Seller.Id}/slow");
 
-        client = client with { Token = Owner.Token };
+        client = Owner with { Budget = "0.0020" };
         Assert.Contains("BUDGET_EXCEEDED", await CallAsync(client, tool, Work(tool, item: 5)), StringComparison.Ordinal);
         Assert.StartsWith("0 USDC left; 0 spent for this task", await CallAsync(client, "status", new { run = "invented" }), StringComparison.Ordinal);
         Assert.Equal(-2 * Price, await Caller.GetBalanceAsync("peer:"));
@@ -295,6 +329,13 @@ public sealed partial class McpRepeatTests : MarketTest
     [GeneratedRegex("call status with \"task_id\": \"(\\w+)\"")]
     private static partial Regex StatusId();
 
+    private static JsonNode InRun(object arguments, string? run)
+    {
+        var named = JsonSerializer.SerializeToNode(arguments)!;
+        named["run"] = run;
+        return named;
+    }
+
     private static string ReadRun(string response) => response.Split("Pass \"run\": \"")[1].Split('"')[0];
 
     private async Task StartAsync(double seconds)
@@ -306,10 +347,10 @@ public sealed partial class McpRepeatTests : MarketTest
         var site = await Network.StartSiteAsync(app => app.MapPost("/", async () =>
             {
                 var output = await RunOnceAsync();
-                return _isBroken ? Results.Text("It is broken.", statusCode: 500) : Results.Text(output);
+                return _isBroken ? Results.Text("It is broken.", statusCode: 500) : Results.Text(output + new string('.', _padding));
             }));
         var provider = new ToolProvider("http", site.Urls.First());
-        var schema = System.Text.Json.JsonElement.Parse("""{"type":"object"}""");
+        var schema = JsonElement.Parse("""{"type":"object"}""");
         await Seller.CallAsync(new ToolRegister("slow", "Is slow.", schema, provider, Price: Price, Audience: "public"));
         await Caller.DiscoverAsync($"{Seller.Id}/slow");
         _worker = await ServeAsync(1, async (_, _) => await RunOnceAsync());
