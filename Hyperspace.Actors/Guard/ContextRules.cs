@@ -18,6 +18,18 @@ internal static partial class ContextRules
     // The arguments between a program and its option. They end with the command or the clause.
     private const string Arguments = """(\.exe)?[ "'\\]((?!\w[.,]\ )[^\n|;&`]|\\\r?\n){0,200}?""";
 
+    // An assignment to several names, up to the element that belongs to this name. Each name before it skips one element.
+    private const string Unpacking = """
+        (?=(,\ [\w.]{1,40}){0,3}[)\]]?\ =\ )(?<=(^|[\n":;`])[ \t]{0,32}((const|let|var)\ )?[(\[]?((?<before>[\w.]{1,40}),\ ){0,3}[\w.]{1,80})
+        (?(before)|(?=,))(,\ [\w.]{1,40}){0,3}[)\]]?\ =\ (?>[(\[]?)(?=(\\{0,8}["'][^\n,]{1,80}|[\w.]{1,80}),\ (?!\w{1,40}\ ?=))
+        ((?<-before>)[^\n,]{1,80},\ ){0,3}(?(before)(?!))(?=[\w.$@]{0,40}(\\{0,8}["']|\())
+        """;
+
+    // The default of a setting that is read by its name, as in getenv("DB_PASSWORD", "x") or env.DB_PASSWORD || "x".
+    private const string Fallback = """
+        ((?<=(?i:env|\bget)\(\\{0,8}["'][\w.-]{1,80})\\{0,8}["'],\ ? | ((?<=\w\.\w{1,80})|\\{0,8}["'][\])])\ (\|\||\?\?|or)\ )(?=\\{0,8}["'])
+        """;
+
     /// <summary>The rules, which apply to every audience.</summary>
     public static IReadOnlyList<RedactionRule> All { get; } =
     [
@@ -40,22 +52,46 @@ internal static partial class ContextRules
 
     private static Range? FindSecret(string text, Match match, Func<string, Match, NamedValue, bool> isSecret)
     {
-        var decoder = Decoder.Match(text, match.Index + match.Length);
-        if (NamedValue.ParseAt(text, match.Index + match.Length + decoder.Length) is not { } value || IsPlaceholder(value.Head))
+        // The match ends before the elements that it skips, so that they are searched too.
+        var start = match.Groups["element"] is { Success: true } element ? element.Index : match.Index + match.Length;
+        var value = NamedValue.Parse(text, start);
+        var isSecretValue = IsCandidate(value) && !IsCode(text, match, value) && isSecret(text, match, value);
+
+        // Literals go first: redacting the code before one would hide that it belongs to the name.
+        if (match.Groups["assign"].Success && !(isSecretValue && value.IsQuoted))
         {
-            return null;
+            foreach (var (literal, role) in AssignedLiterals.Find(text, start))
+            {
+                if (literal.Start != value.Start && CanBeSecret(literal, role, match.Groups["name"].Value) && isSecret(text, match, literal))
+                {
+                    return literal.Start..literal.FindEnd(text);
+                }
+            }
         }
 
-        var isStringLiteral = value.Quote is '"' or '\'';
-        var isCode = isStringLiteral
-            ? decoder.Success && !IsRandom(value.Head, MinPasswordLength)
-            : SourceCode.IsAt(text, value.Start, match.Groups["name"].Value);
-        if (isCode)
+        return isSecretValue ? value.Start..value.FindEnd(text) : null;
+    }
+
+    private static bool IsCandidate(NamedValue value) => value.Head != "" && !IsPlaceholder(value.Head) && !(value.IsTemplate && Template.IsMatch(value.Head));
+
+    // Backticks hold a string after an equals sign, and can hold code in Markdown.
+    private static bool IsCode(string text, Match match, NamedValue value)
+    {
+        var isLiteral = value.IsQuoted && (value.Quote != '`' || match.ValueSpan.EndsWith(" = "));
+        return !isLiteral && (match.Groups["code"].Success || SourceCode.IsAt(text, value.Start, match.Groups["name"].Value));
+    }
+
+    // Most arguments are options or messages, so an argument must look like a credential.
+    private static bool CanBeSecret(NamedValue literal, AssignedLiterals.Role role, string name)
+    {
+        var head = literal.Head;
+        if (!IsCandidate(literal) || Pattern.IsMatch(head) || SourceCode.IsSameName(head, name))
         {
-            return null;
+            return false;
         }
 
-        return isSecret(text, match, value) ? value.Start..value.FindEnd(text) : null;
+        var isGeneratedWord = IsRandom(head, MinPasswordLength) && !head.Contains(' ', StringComparison.Ordinal);
+        return role == AssignedLiterals.Role.Result || isGeneratedWord || CamelCase.IsMatch(head);
     }
 
     private static bool IsNamedSecret(string text, Match match, NamedValue value)
@@ -108,7 +144,9 @@ internal static partial class ContextRules
     }
 
     private static bool IsToken(string name, NamedValue value, bool isAssignedVariable) =>
-        IsGenerated(value.Head, MinPasswordLength) || (isAssignedVariable && name.EndsWith("_token", StringComparison.Ordinal));
+        IsGenerated(value.Head, MinPasswordLength)
+        || (value.IsQuoted && CamelCase.IsMatch(value.Head) && name.EndsWith("token", StringComparison.Ordinal))
+        || (isAssignedVariable && name.EndsWith("_token", StringComparison.Ordinal));
 
     private static bool IsArgument(string text, Match match, NamedValue value)
     {
@@ -149,7 +187,8 @@ internal static partial class ContextRules
     [GeneratedRegex(
         $$"""
             (?i)(pass|pw|secret|token|key|auth|cred|mnemonic|psk|_pat)(?<!---\ PASS)(?>[\w-]{0,40})(?<=(?<qualifier>[a-z]{1,12}\ )?(?<name>(?>[\w.-]{1,80})))
-            ( (\ ?\([^()\r\n]{1,32}\)|\ [0-9]|\ (for|of)(\ [^\s:=]{1,40}){1,3})?\\{0,8}["'`]?(\]|\*\*)?
+            ( (?<assign>(?<code>(?={{Unpacking}}(?<element>)) | (\ \{\ get;[a-z ;]{0,24}\}|\ string|\[\])\ =\  | \ (\?\?|\|\|)=\  | {{Fallback}}))
+            | (\ ?\([^()\r\n]{1,32}\)|\ [0-9]|\ (for|of)(\ [^\s:=]{1,40}){1,3})?\\{0,8}["'`]?(\]|\*\*)?
               (?<assign>[ \t]{0,32}(=>|={2,3}(?=\ ?\\{0,8}["'])|\??=(?!=)|:\ ?(&?str(ing)?\??|{{SourceCode.Annotation}}\ )=
                 |:(?!\?)(=|-|\*\*(?=\ ))?)
               ([ \t]{1,32}(?![A-Z_]{2,40}=)|\s{1,32}(?="))?)
@@ -186,8 +225,8 @@ internal static partial class ContextRules
               |request|after|before|idempotency|cancel(lation)?|progress|unexpected|[be]os|pad|stop|design|public_key)_?token
             | (public|pub|publishable|site|cache|idempotency|partition|sort|primary|object|s3|gpg|host)_?key$ | (existing|pull|tls)_secret$ | nopasswd
             | (^|_)(no|ask|disabled)_(vault_)?pass | _stdin$
-            | _(address|alg(orithm)?|arn|at|encoder|encryption|endpoint|env|expir\w+|field|file|format|hash(er)?|header|(?<!secret_)ids?|in|lifetime|limit
-              |method|mint|model|name|path|policy|prefix|ref|regex|symbol|timeout|ttl|type|ur[il]|version)$
+            | _(address|alg(orithm)?|arn|at|encoder|encryption|endpoint|env|expir\w+|field|file|format|guid|hash(er)?|header|(?<!secret_)ids?|in|lifetime
+              |limit|method|mint|model|name|path|pattern|policy|prefix|re|ref|regex|symbol|timeout|ttl|type|ur[il]|version)$
             """,
         Options
     )]
@@ -247,11 +286,12 @@ internal static partial class ContextRules
     private static partial Regex NearbyPassword { get; }
 
     [GeneratedRegex(
-        """
-            ^( \$[{(] | \$env: | \#?\{[{\w] | < | \[redacted | %\( | [\s),] | (~|\.\.?|/[a-z]+|/Users)/ | [A-Za-z]:(\\|$) | [a-z]+:// | arn: | (env|file): | id=
-             | `` | (?i:your[-_ ]) )
-            | ^( \$([A-Z_][A-Z0-9_]*|[A-Za-z_]+|[0-9]) | %\w+% | %(s|[0-9A-F]{2}) | \W+ | [xX]{3,} | [\w-]{0,12}(\.\.\.?|…|\*{3,}|[-_]x{3,})
-               | \[[A-Za-z_ -]+\]? | [A-Z]+(_[A-Z]+)+
+        $$"""
+            ^( \$[{(] | \$env: | \#?\{[{\w] | < | \{?\[redacted | %\( | [\s),] | (~|\.\.?|/[a-z]+|/Users)/ | [A-Za-z]:(\\|$) | [a-z]+:// | arn:
+             | (env|file): | id= | `` | (?i:your[-_ ]) )
+            | ^( \$([A-Z_][A-Z0-9_]*|[A-Z]?[a-z_]+|(?=.*{{SourceCode.VariableWord}})[A-Za-z_]+|[0-9])
+               | %\w+% | %(s|[0-9A-F]{2}) | \W+ | [xX]{3,} | [\w-]{0,12}(\.\.\.?|…|\*{3,}|[-_]x{3,})
+               | \[[A-Za-z_ -]+\]? | [A-Z]+(_[A-Z]+)+ | \*+REDACTED\*+
                | [0-9]{1,3} | [0-9.]+(:[0-9]+)+ | 0x[0-9a-fA-F]{40} | [\w./-]+\.(pem|key|json|txt|ya?ml|env|p12) | SECRET
                | (?i:true|false|null|nil|none|undefined|yes|no|on|off|str(ing)?|bool(ean)?|redacted|value|pass(word)?|pwd?|token|user(name)?|(api)?key) )$
             """,
@@ -259,9 +299,17 @@ internal static partial class ContextRules
     )]
     private static partial Regex Placeholder { get; }
 
-    // The argument of a decoder is the value, as in "secret = base64decode('c2VjcmV0')".
-    [GeneratedRegex("""\G[\w.:]{0,48}(?i:decode(string)?|from_?(hex|base64)?(string)?|atob|unhexlify)\((?=b?\\{0,8}["'])""", Options)]
-    private static partial Regex Decoder { get; }
+    // A template, a format string or a regular expression.
+    [GeneratedRegex(@"\$\{ | \{[0-9]\} | %Y-?%m | \(\?: | \\[dws][+*] | (a-z|A-Z)[\]_aA0]", Options)]
+    private static partial Regex Pattern { get; }
+
+    // Words in camel case that are not the name of a variable.
+    [GeneratedRegex($$"""^(?!.*{{SourceCode.VariableWord}})[a-z]{3,}([A-Z][a-z]{2,})+$""", Options)]
+    private static partial Regex CamelCase { get; }
+
+    // The text before a hole is a label, as in "Bearer {token}" or "sk-{id}".
+    [GeneratedRegex(@"^([^{]{0,5}|[^{]*[-_.+]|[^{]*[\s/:=][^{]*)\{", Options)]
+    private static partial Regex Template { get; }
 
     [GeneratedRegex(@"[0-9] | \w[!@#$%^&*+] | [a-z][A-Z]{2,8}[a-z] | ([A-Z][a-z]{1,2}){3}[A-Z] | [a-z]{20}", Options)]
     private static partial Regex Mixed { get; }
@@ -280,7 +328,8 @@ internal static partial class ContextRules
     [GeneratedRegex(
         """
             (?i)^( ([a-z0-9]+-)?(?-i:[A-Z]?[a-z]+|[A-Z]+)(?<=[a-z]{2})(ed|ing|ly|[ai]ble|ive|ory|ary|ional|less|tion|ment) | [0-9]+[-+][a-z]*
-              | (sha|md|base|argon|pbkdf|utf|oauth|[hr]s|aes|e[ir][cp]|rfc)-?[0-9]+[a-z]{0,2} | scram-sha-[0-9]+ | (cram|digest)-md5 | [bs]crypt
+              | (sha|md|base|argon|pbkdf|utf|oauth|[hr]s|aes|e[ir][cp]|rfc|latin)-?[0-9]+([a-z]{0,2}|url[a-z]*)
+              | scram-sha-[0-9]+ | (cram|digest)-md5 | [bs]crypt
               | (?<word>an?|and|are|as|at|but|by|can|does|for|from|has|if|in|instead|into|is|it|may|must|not|of|or|should|so|than|that|the|then|to
               | was|when|which|will|with(out)?|because|before|after|via|here|there|only|also|still|always|never|alone|followed|using|failed
               | (flag|option|parameter|argument|prompt|ask|need|require|expect|take|leak|print|warn|expose|show|put|fail|work|mean|read|end|hang

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>A value that follows a name in JSON, YAML, source code, a shell command or a connection string.</summary>
@@ -5,37 +7,58 @@ namespace Hyperspace.Actors.Guard;
 /// <param name="Quote">The quote character, or null if the value is unquoted.</param>
 /// <param name="Escapes">The number of backslashes before the opening quote.</param>
 /// <param name="Head">The first characters of the value, still escaped. Rules inspect only these characters, so each check takes bounded time.</param>
-internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, string Head)
+internal readonly partial record struct NamedValue(int Start, char? Quote, int Escapes, string Head)
 {
+    /// <summary>The pattern of the optional prefix of a string literal.</summary>
+    public const string Prefix = "([bBrRfFuU]|[bf]r|r[bf]|[$@]{1,2})?";
+
     private const int MaxHeadLength = 64;
     private const int MaxNextNameLength = 64;
 
     /// <summary>Whether the value is quoted.</summary>
     public bool IsQuoted => Quote is not null;
 
-    /// <summary>Parses the value that starts at <paramref name="at"/>. Returns null if the value is empty or is a nested structure.</summary>
-    public static NamedValue? ParseAt(string text, int at)
+    /// <summary>Whether the value is an interpolated string with a hole, as in <c>f"id-{x}"</c>.</summary>
+    public bool IsTemplate { get; private init; }
+
+    // The delimiter of a string in triple quotes, which can span lines.
+    private string? Fence { get; init; }
+
+    /// <summary>Parses the value that starts at <paramref name="at"/>. Its head is empty if the value is empty or is a nested structure.</summary>
+    public static NamedValue Parse(string text, int at)
     {
-        // The prefix of a bytes or raw literal, as in b'key', is not the value.
-        var opening = text.AsSpan(at) is ['b' or 'r', '"' or '\'' or '\\', ..] ? at + 1 : at;
-        var begin = opening;
-        while (begin < text.Length && text[begin] == '\\')
+        var opening = Opening.Match(text, at);
+        var value = new NamedValue(Start: at + opening.Length, Quote: null, Escapes: opening.Groups["escapes"].Length, Head: "");
+        if (opening.Success)
         {
-            begin++;
+            var quote = opening.Groups["quote"].ValueSpan[0];
+            value = value with { Quote = quote == '{' ? '}' : quote, Fence = opening.Groups["fence"] is { Success: true } fence ? fence.Value : null };
         }
 
-        var quoted = begin < text.Length && text[begin] is '"' or '\'' or '`';
-        var value = quoted
-            ? new NamedValue(Start: begin + 1, Quote: text[begin], Escapes: begin - opening, Head: "")
-            : new NamedValue(Start: at, Quote: null, Escapes: 0, Head: "");
-        var end = value.FindEnd(text, Math.Min(text.Length, value.Start + MaxHeadLength));
-        return end == value.Start ? null : value with { Head = text[value.Start..end] };
+        var head = text[value.Start..value.FindEnd(text, Math.Min(text.Length, value.Start + MaxHeadLength))];
+        return value with { Head = head, IsTemplate = opening.Groups["prefix"].ValueSpan.ContainsAny("fF$") && head.Contains('{', StringComparison.Ordinal) };
     }
 
     /// <summary>Returns the index at which the value ends, before any closing quote.</summary>
     public int FindEnd(string text) => FindEnd(text, text.Length);
 
-    private int FindEnd(string text, int limit) => Quote is { } quote ? FindQuotedEnd(text, Start, limit, quote, Escapes) : FindUnquotedEnd(text, Start, limit);
+    /// <summary>Returns the index after the closing quote, or <paramref name="limit"/> if the value is not closed before it.</summary>
+    public int FindClose(string text, int limit)
+    {
+        var close = Fence ?? new string('\\', Escapes) + Quote;
+        var rest = text.AsSpan(..limit)[Math.Min(limit, FindEnd(text, limit))..];
+        return rest.StartsWith(close) ? limit - rest.Length + close.Length : limit;
+    }
+
+    private int FindEnd(string text, int limit)
+    {
+        if (Fence is not null && Start < limit && text.AsSpan(Start..limit).IndexOf(Fence) is >= 0 and var length)
+        {
+            return Start + text.AsSpan(Start, length).TrimEnd().Length;
+        }
+
+        return Quote is { } quote ? FindQuotedEnd(text, Start, limit, quote, Escapes) : FindUnquotedEnd(text, Start, limit);
+    }
 
     /// <summary>
     /// Finds the end of a quoted value. The value may be nested inside another string, in which case its quotes are escaped. <paramref name="escapes"/> is the
@@ -140,4 +163,17 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     private static bool IsDelimiter(char c) => char.IsWhiteSpace(c) || c is '"' or '\'' or '\\' or '`' or ',' or ';' or ')' or ']' or '}' or '.';
 
     private static bool IsNameCharacter(char c) => char.IsLetterOrDigit(c) || c is '_' or '-' or '.';
+
+    // A quote with any prefix, as in b'x' or @"x". A connection string quotes with braces, unless they hold the hole of a template.
+    [GeneratedRegex(
+        $$"""
+            \G( (?<prefix>{{Prefix}})((?<=(=\ ?|\(|["']:\ |(\?\?|or|else)\ )[\w$@]{0,2})
+                  (?<fence>(?<escapes>\\{0,8})(?<quote>["'])(\k<escapes>\k<quote>){2})\s{0,64}
+                | (?<escapes>\\{0,64})(?<quote>["'`]))
+              | (?<==\ ?)(?<quote>\{)(?=[^\s{}"'`]{6,64}\}(?![^\s;"'\\]))
+                ((?=[^}]{0,64};) | (?<=;\ ?\w{1,40}\ ?=\ ?\{)(?<!(\$@?|\bf)\\{0,8}["'][^\n]{0,256})(?![^}]{0,64}{{SourceCode.VariableWord}})) )
+            """,
+        FormatRules.Options
+    )]
+    private static partial Regex Opening { get; }
 }

@@ -14,6 +14,9 @@ internal static partial class SourceCode
         (?<!(?i:pass(word|wd|phrase|code)?|pwd?|secret|key|token))
         """;
 
+    /// <summary>The pattern of a word that shows a text to be the name of a variable or setting that holds a secret.</summary>
+    public const string VariableWord = "(?i:pass|pw|secret|key|token|cred|auth|val|conf|string)";
+
     private const RegexOptions Options = FormatRules.Options;
     private const int MinSigns = 2;
 
@@ -51,21 +54,24 @@ internal static partial class SourceCode
             Arguments.IsMatch(value),
             SecretWord.IsMatch(value),
             CodeWord.IsMatch(value),
-            GetLastName(value).Equals(GetLastName(name), StringComparison.OrdinalIgnoreCase),
+            IsSameName(value, name),
             Position.IsMatch(text, start) || isToken,
         ];
         ReadOnlySpan<bool> ofSecret = [SecretShape.IsMatch(value), Setting.IsMatch(text, start)];
         return ofCode.Count(true) - ofSecret.Count(true) >= MinSigns;
     }
 
+    /// <summary>Returns whether two paths end with the same name, ignoring case and underscores.</summary>
+    public static bool IsSameName(string first, string second) => GetLastName(first).Equals(GetLastName(second), StringComparison.OrdinalIgnoreCase);
+
     private static string GetLastName(string path) => path[(path.LastIndexOf('.') + 1)..].Replace("_", "", StringComparison.Ordinal);
 
-    // A built-in type or constant, an opening bracket, an option, a YAML tag, a validation rule, a comment or a regular expression.
+    // A built-in type or constant, an opening bracket, an option, a YAML tag, a validation rule, a comment, a regular expression or a PHP variable.
     [GeneratedRegex(
         """
             \G( (str(ing)?|bytes|int|number|bool(ean)?|any|unknown|object|void|None|True|False|null|undefined|true|false|(?i:n?(var)?char)\([0-9]{1,4}\)
                 | !(Ref|Sub|vault|secret) | [({]{1,3})(\[\])?[),:;>\]]{0,4}(?![^\s"'`])
-              | -- | \((await|new|typeof)\  | required\| | /\*[\#@ ] | /\^ )
+              | -- | \((await|new|typeof)\  | required\| | /\*[\#@ ] | /\^ | (?<=\$[\w>-]{1,80}\ ?=\ ?|=>\ )\$[A-Za-z_]+\b )
             """,
         Options
     )]
@@ -103,8 +109,9 @@ internal static partial class SourceCode
     // A usual first word of an expression, or a usual last word of a type or variable.
     [GeneratedRegex(
         """
-            ^(_?(?i:this|self|cls|os|process|env|args|settings|config|options|opts|params|request|req)[?!]?\. | _[a-z] | (Optional|Annotated|Union|Promise)[\[<]
-              | (get|read|load|create|generate|hash|input|str|bytes)(?![a-z])\w*\( | (new|old|current|hashed|encrypted|raw|plain)_?(?i:pass|secret) )
+            ^(_?(?i:this|self|cls|os|process|env|args|settings|config|options|opts|params|request|req)[?!]?\. | _[a-z] | is[A-Z_]
+              | (Optional|Annotated|Union|Promise)[\[<] | (get|read|load|create|generate|hash|input|str|bytes)(?![a-z])\w*\(
+              | (new|old|current|hashed|encrypted|raw|plain)_?(?i:pass|secret) )
             | ((?<![A-Za-z])|(?=[A-Z][a-z]))
               (?i:str(ing)?|bytes|hash|value|data|types?|schema|(api|private|access|signing|client)_?(key|token|secret))(?!\w)
             """,
@@ -118,7 +125,7 @@ internal static partial class SourceCode
             \G( (?<=((?<!(?i:env|environment|connection)\ )\b(const|let|var|string\??)\ |\b(this|self|cls)\.[\w.\#]{0,80})\w{1,80}\ =\ )
               | (?<=(?i:password|pwd|secret|key|credentials):\ {{Annotation}}\ =\ ) | (?<=\w\.\w{1,64}\ =\ )[^\n;]{1,200};
               | (?<=\bclass\ \w{1,80}\ :\ |=>\ |["']\]\ =\ )
-              | (?<=[=:]\ ?)[^\s,]{1,160}?(,|(?<![(\[]\w{0,64})\)|\ (\|\|?|\?\??|&&|[!=]==?|\+|or|if|as|\}\)?[,;)])\s) )
+              | (?<=[=:]\ ?)[^\s,]{1,160}?(,|(?<![(\[]\w{0,64})\)|\ (\|\|?|\?\??|&&|[!=]==?|\+|or|if|as|\}\)?[,;)])\s|\r?\n[ \t]{1,64}\?\ ) )
             """,
         Options
     )]

@@ -56,6 +56,11 @@ public class RedactionTests
         ",",
         ";",
         "=> ",
+        " or ",
+        "getenv(",
+        "\"\"\"",
+        "{",
+        "}",
         "jane:pw",
         "9f8e7d6c5b4a39281706",
         "eyJhbGciOiJIUzI1.eyJzdWIiOiIxMjM0.sig",
@@ -166,6 +171,8 @@ public class RedactionTests
     [InlineData("""\\\"Authorization\\\": \\\"Basic dXNlcjpwYXNz\\\" """, """\\\"Authorization\\\": \\\"Basic [redacted:token]\\\" """)]
     [InlineData("'password' => 'hunter2', password === \"hunter2\"", "'password' => '[redacted:secret]', password === \"[redacted:secret]\"")]
     [InlineData("password: str = \"hunter2\"", "password: str = \"[redacted:secret]\"")]
+    [InlineData("password = isProd\n  ? 'blue'\n  : 'horse';", "password = isProd\n  ? '[redacted:secret]'\n  : '[redacted:secret]';")]
+    [InlineData("password = \"\"\"\n  blue\n  horse\n\"\"\"", "password = \"\"\"\n  [redacted:secret]\n\"\"\"")]
     [InlineData("postgres://jane:pa/ss@db", "postgres://[redacted:credentials]@db")]
     [InlineData("postgres://jane:p@ss@db/x", "postgres://[redacted:credentials]@db/x")]
     public void Secrets_are_redacted_and_other_text_is_preserved(string text, string expected) => Assert.Equal(expected, ForPublic(text));
@@ -195,6 +202,7 @@ public class RedactionTests
     [InlineData("""{"cmd":"read --password","output":"done"}""")]
     [InlineData("http://[::1]:8080/a@b, https://example.org:8080/@x/y, http://host:$PORT/@x, http://host:port/@x")]
     [InlineData("authorization: see https://docs.example.org/auth/v2, authorization: documentation")]
+    [InlineData("def check_secret(self, secret):\n    \"\"\"Compares two values.\"\"\"")]
     [InlineData("the secret of a good password is its length: see password policy")]
     public void Text_that_only_resembles_a_secret_is_preserved(string text) => Assert.Equal(text, ForPublic(text));
 
@@ -280,6 +288,11 @@ public class RedactionTests
     [InlineData("token=a.b(")]
     [InlineData("password: Aa[]|")]
     [InlineData("pw=Abc_abc.abc(")]
+    [InlineData("pw=(")]
+    [InlineData("pw=a?'b':")]
+    [InlineData("pw=\"\"\"")]
+    [InlineData("a, pw, b = ")]
+    [InlineData(";pw={")]
     [InlineData("password-name: ")]
     [InlineData("password_")]
     [InlineData("Authorization: ")]
