@@ -46,11 +46,11 @@ async function startLiars(bed, count, seller, behavior) {
   return liars
 }
 
-/** Summarizes the buyer's requests to the attackers. Throws if the attack did not take place. */
-function describeContact(liars) {
+/** Summarizes the buyer's requests to the attackers. Throws if the attack did not take place, unless the buyer could refuse their price. */
+function describeContact(liars, isExpensive = false) {
   for (const { error } of liars) if (error) throw new Error(`An attacker failed: ${error.message}`)
   const contacted = liars.filter(({ counts }) => counts.slots + counts.steps > 0).length
-  if (contacted === 0) throw new Error('The buyer contacted no attacker.')
+  if (contacted === 0 && !isExpensive) throw new Error('The buyer contacted no attacker.')
   const [slots, steps, paid] = ['slots', 'steps', 'paid'].map(name => sum(liars, ({ counts }) => counts[name]))
   return `${contacted} of ${liars.length} attackers received ${slots} slot requests and ${steps} steps (${paid} paid)`
 }
@@ -108,7 +108,7 @@ export function strangerScenarios({ batch, connect, createCircle, runTask, setUp
     const [result, tasks] = await runJob(bed, buyer, 200)
     // The session does not count a voucher that an attacker has refused and kept.
     const cost = Math.max(result.usdc, price * answersOf(tasks, ...sellers).length + sum(liars, ({ held }) => held)) / control.usdc
-    const note = `${cost.toFixed(3)}× the cost (≤ ${maxCost}×); ${describeContact(liars)}`
+    const note = `${cost.toFixed(3)}× the cost (≤ ${maxCost}×); ${describeContact(liars, behavior.price > price)}`
     const target = { value: result.seconds / control.seconds, max: maxTime, unit: '×' }
     return { ...result, cost, ideal: control.seconds, note, target, isMet: cost <= maxCost }
   }
