@@ -9,7 +9,7 @@ import sys
 from contextlib import contextmanager
 from functools import partial
 from types import SimpleNamespace
-from typing import Annotated, Any, Callable, Dict, Generator, Iterator, List, Mapping, Optional, Tuple, cast
+from typing import Annotated, Any, Callable, Dict, Generator, Iterator, List, Mapping, Optional, Tuple, cast, get_origin
 
 from . import _pydantic, api
 from ._conversion import Converter, Converters, Member, Schema, list_alternatives, resolve_hints
@@ -39,6 +39,13 @@ class Function:
         self._parameters = [parameter for parameter in self._signature.parameters.values() if parameter.name not in self._fixed]
         self._local_names = _find_local_names(self._source)
         self._converters = Converters(self._local_names)
+        self._needs_result = self._declares_result()
+
+    def check_result(self, result: Any) -> Any:
+        """Return the function's result. Raises TypeError if its hint promises one and it has none, so that nobody pays for a forgotten 'return'."""
+        if result is None and self._needs_result:
+            raise TypeError(f"{self.name or 'The function'}() returned None, which its return type excludes. Add the missing 'return'.")
+        return result
 
     def bind_worker(self) -> Callable[[Task], Call]:
         """Return a function that prepares the call for a task, or raises InputMismatch."""
@@ -124,6 +131,16 @@ class Function:
             hint = resolve_hints(SimpleNamespace(__annotations__={"hint": parameter.annotation}), global_names, self._local_names)["hint"]
         return Annotated[hint, parameter.default] if _pydantic.is_field(parameter.default) else hint
 
+    def _declares_result(self) -> bool:
+        try:
+            hint = self._resolve(inspect.Parameter("result", inspect.Parameter.KEYWORD_ONLY, annotation=self._signature.return_annotation))
+        except TypeError:
+            # The hint exists only for type checkers.
+            return False
+        # A type variable, a protocol or an awaitable can stand for None.
+        kinds = [get_origin(kind) or kind for kind in list_alternatives(hint)]
+        return all(isinstance(kind, type) and kind not in (type(None), object, Any) and not _is_abstract(kind) for kind in kinds)
+
     def _takes_task(self, parameter: inspect.Parameter) -> bool:
         try:
             return any(kind is Task or kind is api.AssignedTask for kind in list_alternatives(self._resolve(parameter)))
@@ -143,6 +160,10 @@ class Function:
             yield
         except (TypeError, ValueError) as error:
             raise TypeError(f"Cannot bind {self.name or type(self._function).__name__}(). {error}") from error
+
+
+def _is_abstract(kind: type) -> bool:
+    return hasattr(kind, "__await__") or getattr(kind, "_is_protocol", False)
 
 
 def _read_signature(function: Callable[..., Any]) -> inspect.Signature:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import functools
 import importlib
 import json
+import logging
 import sys
 import uuid
 from contextvars import ContextVar
@@ -16,6 +18,8 @@ FILE_SCHEMA: Dict[str, Any] = {"type": "object", "required": ["$file", "size"]}
 
 _MAX_LISTED_ERRORS = 5
 _SUPPORTED = "Use a JSON type, a dataclass, a TypedDict, an enum, a date or a StoredFile"
+_MASK = "**********"
+_log = logging.getLogger("hap_sdk")
 
 # While a model is dumped: its files by their placeholders, because pydantic would turn a file into a plain dict.
 _files: ContextVar[Optional[Dict[str, Any]]] = ContextVar("hyperspace_files", default=None)
@@ -78,6 +82,11 @@ def dump(value: Any) -> Any:
         raise TypeError(f"Type {type(value).__name__} is not JSON serializable. Use JSON data, or a dataclass or model whose members are.") from error
     finally:
         _files.reset(token)
+    model = cast(Any, type(value))
+    if hasattr(model, "__pydantic_core_schema__"):
+        _check_aliases(model)
+        if any(part == _MASK for part in _walk(data)):
+            _warn_of_mask(model)
     return _restore(data, files) if files else data
 
 
@@ -102,6 +111,27 @@ def create_file_schema(kind: type) -> Any:
         return placeholder
 
     return core.no_info_plain_validator_function(validate, serialization=core.wrap_serializer_function_ser_schema(serialize, schema=core.none_schema()))
+
+
+@functools.lru_cache(maxsize=1024)
+def _check_aliases(model: Any) -> None:
+    """Warn once of each field that its own class would not read back. The receiver would silently use the field's default."""
+    for owner in _walk(model.__pydantic_core_schema__):
+        if not isinstance(owner, dict) or cast(Any, owner).get("type") != "model":
+            continue
+        kind: Any = cast(Any, owner)["cls"]
+        reads_names = kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name")
+        for name, field in kind.model_fields.items():
+            written, alias = field.serialization_alias or name, field.validation_alias or name
+            is_read = written in getattr(alias, "choices", [alias]) or (reads_names and written == name)
+            if not is_read and not field.exclude:
+                message = "%s.%s is sent as '%s', but its class reads %r. A receiver with that class loses the value. Use 'alias' for both directions."
+                _log.warning(message, kind.__name__, name, written, alias)
+
+
+@functools.lru_cache(maxsize=1024)
+def _warn_of_mask(model: Any) -> None:
+    _log.warning("A secret of %s is sent as '%s'. If the receiver needs its value, declare the field as str.", model.__name__, _MASK)
 
 
 def _create_schema(adapter: Any, definitions: Dict[str, Any]) -> Dict[str, Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Optional, Type, TypeVar, overload
 
 from ._conversion import read_as
-from .errors import HAPError, InputMismatch, Mismatch, read_tool_error
+from .errors import AnswerMismatch, HAPError, Mismatch, read_tool_error
 from .records import Record
 
 T = TypeVar("T")
@@ -58,8 +58,8 @@ class Answer(QuestionData):
     @overload
     def get_answer(self, kind: object) -> Any: ...
     def get_answer(self, kind: Any) -> Any:
-        """Return the answer as a type. Raises TaskError if it does not match: catch that and ask again, or else the task is rejected."""
+        """Return the answer as a type. Raises TaskError if it does not match. Unless the handler catches that, the question is asked again."""
         try:
             return read_as(kind, self.get("answer"))
         except Mismatch as mismatch:
-            raise InputMismatch(mismatch, "The worker cannot use this answer.") from None
+            raise AnswerMismatch(mismatch, self) from None

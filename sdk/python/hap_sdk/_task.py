@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Awaitable, Callable, Dict, Protocol, Sequence, Union
+from typing import Any, Awaitable, Callable, Dict, List, Protocol, Sequence, Union
 
 from . import api
 from ._arguments import to_wire
+from .errors import AnswerMismatch
 from .records import Record
+
+_INVALID_ANSWER = "\n\nThe last answer was invalid: "
 
 
 class Question(Dict[str, Any]):
@@ -29,6 +32,26 @@ class Task(api.AssignedTask):
 
     def _report(self, sentence: str) -> Any:
         raise TypeError("Only a task that a worker received can report progress.")
+
+
+def repeat_question(task: Task, error: AnswerMismatch) -> Question:
+    """Ask a question again, with the reason. Rejecting the task instead would lose its other answers, and a resumption would repeat the invalid one."""
+    return task.ask(f"{error.answered['question']}{_INVALID_ANSWER}{error.mismatch}", error.answered.get("data"))
+
+
+def replace_invalid_answers(task: Task) -> None:
+    """Put the answer to each repeated question in the place of the invalid one, so that the handler sees one answer for each of its questions."""
+    answers: List[Any] = []
+    for answered in task.get("answers") or ():
+        question, is_repeated, _ = answered["question"].partition(_INVALID_ANSWER)
+        places = [index for index, earlier in enumerate(answers) if is_repeated and earlier["question"] == question]
+        if places:
+            answered["question"] = question
+            answers[places[-1]] = answered
+        else:
+            answers.append(answered)
+    if answers:
+        task["answers"] = answers
 
 
 class Plan(Record):

@@ -90,3 +90,11 @@ class InputMismatch(TaskError):
         super().__init__(f"Invalid input: {mismatch} {remedy}")
         self.summary = f"{mismatch.path} {mismatch.problem}."
         """The reason without any data, for the log."""
+
+
+class AnswerMismatch(InputMismatch):
+    """An answer does not match the type that its handler reads."""
+
+    def __init__(self, mismatch: Mismatch, answered: Mapping[str, Any]) -> None:
+        super().__init__(mismatch, "The worker cannot use this answer.")
+        self.mismatch, self.answered = mismatch, answered

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import unittest
 from datetime import datetime, timedelta
 from typing import Annotated, Dict, List, Literal, Optional, Union
 
@@ -12,6 +13,7 @@ from pydantic.alias_generators import to_camel
 from typing_extensions import NotRequired, TypedDict
 
 from hap_sdk import File, HAPError, StoredFile, TaskError
+from hap_sdk._rpc import to_data
 
 from . import test_typed
 from .test_functions import call, identity, schema_of, work
@@ -140,3 +142,22 @@ class PydanticTypes(test_typed.OnePeer):
 
         tool = await self.client.tool.offer(join)
         self.assertEqual("1a", (await self.client.tool.call(tool, {"first": {"inner": {"value": 1}}, "second": {"inner": {"value": "a"}}})).content)
+
+
+class LostValues(unittest.TestCase):
+    def test_field_that_would_not_arrive_intact_logs_one_warning(self) -> None:
+        class Line(BaseModel):
+            rate: int = Field(0, serialization_alias="vatRate")
+
+        class Invoice(BaseModel):
+            number: str = Field("none", validation_alias="InvoiceNo")
+            code: str = Field("", validation_alias=pydantic.AliasChoices("Code", "code"))
+            lines: List[Line]
+            iban: pydantic.SecretStr
+
+        invoice = Invoice(InvoiceNo="7", lines=[Line(rate=19)], iban="DE89")
+        with self.assertLogs("hap_sdk") as logs:
+            for value in (invoice, invoice, Payment(paid_at=datetime(2027, 3, 1), method=Cash(kind="cash"))):
+                to_data(value)
+        subjects = [record.getMessage().split(" is sent as")[0] for record in logs.records]
+        self.assertEqual(["Invoice.number", "Line.rate", "A secret of Invoice"], subjects)

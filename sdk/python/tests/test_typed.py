@@ -35,7 +35,7 @@ class PaidFunctions(TwoPeers):
             eventually(lambda: self.peer.tool.discover(capabilities=["task.place"]), "worker")
             with self.peer.state.begin(1) as session:
                 self.assertEqual(place(order), self.peer.recursive.run(order, "place", session_id=session.id).get_output(Receipt))
-                self.assertEqual(place(order), self.peer.tool.call(tool, vars(order), max_price=0.01, session_id=session.id).get_output(Receipt))
+                self.assertEqual(place(order), self.peer.tool.call(tool, order, max_price=0.01, session_id=session.id).get_output(Receipt))
                 with self.assertLogs("hap_sdk") as logs:
                     failed = self.peer.recursive.run(bad, "place", session_id=session.id)
                     with self.assertRaisesRegex(HAPError, r"\$\.lines\[0\] is invalid: -1 is negative"):
@@ -64,6 +64,41 @@ class OnePeer(unittest.IsolatedAsyncioTestCase):
 
 
 class TypedFunctions(OnePeer):
+    async def test_invalid_answer_repeats_its_question_and_keeps_the_other_answers(self) -> None:
+        def order(task: Task) -> Union[str, Question]:
+            if len(task.answers or ()) < 2:
+                return task.ask("How many?" if task.answers else "Which color?")
+            return f"{task.answers[1].get_answer(int)} {task.answers[0].get_answer(Color).name}"
+
+        await self.client.recursive.serve("order", order)
+        task = await self.client.recursive.run("Order.", "order")
+        for answer in ("purple", 3, "mauve"):
+            task = await self.client.recursive.answer(task.task_id, answer)
+        self.assertRegex(task.questions[0].text, r"^Which color\?\n\nThe last answer was invalid: [^\n]+$")
+        self.assertEqual("3 RED", (await self.client.recursive.answer(task.task_id, Color.RED)).output)
+
+    async def test_forgotten_return_fails_the_work_unless_the_hint_allows_none(self) -> None:
+        def forgetful() -> Union[Receipt, Question]:
+            """Forgets."""
+
+        def optional() -> Optional[Receipt]:
+            """Finds nothing."""
+
+        await self.client.tool.call(await self.client.tool.offer(optional))
+        await self.client.recursive.serve("forget", forgetful)
+        with self.assertLogs("hap_sdk"), self.assertRaisesRegex(HAPError, "missing 'return'"):
+            await self.client.tool.call(await self.client.tool.offer(forgetful))
+        with self.assertLogs("hap_sdk"):
+            failed = await self.client.recursive.run("x", plan=Plan([{"id": "a", "task_type": "forget", "tries": 1}]))
+        self.assertIn("missing 'return'", failed.error)
+
+    async def test_waiting_for_a_worker_starts_it(self) -> None:
+        worker = self.client.recursive.serve("late", lambda: "started")
+        waiting = asyncio.ensure_future(worker.wait())
+        self.assertEqual("started", (await self.client.recursive.run("x", "late", timeout_ms=30_000)).output)
+        await worker.close()
+        await waiting
+
     async def test_worker_asks_again_until_the_answer_matches_its_type(self) -> None:
         async def paint(line: Line, task: Task) -> Union[List[Color], Question]:
             await task.progress("Painting.")

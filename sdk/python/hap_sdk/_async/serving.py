@@ -80,7 +80,9 @@ class Offer(Startable):
         """A description of who can use the offer, and of how to publish it."""
 
     async def wait(self) -> None:
-        """Wait until the offer is closed. Raises HAPError if the peer ends it, as after its token is revoked."""
+        """Start the offer if necessary, and wait until it is closed. Raises HAPError if the peer ends it, as after its token is revoked."""
+        if self._serving is None and not self._is_closing:
+            await self.__aenter__()
         if self._serving is not None:
             await self._serving.wait()
 

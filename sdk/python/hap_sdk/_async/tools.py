@@ -21,7 +21,7 @@ class ToolMixin(Namespace):
     async def call(
         self,
         tool: Union[str, api.Tool, Offer],
-        params: Optional[Mapping[str, Any]] = None,
+        params: object = None,
         *,
         max_price: Optional[api.Amount] = None,
         session_id: Optional[str] = None,
@@ -31,7 +31,7 @@ class ToolMixin(Namespace):
         """Call a tool and charge the client's default session, unless session_id is set. Raises TOOL_FAILED if the tool fails.
 
         tool: A discovered tool, a tool ID, or the name of a tool of this peer, a circle member or a trusted peer.
-        params: The tool's parameters.
+        params: The tool's parameters, as a dict, a dataclass or a model.
         max_price: The maximum price of the call. Default: the tool's last discovered price.
         """
         given = tool if isinstance(tool, str) else tool.id
@@ -82,7 +82,11 @@ class ToolMixin(Namespace):
         terms = {"capabilities": capabilities, "price": price, "currency": currency, "atOnce": at_once, "audience": audience}
         schema, bind = source.bind_tool(input_schema)
         params = {"name": name, "description": description, "inputSchema": schema, **terms}
-        return await Offer(self._caller, "tool.serve", params, Work, lambda call: run_handler(bind(call["params"]))).__aenter__()
+
+        async def run(call: Work) -> Any:
+            return source.check_result(await run_handler(bind(call["params"])))
+
+        return await Offer(self._caller, "tool.serve", params, Work, run).__aenter__()
 
     async def _find(self, name: str) -> str:
         # Any stranger can register any name, so a name never selects a stranger's tool.

@@ -81,7 +81,9 @@ class Offer(Startable):
         """A description of who can use the offer, and of how to publish it."""
 
     def wait(self) -> None:
-        """Wait until the offer is closed. Raises HAPError if the peer ends it, as after its token is revoked."""
+        """Start the offer if necessary, and wait until it is closed. Raises HAPError if the peer ends it, as after its token is revoked."""
+        if self._serving is None and not self._is_closing:
+            self.__enter__()
         if self._serving is not None:
             self._serving.wait()
 

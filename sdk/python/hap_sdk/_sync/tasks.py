@@ -8,8 +8,8 @@ from typing import Any, Optional
 
 from .. import api
 from .._functions import Function
-from .._task import Handler, Task
-from ..errors import HAPError
+from .._task import Handler, Task, repeat_question, replace_invalid_answers
+from ..errors import AnswerMismatch, HAPError
 from .calls import Caller
 from .io import check_handler, from_handler, run_handler, start
 from .serving import Offer, Work
@@ -59,6 +59,15 @@ class ServeMixin:
         audience: The peers that can send tasks: private, public or a circle's name. Default: your circle, or private.
         """
         check_handler(work)
-        bind = Function(work).bind_worker()
+        source = Function(work)
+        bind = source.bind_worker()
+
+        def run(task: Task) -> Any:
+            replace_invalid_answers(task)
+            try:
+                return source.check_result(run_handler(bind(task)))
+            except AnswerMismatch as error:
+                return repeat_question(task, error)
+
         params = {"taskType": task_type, "price": price, "currency": currency, "description": description, "atOnce": at_once, "audience": audience}
-        return start(Offer(self._caller, "recursive.serve", params, _ServedTask, lambda task: run_handler(bind(task))), f"The worker of '{task_type}'")
+        return start(Offer(self._caller, "recursive.serve", params, _ServedTask, run), f"The worker of '{task_type}'")
