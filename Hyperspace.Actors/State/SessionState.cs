@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Guard.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
@@ -190,27 +189,6 @@ internal sealed partial record SessionState
         return new SessionEvents.Refunded(payment.RequestId, amount.IsZero ? Amount.Zero(Spent.Currency) : amount) { Output = output };
     }
 
-    /// <summary>Returns the change that an event, which is not yet applied, makes to a scoped token's spending. Returns null if there is none.</summary>
-    public ScopedTokenCommand? GetTokenCharge(ISessionEvent evt)
-    {
-        return evt switch
-        {
-            SessionEvents.Committed committed => Charge(committed.ReservationId, committed.Step.Cost),
-            SessionEvents.Released released => Charge(released.ReservationId, released.Step.Cost),
-            SessionEvents.Refunded refund when Refundable[refund.ReservationId] is { TokenId: { } token } paid => new ScopedTokenCommand.Refund(
-                token,
-                refund.Amount,
-                ChannelKey.Parse(paid.ChannelKey)
-            ),
-            _ => null,
-        };
-
-        ScopedTokenCommand? Charge(string id, Amount cost) =>
-            Open[id] is { TokenId: { } token, ChannelKey: { } channel }
-                ? new ScopedTokenCommand.Commit(token, ScopedTokenCommand.GetRequestId(Begun.Id, id), cost, ChannelKey.Parse(channel))
-                : null;
-    }
-
     /// <summary>Returns the totals at which a meter exhausts the budget. Reservations do not count, because they may still be released.</summary>
     public MeterAllowance GetAllowance(string meterId)
     {
@@ -339,7 +317,7 @@ internal sealed partial record SessionState
             new SessionEvents.AmountReserved(reserve.ReservationId, reserve.Amount, reserve.Operation, reserve.ChannelKey, reserve.InputHash, now)
             {
                 IdempotencyKey = reserve.IdempotencyKey,
-                TokenId = GetPayingToken(reserve),
+                TokenId = this.GetPayingToken(reserve),
             }
         );
     }
@@ -356,15 +334,6 @@ internal sealed partial record SessionState
 
     private static bool ReplacesLostFreeCall(SessionCommands.Reserve reserve, IdempotentOperation earlier) =>
         earlier is { Step: not null, Answer: null, Reserved.ChannelKey: null } && earlier.Reserved.ReservationId == reserve.Replaces;
-
-    // A task's budget is no payment: the task's account counts each of its purchases. A model request reserves its own token's limit.
-    private string? GetPayingToken(SessionCommands.Reserve reserve) =>
-        reserve is { Operation: SessionCommands.ModelOperation, Scope.TokenId: not null }
-        || reserve.Amount.IsZero
-        || reserve.ChannelKey is null
-        || reserve.ChannelKey.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
-            ? null
-            : reserve.Scope.TokenId ?? Begun.TokenId;
 
     private SessionDecision DecideCommit(SessionCommands.Commit commit)
     {
