@@ -279,8 +279,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     {
         if (Owner.SharedBy is { } client)
         {
-            var shared = new StateBegin(budget, "mcp-budget", IdempotencyKey: $"mcp-budget/{Hash(client)}");
-            _sharedBudgetId = (await api.CallAsync(shared, cancellationToken)).Id;
+            _sharedBudgetId = await FindOrBeginSharedBudgetAsync(client, cancellationToken);
             RequestScope.Begin(RequestScope.Caller with { SharedBudget = new(_sharedBudgetId) });
         }
 
@@ -296,6 +295,19 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         return session.Id;
     }
 
+    // A repeated state.begin would return the budget's whole list of payments.
+    private async Task<string> FindOrBeginSharedBudgetAsync(string client, CancellationToken cancellationToken)
+    {
+        var key = $"mcp-budget/{Hash(client)}";
+        if (await FindSessionAsync(key, cancellationToken) is { } found)
+        {
+            return found.Id;
+        }
+
+        var begun = await api.CallAsync(new StateBegin(budget, "mcp-budget", IdempotencyKey: key), cancellationToken);
+        return begun.Id;
+    }
+
     /// <summary>Finds the run's newest session. Uses exponential search, because a run may have many sessions.</summary>
     private async Task<Session?> FindLastSessionAsync(CancellationToken cancellationToken)
     {
@@ -303,7 +315,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         var step = 1;
         while (step > 0)
         {
-            if (await FindSessionAsync(_sessionNumber + step, cancellationToken) is { } found)
+            if (await FindSessionAsync(GetSessionKey(_sessionNumber + step), cancellationToken) is { } found)
             {
                 last = found;
                 _sessionNumber += step;
@@ -317,17 +329,17 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
 
         if (last is null && _sessionNumber != 0)
         {
-            return await FindSessionAsync(_sessionNumber, cancellationToken);
+            return await FindSessionAsync(GetSessionKey(_sessionNumber), cancellationToken);
         }
 
         return last;
     }
 
-    private async Task<Session?> FindSessionAsync(int number, CancellationToken cancellationToken)
+    private async Task<Session?> FindSessionAsync(string key, CancellationToken cancellationToken)
     {
         try
         {
-            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(Owner.Partition + GetSessionKey(number))), cancellationToken);
+            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(Owner.Partition + key), From: -1, TaskText: false), cancellationToken);
         }
         catch (HyperspaceException e) when (e.Code == ErrorCodes.SessionNotFound)
         {

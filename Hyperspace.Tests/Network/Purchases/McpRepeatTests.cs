@@ -276,6 +276,31 @@ public sealed partial class McpRepeatTests : MarketTest
     }
 
     [Fact]
+    public async Task Stream_reserves_only_what_the_shared_budget_has_left_and_returns_the_rest()
+    {
+        await StartAsync(seconds: 1);
+        await Seller.SellTokensAsync(Caller, Price, perTokens: 1);
+        var client = Owner with { Budget = $"{10 * Price}" };
+        await CallAsync(client, "call_tool", Work("call_tool"));
+        var run = ReadRun(await CallAsync(client, "find_tools", new { task = "tell" }));
+
+        Assert.Contains(
+            $"Cost: {2 * Price} USDC",
+            await CallAsync(
+                client,
+                "call_tool",
+                new
+                {
+                    tool = "tell",
+                    arguments = new { tokens = 2 },
+                    run,
+                }
+            )
+        );
+        Assert.StartsWith($"{7 * Price} USDC left", await CallAsync(client, "status", new { }), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Payment_that_a_crash_interrupts_counts_against_the_shared_budget()
     {
         await StartAsync(seconds: 60);
