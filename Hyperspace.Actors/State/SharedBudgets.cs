@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 
@@ -20,6 +21,9 @@ internal static class SharedBudgets
     public static SessionCommands.Reserve? CreateReserve(SessionState session, SessionEvents.AmountReserved payment) =>
         session.Begun.SharedBudget is { } budget && IsPayment(payment.ChannelKey, payment.Amount)
             ? new(budget, GetShareId(session, payment.ReservationId), payment.Amount, payment.Operation, ChannelPrefix + session.Begun.Id)
+            {
+                Scope = ProjectScope.Unrestricted,
+            }
             : null;
 
     /// <summary>Returns the command that reports a payment's final cost to the shared budget, or null if the event settles no such payment.</summary>
