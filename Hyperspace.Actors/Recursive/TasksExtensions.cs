@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Network.Access;
@@ -64,12 +65,7 @@ public static class TasksExtensions
                 "tasks",
                 (system, registry, resolver) =>
                 {
-                    var services = new TaskServices(
-                        registry,
-                        resolver.GetService<IPeerDirectory>(),
-                        resolver.GetService<TimeProvider>(),
-                        resolver.GetService<OutcomeLog>()
-                    );
+                    var services = CreateServices(registry, resolver);
                     network = new TaskNetwork(
                         resolver.GetService<PeerIdentity>(),
                         resolver.GetService<HybridClock>(),
@@ -106,12 +102,7 @@ public static class TasksExtensions
                     var tasks = registry.Get<TaskActorKeys.TaskRegion>();
                     var tools = resolver.GetService<ToolsRuntime>();
                     var list = registry.Get<TaskActorKeys.TaskLists>();
-                    var services = new TaskServices(
-                        registry,
-                        resolver.GetService<IPeerDirectory>(),
-                        resolver.GetService<TimeProvider>(),
-                        resolver.GetService<OutcomeLog>()
-                    );
+                    var services = CreateServices(registry, resolver);
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
                         ? new ModelPlanner(
                             ModelClients.CreateChatClient(model, resolver.GetService<IInference>),
@@ -133,6 +124,14 @@ public static class TasksExtensions
                     network!.RegisterHandlers();
                 }
             );
+    }
+
+    private static TaskServices CreateServices(IReadOnlyActorRegistry registry, IDependencyResolver resolver)
+    {
+        var tools = resolver.GetService<ToolsRuntime>();
+        return new(registry, resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>(), resolver.GetService<OutcomeLog>(), () =>
+            tools.Components.Services.Cancellations
+        );
     }
 
     private static CancellationToken CancelOnTermination(ActorSystem system)

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Network.Records;
 using Hyperspace.Actors.Runtime.Cluster.Sharding;
 using Hyperspace.Actors.Runtime.Common;
 using Hyperspace.Actors.Runtime.Engine;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -15,7 +16,13 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Recursive.Common;
 
 /// <summary>The peer services that tasks depend on.</summary>
-internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirectory Directory, TimeProvider Time, OutcomeLog Outcomes)
+internal sealed record TaskServices(
+    IReadOnlyActorRegistry Registry,
+    IPeerDirectory Directory,
+    TimeProvider Time,
+    OutcomeLog Outcomes,
+    Func<SessionCancellations> GetCancellations
+)
 {
     private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(10);
@@ -70,7 +77,7 @@ internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirect
     {
         var get = new SessionCommands.Get(session.GetRoot(), SessionCommands.NoSteps) { Scope = ProjectScope.Unrestricted };
         var root = await AskSessionAsync<SessionView>(get).ConfigureAwait(false);
-        if (root.Value is { IsCanceled: true })
+        if (root.Value?.IsCanceled ?? GetCancellations().Contains(session))
         {
             return HandlerStatus.Canceled;
         }

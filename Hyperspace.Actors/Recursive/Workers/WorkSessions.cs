@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Akka.Actor;
 using Hyperspace.Actors.Recursive.Common;
 using Hyperspace.Actors.Recursive.Execution;
 using Hyperspace.Actors.Runtime.Common;
@@ -98,12 +99,18 @@ internal static class WorkSessions
         List<string> calls = [];
         for (var n = 1; n <= MaxSessions; n++)
         {
-            var canceled = await CancelAsync(services, new SessionId($"ses_{workId}_{n}")).ConfigureAwait(false);
-
-            // A restart forgets the first session if it was never used, but not its handler.
+            var session = new SessionId($"ses_{workId}_{n}");
+            var canceled = await CancelAsync(services, session).ConfigureAwait(false);
             if (canceled.IsRefused && n > 1)
             {
                 break;
+            }
+
+            // A restart forgets a first session that was not yet stored, but not its handler or the work that the handler pays for otherwise.
+            if (canceled.IsRefused)
+            {
+                services.GetCancellations().Add(session);
+                services.Registry.Get<ActorKeys.Tasks>().Tell(new TaskMessages.SessionCanceled(session), ActorRefs.NoSender);
             }
 
             calls.Add($"{workId}_{n}");

@@ -126,6 +126,33 @@ public sealed class CancellationTests : MarketTest
     }
 
     [Fact]
+    public async Task Cancellation_reaches_a_handler_whose_unused_session_was_lost_in_a_crash()
+    {
+        await StartTeamAsync();
+        var peer = Network.Peers[1];
+        await using var tool = await OfferSlowToolAsync(seconds: 600);
+        await using var handler = await ServeHandlerAsync(1);
+        await StartParentAsync(Session);
+        var lent = _handlerSessions.Single();
+        Network.GetLink(Caller, peer).Cut();
+        await peer.KillAsync();
+        await peer.StartAsync();
+        await peer.DiscoverAsync($"{Network.Peers[2].Id}/slow");
+        var subtask = await DelegateAsync(1, lent, "item");
+        var call = peer.CallAsync(CreateCall((await peer.CallAsync(new StateBegin(1))).Id) with { HandlerSessionId = lent });
+        await Network.UntilAsync(() => tool.Tasks.Count == 1);
+
+        await Caller.CallAsync(new StateCancel(Session));
+        Network.Heal();
+        await Network.PassAsync(60 * Second);
+        var late = await DelegateAsync(1, lent, "late");
+        await Network.PassAsync(Second);
+
+        Assert.Equal(("canceled", "canceled"), (await GetStatusAsync(1, subtask), await GetStatusAsync(1, late)));
+        Assert.Equal(Price, (await call).Refunded);
+    }
+
+    [Fact]
     public async Task Call_that_is_repeated_after_a_crash_is_stopped_too()
     {
         await StartTeamAsync();

@@ -58,7 +58,7 @@ public class WorkersActorTests : LongTimeoutTestKit
         var registry = new ActorRegistry();
         registry.Register<ActorKeys.Tools>(tools);
         registry.Register<ActorKeys.Gossip>(CreateTestProbe());
-        var services = new TaskServices(registry, null!, TimeProvider.System, null!);
+        var services = new TaskServices(registry, null!, TimeProvider.System, null!, null!);
         return Sys.ActorOf(ActorProps.Create(() => new WorkersActor(services, null!, () => new(TimeProvider.System, null), new Random(1))));
     }
 }
