@@ -121,8 +121,16 @@ internal sealed class TestPeer
         where T : notnull => Process.Services.GetRequiredService<T>();
 
     /// <summary>Creates a client for the peer's HTTP endpoints, without a token.</summary>
-    public HttpClient CreateHttpClient() =>
-        new(new SocketsHttpHandler { UseProxy = false, ConnectCallback = _http.ConnectAsync })
+    /// <param name="reusesConnections">False for a scoped token: revoking or moving it can close a connection just after its last reply.</param>
+    public HttpClient CreateHttpClient(bool reusesConnections = false) =>
+        new(
+            new SocketsHttpHandler
+            {
+                UseProxy = false,
+                ConnectCallback = _http.ConnectAsync,
+                PooledConnectionLifetime = reusesConnections ? Timeout.InfiniteTimeSpan : TimeSpan.Zero,
+            }
+        )
         {
             BaseAddress = Process.Api,
             Timeout = Timeout.InfiniteTimeSpan,
@@ -135,7 +143,7 @@ internal sealed class TestPeer
         _process = await Network.RunAsync(
             Task.Run(() => PeerProcess.StartAsync(Options, apiPort: 0, LogSettings.FromEnvironment(), default, configureServices: ConfigureServices))
         );
-        var http = CreateHttpClient();
+        var http = CreateHttpClient(reusesConnections: true);
         if (IsPerson)
         {
             http.DefaultRequestHeaders.Add(RequestScope.UserHeader, "person");
