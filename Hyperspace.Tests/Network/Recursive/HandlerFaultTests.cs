@@ -25,7 +25,8 @@ public sealed class HandlerFaultTests : VirtualTimeTest
 
         var task = await buyer.CallAsync(new RecursiveRun(JsonSerializer.SerializeToElement("2+2"), Plan: plan, Budget: new(1), Audience: "public"));
 
-        var log = string.Join('\n', Network.History);
+        // Akka writes its log asynchronously.
+        var log = await Network.PollAsync(() => Task.FromResult($"{Network.History}"), text => text.Contains("The handler of", StringComparison.Ordinal));
         Assert.Equal(("failed", 0, !isStranger), (task.Status, task.Spent, task.Error!.Contains("KeyError: total", StringComparison.Ordinal)));
         Assert.DoesNotContain("sum.py", task.Error, StringComparison.Ordinal);
         Assert.Matches($@"{task.TaskId}, step add.*KeyError: total.*\s+sum.py", log);
