@@ -113,6 +113,20 @@ internal sealed class LessonProjection : IDisposable
                 .Where(lesson => PlaybookSections.IsFromFeedback(lesson) && GetPlaybook(key).Selections.ContainsKey(lesson.Id)),
         ];
 
+    /// <summary>Returns what a task type's playbook is selected from.</summary>
+    public List<PlaybookSource> GetSources(string taskType)
+    {
+        // Leaving a circle erases its takedowns, so they must be read together with the membership.
+        lock (_gate)
+        {
+            var lessons = Catalog.GetAll(taskType).OfType<LessonEntry>().Select(entry => entry.Lesson);
+            var rejected = lessons.Where(lesson => lesson.Stage.Has(StageReasons.Rejected)).ToList();
+            return _state.GetSources(taskType).ConvertAll(source => source with { Rejected = [.. ListIds(source.Key.Audience.Owner)] });
+
+            IEnumerable<string> ListIds(string owner) => from lesson in rejected where lesson.GetAudiences().Exists(to => to.Owner == owner) select lesson.Id;
+        }
+    }
+
     /// <summary>Waits like <see cref="WaitAsync"/>, but not for the curators.</summary>
     public async Task<bool> WaitForRecordsAsync()
     {

@@ -154,10 +154,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor, IWithTimers
     }
 
     private Playbook Select() =>
-        new(
-            _taskType,
-            _view.Read(state => state.GetSources(_taskType)).ConvertAll(source => PlaybookPart.Select(source, Access.Directory, _services.Time.GetUtcNow()))
-        );
+        new(_taskType, _view.GetSources(_taskType).ConvertAll(source => PlaybookPart.Select(source, Access.Directory, _services.Time.GetUtcNow())));
 
     private PlaybookEditor Edit(Playbook playbook) => new(playbook, _view.Catalog, _runs, Access.Directory, _services.Time.GetUtcNow());
 

@@ -77,7 +77,6 @@ internal sealed class PlaybookEditor(Playbook playbook, LessonCatalog catalog, I
         var kept = playbook.Parts.Where(other => !other.IsCircle || other == part).SelectMany(GetPrivatelyKept).Distinct();
         var circles = directory.Circles.Select(circle => circle.Id).Where(_ => part.IsPaused);
         var approved = part.Selections.Where(selection => selection.Value.IsApproved).Select(selection => selection.Key);
-        var rejected = Lessons.Where(lesson => lesson.Stage.Has(StageReasons.Rejected) && lesson.GetAudiences().Exists(to => to.Owner == part.Owner));
         return new PlaybookDecisions
         {
             Control = part.IsPaused || part.Control.Revision > 0 ? part.Control : null,
@@ -85,7 +84,7 @@ internal sealed class PlaybookEditor(Playbook playbook, LessonCatalog catalog, I
             Kept = { isCopied ? part.Copy.Kept : kept },
             Circles = { isCopied && !part.IsCircle && part.IsSuspended == part.Copy.IsSuspended ? part.Copy.Circles : circles },
             Approved = { part.IsCircle ? approved.Order(StringComparer.Ordinal) : part.Copy.Approved },
-            Rejected = { part.IsCircle ? rejected.Select(lesson => lesson.Id).Order(StringComparer.Ordinal) : part.Copy.Rejected.Where(id => id != restored) },
+            Rejected = { part.IsCircle ? part.Rejected.Order(StringComparer.Ordinal) : part.Copy.Rejected.Where(id => id != restored) },
         };
 
         IEnumerable<string> GetPrivatelyKept(PlaybookPart other) => part.FrozenAt is { } at ? GetVersion(other, at).Where(id => !IsShared(id, other)) : [];

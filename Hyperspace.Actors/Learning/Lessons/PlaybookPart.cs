@@ -8,7 +8,11 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Lessons;
 
 /// <summary>The records from which a <see cref="PlaybookPart"/> is selected.</summary>
-internal sealed record PlaybookSource(PlaybookKey Key, bool IsCircle, IReadOnlyList<PlaybookRecord> Records, IReadOnlyList<Contender> Lessons);
+internal sealed record PlaybookSource(PlaybookKey Key, bool IsCircle, IReadOnlyList<PlaybookRecord> Records, IReadOnlyList<Contender> Lessons)
+{
+    /// <inheritdoc cref="PlaybookPart.Rejected"/>
+    public IReadOnlyList<string> Rejected { get; init; } = [];
+}
 
 /// <summary>The selection and the controls of one circle or private scope. Do not modify its messages.</summary>
 /// <param name="Key">The task type and the owner, as <see cref="PlaybookKey.ToOwner"/> returns them.</param>
@@ -27,6 +31,9 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
 
     /// <summary>The stage that the checks give each lesson from feedback, by its ID.</summary>
     public IReadOnlyDictionary<string, Selection> Selections { get; private init; } = new Dictionary<string, Selection>();
+
+    /// <summary>The IDs of the owner's lessons that were rejected or taken down.</summary>
+    public IReadOnlyList<string> Rejected { get; private init; } = [];
 
     /// <summary>The IDs of the lessons from feedback that the freeze keeps.</summary>
     public IReadOnlySet<string> Kept { get; private init; } = new HashSet<string>();
@@ -93,6 +100,7 @@ internal sealed record PlaybookPart(PlaybookKey Key, bool HasRecords = false, bo
             Copy = copy,
             Holdout = wasSuspended && holdout.Verdict != HoldoutVerdict.Harm ? new(HoldoutVerdict.Harm, Test: null, holdout.Counts) : holdout,
             Selections = PlaybookSelection.Select(lessons),
+            Rejected = source.Rejected,
             Kept = control.Lessons.Concat(control.Equals(copy.Control) ? copy.Kept : []).ToHashSet(),
         };
         return part.KeepRewordings(source.Lessons);
