@@ -14,17 +14,23 @@ internal sealed class SessionCancellations(TimeProvider time, ILoggingAdapter lo
 
     private readonly Lock _gate = new();
     private readonly OrderedDictionary<SessionId, long> _canceledAt = [];
+
+    // A stranger can make up any number of these, so they must not displace the others.
+    private readonly OrderedDictionary<SessionId, long> _unstoredCanceledAt = [];
     private readonly Dictionary<CancellationTokenSource, SessionId> _requests = [];
 
     /// <summary>Records a cancellation, and stops the requests of the session and of its accounts.</summary>
-    public void Add(SessionId session)
+    /// <param name="session">The session.</param>
+    /// <param name="isStored">False if this peer has no such session, either because a restart lost it or because it never existed.</param>
+    public void Add(SessionId session, bool isStored = true)
     {
         lock (_gate)
         {
-            _canceledAt[session] = time.GetTimestamp();
-            if (_canceledAt.Count > MaxRemembered)
+            var canceledAt = isStored ? _canceledAt : _unstoredCanceledAt;
+            canceledAt[session] = time.GetTimestamp();
+            if (canceledAt.Count > MaxRemembered)
             {
-                _canceledAt.RemoveAt(0);
+                canceledAt.RemoveAt(0);
             }
 
             foreach (var request in _requests.Where(request => request.Value.IsPartOf(session)))
@@ -42,7 +48,8 @@ internal sealed class SessionCancellations(TimeProvider time, ILoggingAdapter lo
             return IsRecent(session) || IsRecent(session.GetRoot());
         }
 
-        bool IsRecent(SessionId id) => _canceledAt.TryGetValue(id, out var at) && time.GetElapsedTime(at) < Retention;
+        bool IsRecent(SessionId id) =>
+            (_canceledAt.TryGetValue(id, out var at) || _unstoredCanceledAt.TryGetValue(id, out at)) && time.GetElapsedTime(at) < Retention;
     }
 
     /// <summary>Cancels a request's source when its session is canceled. Dispose of the result before the source.</summary>
