@@ -163,7 +163,12 @@ public static class PayerChannelCommands
     /// Gets the voucher that was already signed for a request that is paid or still in flight. With this voucher, the caller can ask the payee to resend the
     /// request's result. No new voucher is signed. Replies with <see cref="VoucherSigned"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record GetVoucher(ChannelKey ChannelKey, string RequestId) : IPayerChannelMessage;
+    /// <param name="ChannelKey">The channel.</param>
+    /// <param name="RequestId">The request's ID.</param>
+    /// <param name="FetchesResult">
+    /// Whether the caller wants the result. A claim for the request's refund is then decided first, and the refusal is <c>PAYMENT_PENDING</c> while it is open.
+    /// </param>
+    public sealed record GetVoucher(ChannelKey ChannelKey, string RequestId, bool FetchesResult = false) : IPayerChannelMessage;
 
     /// <summary>Gets the state of the channel. Replies with <see cref="PayerChannelView"/>.</summary>
     public sealed record Get(ChannelKey ChannelKey) : IPayerChannelMessage;

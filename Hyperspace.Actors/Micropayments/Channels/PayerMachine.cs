@@ -83,7 +83,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
             MeteringCommands.Raise raise => Vouchers.RaiseAsync(raise),
             MeteringCommands.EndStream end => Outcomes.EndAsync(end.RequestId, State.Resolve(end)),
             MeteringCommands.AbandonStream abandon => ReplyAsync(State.ToView(), State.Decide(abandon)),
-            PayerChannelCommands.GetVoucher get => Vouchers.GetAsync(get.RequestId),
+            PayerChannelCommands.GetVoucher get => GetVoucherAsync(get),
             PayerChannelCommands.Resolve resolve => Outcomes.ResolveAsync(resolve),
             PayerChannelCommands.ApplyRefund refund => Outcomes.ApplyAsync(refund),
             PayerChannelCommands.Abandon abandon => Outcomes.AbandonAsync(abandon),
@@ -95,6 +95,21 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
             PayerChannelCommands.GetHistory => ReplyAsync(State.GetHistory()),
             _ => throw new ArgumentException($"Unexpected command {command.GetType().Name} for a payer channel.", nameof(command)),
         };
+    }
+
+    private async Flow<object> GetVoucherAsync(PayerChannelCommands.GetVoucher get)
+    {
+        // If the result overtook its claim, the payer would end with both the result and the refund.
+        if (get.FetchesResult && State.HasOpenClaim(get.RequestId))
+        {
+            await Outcomes.GetAsync(get.RequestId, includesRefunds: true);
+            if (State.HasOpenClaim(get.RequestId))
+            {
+                return new Refusal(ErrorCodes.PaymentPending, "A refund was requested for this call, and the seller has not decided it yet.");
+            }
+        }
+
+        return await Vouchers.GetAsync(get.RequestId);
     }
 
     /// <summary>Emits an effect and returns its result.</summary>

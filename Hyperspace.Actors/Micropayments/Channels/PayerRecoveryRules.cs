@@ -86,6 +86,10 @@ internal static class PayerRecoveryRules
     public static bool MayBeRefunded(this PayerChannelState state, string requestId) =>
         state.Requests.TryGet(requestId, out var paid) && paid is { Accepted: true, RefundedMicro: 0, CostMicro: > 0 };
 
+    /// <summary>Returns whether this peer has claimed a request's refund, and the payee has neither granted nor denied it.</summary>
+    public static bool HasOpenClaim(this PayerChannelState state, string requestId) =>
+        state.Abandoned.Contains(requestId) && (state.AwaitedRefunds.ContainsKey(requestId) || state.InFlight.ContainsKey(requestId));
+
     /// <summary>
     /// Returns the event that starts polling for a call's refund. Returns null if polling has already started or is unnecessary, or if too many refunds are
     /// pending.

@@ -86,12 +86,15 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         return signed.IsRefused ? signed.Refusal with { IsUnsent = true } : null;
     }
 
-    /// <summary>Takes over the voucher of an earlier call with the reservation's ID. Returns false if the channel no longer has it.</summary>
-    public async Task<bool> RecallAsync()
+    /// <summary>Takes over the voucher of an earlier call with the reservation's ID. Returns null, or the reason why the channel does not provide it.</summary>
+    /// <param name="fetchesResult">False if the voucher only serves to cancel the call.</param>
+    public async Task<Refusal?> RecallAsync(bool fetchesResult)
     {
-        First = (await services.AskChannelAsync<VoucherSigned>(new PayerChannelCommands.GetVoucher(Channel, reservation.Id)).ConfigureAwait(false)).Value;
+        var get = new PayerChannelCommands.GetVoucher(Channel, reservation.Id, fetchesResult);
+        var signed = await services.AskChannelAsync<VoucherSigned>(get).ConfigureAwait(false);
+        First = signed.Value;
         Authorized = First?.Price ?? Authorized;
-        return First is not null;
+        return signed.Refusal;
     }
 
     /// <summary>Sends a request and yields the response's frames. An error or a cancellation ends the sequence and sets <see cref="Failure"/>.</summary>

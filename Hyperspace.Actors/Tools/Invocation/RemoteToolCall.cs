@@ -172,7 +172,13 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         }
         else
         {
-            canResend = await purchase.RecallAsync().ConfigureAwait(false);
+            var refusal = await purchase.RecallAsync(fetchesResult: !Command.CancelsEarlierCall).ConfigureAwait(false);
+            if (refusal is { Code: ErrorCodes.PaymentPending })
+            {
+                return Append(refusal, "Repeat the call later, to get either the refund or the result.");
+            }
+
+            canResend = refusal is null;
         }
 
         if (!canResend)
@@ -195,6 +201,11 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             answer = await SendAsync(purchase).ConfigureAwait(false);
         }
 
+        return await RecordFetchedAsync(purchase, earlier, answer).ConfigureAwait(false);
+    }
+
+    private async Task<Reply<InvocationResult>> RecordFetchedAsync(Purchase purchase, IdempotencyLookupResult earlier, ToolInvocationFrame? answer)
+    {
         switch (answer)
         {
             case { Outcome: { } outcome }:

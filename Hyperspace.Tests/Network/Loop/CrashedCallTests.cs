@@ -107,6 +107,30 @@ public class CrashedCallTests : VirtualTimeTest
         Assert.Equal(("count", isRetried ? 2 : 1), (income.Name, income.Calls));
     }
 
+    [Fact]
+    public async Task Late_retry_ends_with_the_result_or_the_refund_but_not_both()
+    {
+        var (payer, payee, tool) = await Network.StartTradeAsync();
+        var session = await payer.BeginAsync(payee);
+        await session.InvokeAsync(1);
+        using var gate = tool.Close();
+        var call = session.InvokeAsync(2, "late");
+        await gate.Reached;
+        Network.Partition(payee);
+        gate.Open();
+        await call.ErrorCodeAsync();
+
+        // The peer claims the refund, but cannot deliver its claim yet.
+        await Network.PassAsync(6 * ToolCommands.RetryWindow);
+        await payee.RestartAsync();
+        Network.Heal();
+        await payer.ReconnectAsync(payee);
+        var answer = await session.RepeatAsync(2, "late");
+
+        await Network.PassAsync(TimeSpan.FromMinutes(5));
+        Assert.Equal(answer.Ok ? 2 * Price : Price, (await payee.SumChannelsAsync()).Spent);
+    }
+
     [ThoroughTheory]
     [InlineData("payer", false)]
     [InlineData("payee", false)]
