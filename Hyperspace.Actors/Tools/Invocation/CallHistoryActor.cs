@@ -19,10 +19,12 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
 {
     private const int MaxBatchSize = 500;
     private static readonly TimeSpan FlushDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromHours(1);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<(bool, CallServed)> _pending = [];
+    private readonly List<(bool, CallServed)> _unwritten = [];
     private readonly HashSet<(string Tool, PayerId? Caller)> _failed = [];
     private readonly CallHistoryStore _store;
     private string? _problem;
@@ -33,6 +35,7 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
         Receive<CallServed>(call => Add(call.Caller is { } caller && directory.IsTrusted(caller.Value), call));
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(_problem)));
         Receive<FlushDue>(_ => Flush());
+        Receive<RetryDue>(_ => Write());
         Receive<ExpiryDue>(_ =>
         {
             UseStore(() => _store.Expire(time.GetUtcNow()));
@@ -81,7 +84,10 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
     {
         if (_pending.Count > 0)
         {
-            UseStore(() => _store.Add(_pending));
+            // While writes fail, only the latest calls are kept.
+            _unwritten.AddRange(_pending);
+            _unwritten.RemoveRange(0, Math.Max(0, _unwritten.Count - MaxBatchSize));
+            Write();
             foreach (var tool in _pending.Select(pending => pending.Item2).Where(TrackRepair).Select(call => call.Tool).Distinct())
             {
                 Context.System.EventStream.Publish(new CallRepaired(tool));
@@ -90,6 +96,13 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
             _pending.Clear();
         }
     }
+
+    private void Write() =>
+        UseStore(() =>
+        {
+            _store.Add(_unwritten);
+            _unwritten.Clear();
+        });
 
     /// <summary>Notes a failed call, and returns whether a call is its caller's first success after one.</summary>
     private bool TrackRepair(CallServed call)
@@ -119,11 +132,16 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
         {
             _problem = $"The call history is unavailable: {e.Message} Check the disk, or stop the peer and delete {CallHistoryStore.FileName}.";
             _log.Warning("{0}", _problem);
+
+            // Without a retry, the problem would be reported until the next call, long after the disk has recovered.
+            Timers.StartSingleTimer(nameof(RetryDue), new RetryDue(), RetryDelay);
             replyTo?.Tell(new Refusal(ErrorCodes.Internal, _problem));
         }
     }
 
     private sealed record FlushDue;
+
+    private sealed record RetryDue;
 
     private sealed record ExpiryDue;
 }
